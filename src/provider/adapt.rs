@@ -25,55 +25,61 @@ const EXTENSIONS: [(&str, &str); 6] = [
 ];
 
 /// Changes what the provider would refuse, and returns the repairs. The recipients keep their indexes.
-pub(super) fn adapt_to_limits(email: &mut Email, can: &Capabilities) -> Repairs {
+pub(super) fn adapt_to_limits(email: &mut Email, limits: &Capabilities) -> Repairs {
     let mut repairs = Repairs::new();
-    if !can.without_subject && email.subject.trim().is_empty() {
+    if !limits.without_subject && email.subject.trim().is_empty() {
         NO_SUBJECT.clone_into(&mut email.subject);
         repairs.insert(Repair::SubjectAdded);
     }
-    if !can.without_to && email.to.is_empty() && !email.cc.is_empty() {
+    if !limits.without_to && email.to.is_empty() && !email.cc.is_empty() {
         email.to = std::mem::take(&mut email.cc);
         repairs.insert(Repair::CcAsTo);
     }
-    adapt_mailboxes(email, can, &mut repairs);
-    adapt_headers(&mut email.headers, can, &mut repairs);
+    adapt_mailboxes(email, limits, &mut repairs);
+    adapt_headers(&mut email.headers, limits, &mut repairs);
     for file in &mut email.attachments {
-        adapt_file(file, can, &mut repairs);
+        adapt_file(file, limits, &mut repairs);
     }
     repairs
 }
 
-fn adapt_mailboxes(email: &mut Email, can: &Capabilities, repairs: &mut Repairs) {
+fn adapt_mailboxes(email: &mut Email, limits: &Capabilities, repairs: &mut Repairs) {
     let count = email.reply_to.len();
-    email.reply_to.retain(|mailbox| can.smtputf8 || mailbox.address.is_ascii());
-    email.reply_to.truncate(can.max_reply_to.unwrap_or(count));
-    repairs.extend((email.reply_to.len() < count).then_some(Repair::ReplyTo));
+    email.reply_to.retain(|mailbox| limits.smtputf8 || mailbox.address.is_ascii());
+    email.reply_to.truncate(limits.max_reply_to.unwrap_or(count));
+    if email.reply_to.len() < count {
+        repairs.insert(Repair::ReplyTo);
+    }
 
     let Email { from, to, cc, bcc, reply_to, .. } = email;
     let mailboxes = [&mut *to, &mut *cc, bcc, reply_to].into_iter().flatten().chain([from]);
     for name in mailboxes.filter_map(|mailbox| mailbox.name.as_mut()) {
-        if let Some((end, _)) = can.max_name.and_then(|max| name.char_indices().nth(max)) {
+        if let Some((end, _)) = limits.max_name.and_then(|max| name.char_indices().nth(max)) {
             name.truncate(end);
             repairs.insert(Repair::NameCut);
         }
     }
-    let is_too_long = |list: &[Mailbox]| can.max_header.is_some_and(|max| capabilities::list_length(list) > max);
-    for list in [to, cc].into_iter().filter(|list| is_too_long(list)) {
-        list.iter_mut().for_each(|mailbox| mailbox.name = None);
-        repairs.insert(Repair::NameCut);
+
+    for list in [to, cc] {
+        if limits.max_header.is_some_and(|max| capabilities::list_length(list.iter()) > max) {
+            for mailbox in list.iter_mut() {
+                mailbox.name = None;
+            }
+            repairs.insert(Repair::NameCut);
+        }
     }
 }
 
-fn adapt_headers(headers: &mut Vec<EmailHeader>, can: &Capabilities, repairs: &mut Repairs) {
+fn adapt_headers(headers: &mut Vec<EmailHeader>, limits: &Capabilities, repairs: &mut Repairs) {
     let mut first_of_name = HashMap::new();
     for header in std::mem::take(headers) {
-        let is_too_long = can.max_header.is_some_and(|max| capabilities::header_length(&header) > max);
-        if is_too_long || (!can.non_ascii_headers && capabilities::is_encoded(&header.value)) {
+        let is_too_long = limits.max_header.is_some_and(|max| capabilities::header_length(&header) > max);
+        if is_too_long || (!limits.non_ascii_headers && capabilities::is_encoded(&header.value)) {
             repairs.insert(Repair::HeaderLeftOut);
             continue;
         }
         let name = header.name.to_ascii_lowercase();
-        let may_repeat = can.repeated_headers.carries(&name);
+        let may_repeat = limits.repeated_headers.allows(&name);
         let index = *first_of_name.entry(name).or_insert(headers.len());
         let Some(first) = headers.get_mut(index).filter(|_| !may_repeat) else {
             headers.push(header);
@@ -88,47 +94,59 @@ fn adapt_headers(headers: &mut Vec<EmailHeader>, can: &Capabilities, repairs: &m
     }
 }
 
-fn adapt_file(file: &mut Attachment, can: &Capabilities, repairs: &mut Repairs) {
-    if !can.inline_images && file.content_id.take().is_some() {
+fn adapt_file(file: &mut Attachment, limits: &Capabilities, repairs: &mut Repairs) {
+    if !limits.inline_images && file.content_id.take().is_some() {
         repairs.insert(Repair::ImageAttached);
     }
-    if !can.empty_files && file.content.is_empty() {
+    if !limits.empty_files && file.content.is_empty() {
         file.content = Bytes::from_static(b"\n");
         repairs.insert(Repair::EmptyFile);
     }
-    if !can.attachments.take(&file.filename) {
-        repairs.extend(rename(file, can.attachments));
+    if !limits.attachments.allows(&file.filename) {
+        repairs.extend(rename(file, limits.attachments));
     }
 }
 
 /// Appends an accepted extension that matches the file's type. If there is none, puts the file into a ZIP archive.
-fn rename(file: &mut Attachment, taken: AttachmentNames) -> Option<Repair> {
-    let essence = file.content_type.split(';').next().unwrap_or_default();
-    let with = |extension: &str| Some(format!("{}.{extension}", file.filename)).filter(|name| taken.take(name));
-    let own = EXTENSIONS.iter().find(|(known, _)| *known == essence);
-    if let Some(name) = own.and_then(|(_, extension)| with(extension)) {
+fn rename(file: &mut Attachment, allowed: AttachmentNames) -> Option<Repair> {
+    let media_type = file.content_type.split(';').next().unwrap_or_default();
+    if let Some((_, extension)) = EXTENSIONS.iter().find(|(known_type, _)| *known_type == media_type)
+        && let Some(name) = with_extension(&file.filename, extension, allowed)
+    {
         file.filename = name;
         return Some(Repair::FileRenamed);
     }
+
     let is_text = str::from_utf8(&file.content).is_ok_and(|text| !text.contains('\0'));
-    if let Some(name) = with("txt").filter(|_| is_text) {
-        (file.filename, file.content_type) = (name, "text/plain; charset=utf-8".to_owned());
+    if is_text && let Some(name) = with_extension(&file.filename, "txt", allowed) {
+        file.filename = name;
+        file.content_type = "text/plain; charset=utf-8".to_owned();
         return Some(Repair::FileRenamed);
     }
-    let (filename, content) = (with("zip")?, zipped(&file.filename, &file.content)?);
+
+    let filename = with_extension(&file.filename, "zip", allowed)?;
+    let content = zip_archive(&file.filename, &file.content)?;
     *file = Attachment { filename, content_type: "application/zip".to_owned(), content, content_id: None };
     Some(Repair::FileZipped)
 }
 
+/// Appends the extension to the file name. Returns `None` if the provider refuses that extension.
+fn with_extension(filename: &str, extension: &str, allowed: AttachmentNames) -> Option<String> {
+    let name = format!("{filename}.{extension}");
+    allowed.allows(&name).then_some(name)
+}
+
 /// A ZIP archive with one uncompressed file (PKWARE's APPNOTE, section 4.3). The same file gives the same bytes.
-fn zipped(name: &str, content: &[u8]) -> Option<Bytes> {
+fn zip_archive(name: &str, content: &[u8]) -> Option<Bytes> {
     let mut crc = flate2::Crc::new();
     crc.update(content);
     let size = u32::try_from(content.len()).ok()?;
     // The fields that the local and the central header share: version 2.0, a name in UTF-8, no compression, midnight of
     // 1 January 1980.
     let mut entry = b"\x14\0\0\x08\0\0\0\0\x21\0".to_vec();
-    [crc.sum(), size, size].into_iter().for_each(|number| entry.put_u32_le(number));
+    for number in [crc.sum(), size, size] {
+        entry.put_u32_le(number);
+    }
     entry.put_u16_le(name.len().try_into().ok()?);
     entry.put_u16_le(0);
 
@@ -157,7 +175,7 @@ mod tests {
 
     #[test]
     fn headers_are_joined_or_left_out() {
-        let can = Capabilities {
+        let limits = Capabilities {
             repeated_headers: RepeatedHeaders::None,
             non_ascii_headers: false,
             max_header: Some(100),
@@ -167,18 +185,18 @@ mod tests {
             all.iter().map(|&(name, value)| EmailHeader { name: name.to_owned(), value: value.to_owned() }).collect()
         };
         let long = "a".repeat(100);
-        let given =
+        let input =
             [("X-A", "1"), ("List-Id", "<a>"), ("x-a", "2"), ("List-Id", "<b>"), ("X-B", "ö"), ("X-C", long.as_str())];
-        let mut email = Email { headers: headers(&given), ..email() };
+        let mut email = Email { headers: headers(&input), ..email() };
         assert_eq!(adapt_to_limits(&mut email.clone(), &Capabilities::unlimited()), Repairs::new());
-        assert_eq!(adapt_to_limits(&mut email, &can), [Repair::RepeatedHeader, Repair::HeaderLeftOut].into());
+        assert_eq!(adapt_to_limits(&mut email, &limits), [Repair::RepeatedHeader, Repair::HeaderLeftOut].into());
         assert!(email.headers == headers(&[("X-A", "1, 2"), ("List-Id", "<a>")]));
     }
 
     #[test]
-    fn a_refused_extension_gets_another_behind_it() {
+    fn an_allowed_extension_is_appended_to_a_refused_one() {
         let attachments = AttachmentNames::Only(&["pdf", "txt", "zip"]);
-        let can = Capabilities { attachments, ..Capabilities::unlimited() };
+        let limits = Capabilities { attachments, ..Capabilities::unlimited() };
         for (filename, content_type, content, expected) in [
             ("Invoice shop.com", "application/pdf", &b"%PDF-1.4"[..], "Invoice shop.com.pdf"),
             ("a.json", "application/json", b"{}", "a.json.txt"),
@@ -187,7 +205,7 @@ mod tests {
             let (filename, content_type) = (filename.to_owned(), content_type.to_owned());
             let file = Attachment { filename, content_type, content: content.into(), content_id: None };
             let mut email = Email { attachments: vec![file], ..email() };
-            assert_eq!(adapt_to_limits(&mut email, &can).len(), 1);
+            assert_eq!(adapt_to_limits(&mut email, &limits).len(), 1);
             assert_eq!(email.attachments[0].filename, expected);
         }
     }
@@ -198,6 +216,6 @@ mod tests {
         let expected = "504b0304140000080000000021006922de36020000000200000006000000c3a42e62696e0001504b\
             01021400140000080000000021006922de3602000000020000000600000000000000000000000000\
             00000000c3a42e62696e504b0506000000000100010034000000260000000000";
-        assert_eq!(zipped("ä.bin", b"\0\x01").map(hex::encode).as_deref(), Some(expected));
+        assert_eq!(zip_archive("ä.bin", b"\0\x01").map(hex::encode).as_deref(), Some(expected));
     }
 }

@@ -11,7 +11,6 @@ mod size;
 pub struct Capabilities {
     /// The largest message, in bytes as the adapter encodes it.
     pub max_bytes: Option<u64>,
-    /// How the adapter encodes a message.
     pub encoding: Encoding,
     /// The most recipients of one message.
     pub max_recipients: Option<usize>,
@@ -22,7 +21,6 @@ pub struct Capabilities {
     pub inline_images: bool,
     /// Whether it accepts empty attachments, which only MIME emails have.
     pub empty_files: bool,
-    /// Which attachments it accepts.
     pub attachments: AttachmentNames,
     /// The longest display name, in characters.
     pub max_name: Option<usize>,
@@ -32,7 +30,6 @@ pub struct Capabilities {
     pub max_header: Option<usize>,
     /// Whether custom headers may have non-ASCII values. Most adapters encode them (RFC 2047).
     pub non_ascii_headers: bool,
-    /// Which headers may occur more than once.
     pub repeated_headers: RepeatedHeaders,
     /// Whether a message may have no recipient in To.
     pub without_to: bool,
@@ -60,9 +57,7 @@ pub enum Encoding {
 /// Which headers may occur more than once in a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RepeatedHeaders {
-    /// Every header may occur more than once.
     Any,
-    /// No header may occur more than once.
     None,
     /// Every header may occur more than once, except those with these lowercase names.
     AllBut(&'static [&'static str]),
@@ -71,11 +66,9 @@ pub enum RepeatedHeaders {
 /// Which attachments a provider accepts, by file extension (lowercase, without the dot).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AttachmentNames {
-    /// Every extension is accepted.
     Any,
-    /// Only these extensions.
     Only(&'static [&'static str]),
-    /// Any except these extensions.
+    /// Every extension except these.
     AllBut(&'static [&'static str]),
 }
 
@@ -92,43 +85,31 @@ pub enum OtherRecipients {
 /// Why a provider cannot carry an email.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MissingCapability {
-    /// The message is too large.
     #[error("message is larger than the {0} bytes that it takes")]
     Size(u64),
-    /// It has too many recipients.
     #[error("more recipients than the {0} that it takes")]
     Recipients(usize),
     /// The provider has no separate envelope, and a recipient who is not offered has the email or may get it.
     #[error("cannot be offered some of the recipients only")]
     PartialRecipients,
-    /// It has images inside the HTML.
     #[error("does not show images inside the HTML")]
     InlineImages,
-    /// An address has a non-ASCII local part.
     #[error("does not carry non-ASCII addresses")]
     Smtputf8,
-    /// The provider refuses the extension of an attachment.
     #[error("does not take attachments of that type")]
     Attachment,
-    /// A display name is too long.
     #[error("does not take display names of more than {0} characters")]
     Name(usize),
-    /// There are too many `reply_to` addresses.
     #[error("does not take more than {0} reply_to")]
     ReplyTo(usize),
-    /// A header is too long.
     #[error("does not take headers of more than {0} characters")]
     Header(usize),
-    /// A custom header has a non-ASCII value.
     #[error("does not carry non-ASCII headers")]
     NonAsciiHeader,
-    /// Two headers have the same name.
     #[error("does not carry two headers with the same name")]
     RepeatedHeader,
-    /// There is no recipient in To.
     #[error("does not carry a message without a recipient in To")]
     NoTo,
-    /// There is no subject.
     #[error("does not carry a message without a subject")]
     NoSubject,
     /// The provider needs the converted form of a MIME email, and there is none.
@@ -175,58 +156,88 @@ impl Capabilities {
         others: OtherRecipients,
     ) -> Option<MissingCapability> {
         use MissingCapability as Missing;
+
+        if let Some(limit) = self.max_bytes
+            && size::exceeds(self, email, offered, limit)
+        {
+            return Some(Missing::Size(limit));
+        }
+        if let Some(limit) = self.max_recipients
+            && offered.len() > limit
+        {
+            return Some(Missing::Recipients(limit));
+        }
+
         let is_partial = others == OtherRecipients::Reached
             && offered.len() < email.recipient_count()
             && !self.sends_separately(email, offered);
-        let has_images = || email.attachments.iter().any(|attachment| attachment.content_id.is_some());
-        let refuses_a_file = || email.attachments.iter().any(|file| !self.attachments.take(&file.filename));
-        let too_large = self.max_bytes.filter(|limit| size::exceeds(self, email, offered, *limit));
-        let too_many = self.max_recipients.filter(|limit| offered.len() > *limit);
-        too_large
-            .map(Missing::Size)
-            .or(too_many.map(Missing::Recipients))
-            .or_else(|| (!self.separate_envelope && is_partial).then_some(Missing::PartialRecipients))
-            .or_else(|| (!self.inline_images && has_images()).then_some(Missing::InlineImages))
-            .or_else(|| (!self.smtputf8 && self.names_non_ascii(email, offered)).then_some(Missing::Smtputf8))
-            .or_else(|| (!self.without_to && !self.names_anybody_in_to(email, offered)).then_some(Missing::NoTo))
-            .or_else(|| (!self.without_subject && email.subject.trim().is_empty()).then_some(Missing::NoSubject))
-            .or_else(|| refuses_a_file().then_some(Missing::Attachment))
-            .or_else(|| self.missing_for_headers(email, offered))
+        if !self.separate_envelope && is_partial {
+            return Some(Missing::PartialRecipients);
+        }
+        if !self.inline_images && email.attachments.iter().any(|attachment| attachment.content_id.is_some()) {
+            return Some(Missing::InlineImages);
+        }
+        if !self.smtputf8 && self.has_non_ascii_address(email, offered) {
+            return Some(Missing::Smtputf8);
+        }
+        if !self.without_to && !self.has_recipient_in_to(email, offered) {
+            return Some(Missing::NoTo);
+        }
+        if !self.without_subject && email.subject.trim().is_empty() {
+            return Some(Missing::NoSubject);
+        }
+        if email.attachments.iter().any(|file| !self.attachments.allows(&file.filename)) {
+            return Some(Missing::Attachment);
+        }
+        self.missing_for_headers(email, offered)
     }
 
     fn missing_for_headers(&self, email: &Email, offered: &[RecipientIndex]) -> Option<MissingCapability> {
         use MissingCapability as Missing;
-        let is_long = |limit: &usize| self.named(email, offered).any(|mailbox| is_named_longer(mailbox, *limit));
-        let is_encoded = || email.headers.iter().any(|header| is_encoded(&header.value));
-        let refuses_repeated = || {
-            self.repeated_headers != RepeatedHeaders::Any
-                && repeated_headers(email).any(|name| !self.repeated_headers.carries(&name))
-        };
-        self.max_name
-            .filter(is_long)
-            .map(Missing::Name)
-            .or_else(|| self.max_reply_to.filter(|limit| count_reply_to(email) > *limit).map(Missing::ReplyTo))
-            .or_else(|| {
-                self.max_header.filter(|limit| self.longest_header(email, offered) > *limit).map(Missing::Header)
-            })
-            .or_else(|| (!self.non_ascii_headers && is_encoded()).then_some(Missing::NonAsciiHeader))
-            .or_else(|| refuses_repeated().then_some(Missing::RepeatedHeader))
+
+        if let Some(limit) = self.max_name
+            && self.sent_mailboxes(email, offered).any(|mailbox| has_longer_name(mailbox, limit))
+        {
+            return Some(Missing::Name(limit));
+        }
+        if let Some(limit) = self.max_reply_to
+            && count_reply_to(email) > limit
+        {
+            return Some(Missing::ReplyTo(limit));
+        }
+        if let Some(limit) = self.max_header
+            && self.longest_header(email, offered) > limit
+        {
+            return Some(Missing::Header(limit));
+        }
+        if !self.non_ascii_headers && email.headers.iter().any(|header| is_encoded(&header.value)) {
+            return Some(Missing::NonAsciiHeader);
+        }
+        if self.repeated_headers != RepeatedHeaders::Any
+            && repeated_headers(email).any(|name| !self.repeated_headers.allows(&name))
+        {
+            return Some(Missing::RepeatedHeader);
+        }
+        None
     }
 
     /// The approximate length of the longest header, in characters.
     fn longest_header(&self, email: &Email, offered: &[RecipientIndex]) -> usize {
-        let is_named =
-            |index: usize| self.separate_envelope || offered.iter().any(|recipient| usize::from(recipient.0) == index);
-        let list = |first: usize, list: &[Mailbox]| -> usize {
-            let named = list.iter().enumerate().filter(|(index, _)| is_named(first + index));
-            list_length(named.map(|(_, mailbox)| mailbox))
-        };
-        let lists = [list(0, &email.to), list(email.to.len(), &email.cc)];
-        let own = email.headers.iter().map(header_length);
-        own.chain(lists).max().unwrap_or_default()
+        let to = self.recipient_header_length(&email.to, 0, offered);
+        let cc = self.recipient_header_length(&email.cc, email.to.len(), offered);
+        let custom = email.headers.iter().map(header_length).max().unwrap_or_default();
+        custom.max(to).max(cc)
     }
 
-    fn names_anybody_in_to(&self, email: &Email, offered: &[RecipientIndex]) -> bool {
+    /// The approximate length of the To or Cc header. `first` is the recipient index of the list's first mailbox.
+    fn recipient_header_length(&self, list: &[Mailbox], first: usize, offered: &[RecipientIndex]) -> usize {
+        let listed = list.iter().enumerate().filter(|(index, _)| {
+            self.separate_envelope || offered.iter().any(|recipient| usize::from(recipient.0) == first + index)
+        });
+        list_length(listed.map(|(_, mailbox)| mailbox))
+    }
+
+    fn has_recipient_in_to(&self, email: &Email, offered: &[RecipientIndex]) -> bool {
         let end = self.to_field_end(email, offered);
         if self.separate_envelope { end > 0 } else { offered.iter().any(|recipient| usize::from(recipient.0) < end) }
     }
@@ -236,32 +247,37 @@ impl Capabilities {
     /// since they must not see each other.
     pub(super) fn to_field_end(&self, email: &Email, offered: &[RecipientIndex]) -> usize {
         let keeps_to = offered.iter().any(|recipient| usize::from(recipient.0) < email.to.len());
-        match offered {
-            _ if self.sends_separately(email, offered) => email.recipient_count(),
-            _ if keeps_to || self.without_to || self.separate_envelope || email.to.is_empty() => email.to.len(),
-            [_] => email.recipient_count(),
-            _ => email.to.len() + email.cc.len(),
+        if self.sends_separately(email, offered) {
+            email.recipient_count()
+        } else if keeps_to || self.without_to || self.separate_envelope || email.to.is_empty() {
+            email.to.len()
+        } else if offered.len() == 1 {
+            email.recipient_count()
+        } else {
+            email.to.len() + email.cc.len()
         }
     }
 
     /// Whether each offered recipient gets a separate request that names it in To. This happens if the provider
     /// requires To, and the headers of a MIME email name none of the offered recipients.
     pub(super) fn sends_separately(&self, email: &Email, offered: &[RecipientIndex]) -> bool {
-        let is_blind = |recipient: &RecipientIndex| usize::from(recipient.0) >= email.to.len() + email.cc.len();
-        !self.without_to && email.converted().is_some() && offered.iter().all(is_blind)
+        let first_bcc = email.to.len() + email.cc.len();
+        !self.without_to
+            && email.converted().is_some()
+            && offered.iter().all(|recipient| usize::from(recipient.0) >= first_bcc)
     }
 
     /// Whether an address in the headers or an offered recipient needs RFC 6531.
-    fn names_non_ascii(&self, email: &Email, offered: &[RecipientIndex]) -> bool {
-        self.named(email, offered).any(|mailbox| !mailbox.address.is_ascii())
+    fn has_non_ascii_address(&self, email: &Email, offered: &[RecipientIndex]) -> bool {
+        self.sent_mailboxes(email, offered).any(|mailbox| !mailbox.address.is_ascii())
     }
 
     /// The mailboxes of the headers, and the offered recipients.
-    fn named<'a>(&self, email: &'a Email, offered: &[RecipientIndex]) -> impl Iterator<Item = &'a Mailbox> {
+    fn sent_mailboxes<'a>(&self, email: &'a Email, offered: &[RecipientIndex]) -> impl Iterator<Item = &'a Mailbox> {
         let separate_envelope = self.separate_envelope;
-        let whole = email.to.iter().chain(&email.cc).filter(move |_| separate_envelope);
+        let in_headers = email.to.iter().chain(&email.cc).filter(move |_| separate_envelope);
         let envelope = offered.iter().filter_map(|&recipient| email.recipient(recipient));
-        whole.chain(envelope).chain(&email.reply_to).chain([&email.from])
+        in_headers.chain(envelope).chain(&email.reply_to).chain([&email.from])
     }
 }
 
@@ -278,7 +294,7 @@ impl MissingCapability {
                 format!("email.attachments[{}].content_id", index.unwrap_or_default())
             }
             MissingCapability::Smtputf8 => mailbox_field(email, "address", |mailbox| !mailbox.address.is_ascii()),
-            MissingCapability::Name(limit) => mailbox_field(email, "name", |mailbox| is_named_longer(mailbox, limit)),
+            MissingCapability::Name(limit) => mailbox_field(email, "name", |mailbox| has_longer_name(mailbox, limit)),
             MissingCapability::ReplyTo(_) => "email.reply_to".to_owned(),
             MissingCapability::Attachment => "email.attachments".to_owned(),
             MissingCapability::Header(limit) if email.headers.iter().all(|header| header.value.len() < limit) => {
@@ -293,20 +309,18 @@ impl MissingCapability {
 }
 
 impl AttachmentNames {
-    pub(super) fn take(self, filename: &str) -> bool {
-        let extension = filename.rsplit_once('.').map(|(_, extension)| extension.trim().to_ascii_lowercase());
-        let among = |list: &[&str]| extension.as_deref().is_some_and(|extension| list.contains(&extension));
+    pub(super) fn allows(self, filename: &str) -> bool {
         match self {
             Self::Any => true,
-            Self::Only(list) => among(list),
-            Self::AllBut(list) => !among(list),
+            Self::Only(extensions) => has_extension(filename, extensions),
+            Self::AllBut(extensions) => !has_extension(filename, extensions),
         }
     }
 }
 
 impl RepeatedHeaders {
     /// Whether the header may occur more than once. `name` must be in lowercase.
-    pub(super) fn carries(self, name: &str) -> bool {
+    pub(super) fn allows(self, name: &str) -> bool {
         match self {
             Self::Any => true,
             Self::None => false,
@@ -315,11 +329,16 @@ impl RepeatedHeaders {
     }
 }
 
+fn has_extension(filename: &str, extensions: &[&str]) -> bool {
+    let Some((_, extension)) = filename.rsplit_once('.') else { return false };
+    extensions.contains(&extension.trim().to_ascii_lowercase().as_str())
+}
+
 /// The header names that occur more than once, in lowercase.
 fn repeated_headers(email: &Email) -> impl Iterator<Item = String> {
-    let mut seen = HashSet::new();
+    let mut earlier_names = HashSet::new();
     let names = email.headers.iter().map(|header| header.name.to_ascii_lowercase());
-    names.filter(move |name| !seen.insert(name.clone()))
+    names.filter(move |name| !earlier_names.insert(name.clone()))
 }
 
 /// Whether a header needs encoded words (RFC 2047) for the value, or the value already has some.
@@ -333,7 +352,7 @@ fn count_reply_to(email: &Email) -> usize {
     addresses.collect::<HashSet<String>>().len()
 }
 
-fn is_named_longer(mailbox: &Mailbox, limit: usize) -> bool {
+fn has_longer_name(mailbox: &Mailbox, limit: usize) -> bool {
     mailbox.name.as_ref().is_some_and(|name| name.chars().count() > limit)
 }
 
@@ -344,11 +363,11 @@ pub(super) fn header_length(header: &EmailHeader) -> usize {
 
 /// The approximate length of a header that lists these mailboxes.
 pub(super) fn list_length<'a>(list: impl IntoIterator<Item = &'a Mailbox>) -> usize {
-    list.into_iter().map(|mailbox| written_length(mailbox) + ", ".len()).sum()
+    list.into_iter().map(|mailbox| mailbox_length(mailbox) + ", ".len()).sum()
 }
 
 /// The length of a mailbox in a header: `"name" <address>`.
-fn written_length(mailbox: &Mailbox) -> usize {
+fn mailbox_length(mailbox: &Mailbox) -> usize {
     let name = mailbox.name.as_deref().map_or(0, |name| mime::in_ascii(name).len() + "\"\" <>".len());
     name + mailbox.address.as_str().len()
 }
@@ -359,11 +378,12 @@ fn mailbox_field(email: &Email, part: &str, is_at_fault: impl Fn(&Mailbox) -> bo
         return format!("email.from.{part}");
     }
     let lists = [("to", &email.to), ("cc", &email.cc), ("bcc", &email.bcc), ("reply_to", &email.reply_to)];
-    let found = lists.iter().find_map(|(name, list)| {
-        let index = list.iter().position(&is_at_fault)?;
-        Some(format!("email.{name}[{index}].{part}"))
-    });
-    found.unwrap_or_else(|| "email".to_owned())
+    for (name, list) in lists {
+        if let Some(index) = list.iter().position(&is_at_fault) {
+            return format!("email.{name}[{index}].{part}");
+        }
+    }
+    "email".to_owned()
 }
 
 #[cfg(test)]

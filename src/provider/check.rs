@@ -14,7 +14,7 @@ use crate::{
 pub(crate) const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A run of this many bytes of a secret is redacted too, since a reply may truncate the secret or escape parts of it.
-const RECOGNIZED_PART: usize = 12;
+const MIN_REDACTED_BYTES: usize = 12;
 
 /// The result of the last step of a check.
 #[derive(Debug)]
@@ -54,7 +54,7 @@ impl CheckFinding {
         Self::failed(cause.as_str(), ProviderSignal::Misconfigured, Some(cause.clone()))
     }
 
-    /// The check got no temporary credentials.
+    /// Temporary credentials, such as an OAuth token, could not be obtained.
     pub(super) fn without_credentials(error: &CredentialError) -> Self {
         match error.signal {
             signal @ ProviderSignal::Cooldown { .. } => Self { signal, ..Self::inconclusive(error.cause.as_str()) },
@@ -95,23 +95,25 @@ pub(super) fn reply_line(verdict: &Verdict) -> String {
 pub(super) fn without_secrets(text: &str, secrets: &[String]) -> String {
     let mut is_secret = vec![false; text.len()];
     for secret in secrets.iter().filter(|secret| !secret.is_empty()) {
-        let length = secret.len().min(RECOGNIZED_PART);
+        let length = secret.len().min(MIN_REDACTED_BYTES);
         for (start, part) in text.as_bytes().windows(length).enumerate() {
             if memchr::memmem::find(secret.as_bytes(), part).is_some() {
                 is_secret[start..start + length].fill(true);
             }
         }
     }
-    let (mut shown, mut is_hiding) = (String::new(), false);
+
+    let mut redacted = String::new();
+    let mut follows_secret = false;
     for (at, character) in text.char_indices() {
-        match (is_secret[at], is_hiding) {
-            (false, _) => shown.push(character),
-            (true, false) => shown.push_str("[secret]"),
-            (true, true) => {}
+        if !is_secret[at] {
+            redacted.push(character);
+        } else if !follows_secret {
+            redacted.push_str("[secret]");
         }
-        is_hiding = is_secret[at];
+        follows_secret = is_secret[at];
     }
-    shown
+    redacted
 }
 
 #[cfg(test)]

@@ -70,45 +70,53 @@ impl ConversionCache {
         }
     }
 
-    fn get(&self, can: &Capabilities) -> Option<Result<Form, ConversionError>> {
-        self.0.by_capabilities.lock().iter().find(|(known, _)| known == can).map(|(_, form)| form.clone())
+    fn get(&self, capabilities: &Capabilities) -> Option<Result<Form, ConversionError>> {
+        let forms = self.0.by_capabilities.lock();
+        let (_, form) = forms.iter().find(|(key, _)| key == capabilities)?;
+        Some(form.clone())
     }
 
-    async fn get_or_make(&self, message: &Arc<Message>, can: &Capabilities) -> Result<Form, ConversionError> {
-        if let Some(form) = self.get(can) {
+    async fn get_or_make(&self, message: &Arc<Message>, capabilities: &Capabilities) -> Result<Form, ConversionError> {
+        if let Some(form) = self.get(capabilities) {
             return form;
         }
         let message = self.0.source.get_or_init(|| message.clone());
         let is_large = message.email.content_bytes() > LARGE_BYTES;
         let make = {
-            let (forms, message, can) = (self.0.clone(), message.clone(), can.clone());
-            move || forms.make(&message, &can)
+            let (forms, message, capabilities) = (self.0.clone(), message.clone(), capabilities.clone());
+            move || forms.make(&message, &capabilities)
         };
         let form = blocking::run_if(is_large, make).await.unwrap_or(Err(ConversionError::Unreadable));
-        self.0.by_capabilities.lock().push((can.clone(), form.clone()));
+        self.0.by_capabilities.lock().push((capabilities.clone(), form.clone()));
         form
     }
 }
 
 impl Forms {
-    fn make(&self, message: &Arc<Message>, can: &Capabilities) -> Result<Form, ConversionError> {
-        if let Some(form) = repaired_original(message, can) {
+    fn make(&self, message: &Arc<Message>, capabilities: &Capabilities) -> Result<Form, ConversionError> {
+        if let Some(form) = repaired_original(message, capabilities) {
             return Ok(form);
         }
-        let convert = || {
-            let email = eml::convert(&message.email)?;
-            let repairs = email.converted().map(|converted| converted.repairs.clone()).unwrap_or_default();
-            Ok(Form::new(message, email, repairs))
-        };
-        let mut form = self.converted.get_or_init(convert).clone()?;
-        form.repairs.extend(can.originals.map(|_| Repair::Converted));
+
+        let mut form = self.converted.get_or_init(|| converted_form(message)).clone()?;
+        // Conversion counts as a repair only for a provider that normally gets the original.
+        if capabilities.originals.is_some() {
+            form.repairs.insert(Repair::Converted);
+        }
+
         let mut email = form.message.email.clone();
-        let repairs = adapt_to_limits(&mut email, can);
+        let repairs = adapt_to_limits(&mut email, capabilities);
         if repairs.is_empty() {
             return Ok(form);
         }
         Ok(Form::new(message, email, &form.repairs | &repairs))
     }
+}
+
+fn converted_form(message: &Message) -> Result<Form, ConversionError> {
+    let email = eml::convert(&message.email)?;
+    let repairs = email.converted().map(|converted| converted.repairs.clone()).unwrap_or_default();
+    Ok(Form::new(message, email, repairs))
 }
 
 impl Form {
@@ -120,13 +128,14 @@ impl Form {
 impl SendRequest {
     /// Replaces a MIME email with its form for a provider with these capabilities, and returns the repairs of that
     /// form. Every adapter calls this before it reads the email, and again if it learns that the server supports less.
-    pub(super) async fn choose_form(&mut self, can: &Capabilities) -> Result<Repairs, ConversionError> {
+    pub(super) async fn choose_form(&mut self, capabilities: &Capabilities) -> Result<Repairs, ConversionError> {
         let message = self.conversion.0.source.get().unwrap_or(&self.message).clone();
         let mut repairs = message.email.original().map(eml::repairs_at_intake).unwrap_or_default();
-        if may_need_conversion(&message.email, can) {
+        if may_need_conversion(&message.email, capabilities) {
             // Boxed, so that the futures of all other messages stay small.
-            let form = Box::pin(self.conversion.get_or_make(&message, can)).await?;
-            (self.message, self.mime) = (form.message, form.mime);
+            let form = Box::pin(self.conversion.get_or_make(&message, capabilities)).await?;
+            self.message = form.message;
+            self.mime = form.mime;
             repairs.extend(form.repairs);
         }
         Ok(repairs)
@@ -141,8 +150,8 @@ pub(super) fn with_repairs(mut outcome: Outcome, repairs: &Repairs) -> Outcome {
     let names: Vec<&str> = repairs.iter().map(|repair| repair.as_str()).collect();
     let note = format!("[repaired: {}]", names.join("; "));
     for (_, verdict) in outcome.verdicts.iter_mut().filter(|(_, verdict)| verdict.class == OutcomeClass::Accepted) {
-        let of_provider = one_line(&verdict.detail, Verdict::DETAIL_LIMIT.saturating_sub(note.len() + 1));
-        verdict.detail = one_line(format!("{of_provider} {note}").trim_start(), Verdict::DETAIL_LIMIT);
+        let provider_text = one_line(&verdict.detail, Verdict::DETAIL_LIMIT.saturating_sub(note.len() + 1));
+        verdict.detail = one_line(format!("{provider_text} {note}").trim_start(), Verdict::DETAIL_LIMIT);
     }
     outcome
 }
@@ -154,40 +163,49 @@ pub fn missing_for_all_providers<'a>(
     providers: impl Iterator<Item = &'a Capabilities> + Clone,
 ) -> Option<Vec<MissingCapability>> {
     let all: Vec<RecipientIndex> = email.recipients().map(|(recipient, _)| recipient).collect();
-    let missing = |can: &Capabilities, form: &Email| can.missing(form, &all, OtherRecipients::Refused);
-    if providers.clone().any(|can| !may_need_conversion(email, can) && missing(can, email).is_none()) {
-        return None;
+    let others = OtherRecipients::Refused;
+    for capabilities in providers.clone() {
+        if !may_need_conversion(email, capabilities) {
+            // Returns early if this provider lacks nothing.
+            capabilities.missing(email, &all, others)?;
+        }
     }
+
     let forms = Forms::default();
-    let missing_for_its_form = |can: &Capabilities| {
-        if !may_need_conversion(email, can) {
-            return missing(can, email);
+    let missing = providers.map(|capabilities| {
+        if !may_need_conversion(email, capabilities) {
+            return capabilities.missing(email, &all, others);
         }
         let message = Arc::new(Message::new(ClientId::new(""), OffsetDateTime::UNIX_EPOCH, email.clone()));
-        match forms.make(&message, can) {
-            Ok(form) => missing(can, &form.message.email),
+        match forms.make(&message, capabilities) {
+            Ok(form) => capabilities.missing(&form.message.email, &all, others),
             Err(error) => Some(error.into()),
         }
-    };
-    providers.map(missing_for_its_form).collect()
+    });
+    missing.collect()
 }
 
 /// Whether this is a MIME email whose original may need repair or conversion for the provider.
-pub(super) fn may_need_conversion(email: &Email, can: &Capabilities) -> bool {
-    let has_rules = can.repeated_headers != RepeatedHeaders::Any || can.attachments != AttachmentNames::Any;
-    email.original().is_some_and(|original| has_rules || can.originals.is_none_or(|max| original.requirement > max))
+pub(super) fn may_need_conversion(email: &Email, capabilities: &Capabilities) -> bool {
+    let Some(original) = email.original() else { return false };
+    let has_restrictions =
+        capabilities.repeated_headers != RepeatedHeaders::Any || capabilities.attachments != AttachmentNames::Any;
+    has_restrictions || capabilities.originals.is_none_or(|max| original.requirement > max)
 }
 
 /// The original with its headers repaired for the provider; `None` if the provider needs the converted form.
-fn repaired_original(message: &Message, can: &Capabilities) -> Option<Form> {
-    let (original, repairs) =
-        eml::repair_headers(&message.email, can.originals?, |name| can.repeated_headers.carries(name))?;
-    let takes_files = || eml::file_names(&original).iter().all(|name| can.attachments.take(name));
-    if can.attachments != AttachmentNames::Any && !takes_files() {
+fn repaired_original(message: &Message, capabilities: &Capabilities) -> Option<Form> {
+    let (original, repairs) = eml::repair_headers(&message.email, capabilities.originals?, |name| {
+        capabilities.repeated_headers.allows(name)
+    })?;
+    if capabilities.attachments != AttachmentNames::Any
+        && !eml::file_names(&original).iter().all(|name| capabilities.attachments.allows(name))
+    {
         return None;
     }
+
     let mut email = Email { origin: Origin::Mime(Box::new(original)), ..message.email.clone() };
     // The repair removed these addresses from the Reply-To header.
-    email.reply_to.retain(|mailbox| can.smtputf8 || mailbox.address.is_ascii());
+    email.reply_to.retain(|mailbox| capabilities.smtputf8 || mailbox.address.is_ascii());
     Some(Form::new(message, email, repairs))
 }

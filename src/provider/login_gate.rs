@@ -26,7 +26,7 @@ pub struct LoginGate {
 #[derive(Default)]
 struct GateState {
     /// Why the gate is closed; `None` while it is open.
-    closed_for: Option<String>,
+    closed_reason: Option<String>,
     accepted_at: Option<Instant>,
     /// How many refused logins have not been shared with other processes yet.
     unshared: u16,
@@ -43,12 +43,12 @@ pub(super) struct LoginAttempt<'a> {
 impl LoginGate {
     /// Whether the gate is closed, so that only a check may log in.
     pub fn is_closed(&self) -> bool {
-        self.state.lock().closed_for.is_some()
+        self.state.lock().closed_reason.is_some()
     }
 
     /// Closes the gate because other processes were refused.
     pub fn close(&self) {
-        self.state.lock().closed_for.get_or_insert_with(|| "the logins of other processes were refused".to_owned());
+        self.state.lock().closed_reason.get_or_insert_with(|| "the logins of other processes were refused".to_owned());
     }
 
     /// When a login was last accepted.
@@ -82,14 +82,14 @@ impl LoginGate {
 
     fn is_trusted(&self) -> bool {
         let state = self.state.lock();
-        state.closed_for.is_none() && state.accepted_at.is_some_and(|at| at.elapsed() < TRUSTED_FOR)
+        state.closed_reason.is_none() && state.accepted_at.is_some_and(|at| at.elapsed() < TRUSTED_FOR)
     }
 }
 
 impl LoginAttempt<'_> {
     /// Why this attempt must not log in; `None` if it may.
     pub(super) fn denial_reason(&self) -> Option<String> {
-        if self.is_retry { None } else { self.gate.state.lock().closed_for.clone() }
+        if self.is_retry { None } else { self.gate.state.lock().closed_reason.clone() }
     }
 
     /// Waits for the result of the login that goes first, or becomes that login.
@@ -97,20 +97,21 @@ impl LoginAttempt<'_> {
         let gate = self.gate;
         if self.turn.is_none() && !gate.is_trusted() {
             let turn = gate.turn.lock().await;
-            self.turn = (!gate.is_trusted()).then_some(turn);
+            // The login that went first may have been accepted meanwhile.
+            self.turn = if gate.is_trusted() { None } else { Some(turn) };
         }
     }
 
     pub(super) fn record_accepted(self) {
         let mut state = self.gate.state.lock();
-        state.closed_for = None;
+        state.closed_reason = None;
         state.accepted_at = Some(Instant::now());
     }
 
     /// Closes the gate. `reply` must contain no secret.
     pub(super) fn record_refused(self, reply: &str) {
         let mut state = self.gate.state.lock();
-        state.closed_for = Some(format!("the last login was refused with {reply}"));
+        state.closed_reason = Some(format!("the last login was refused with {reply}"));
         state.unshared = state.unshared.saturating_add(1);
     }
 }

@@ -42,10 +42,8 @@ use crate::{
 /// timeouts, finishes by the deadline and reports how far it got. Its future is dropped during a send only when the
 /// process stops and the shutdown timeout has expired.
 pub trait Provider: Send + Sync {
-    /// The provider's name in the settings.
     fn name(&self) -> &ProviderName;
 
-    /// The provider's limits and features.
     fn capabilities(&self) -> &Capabilities;
 
     /// Sends the message to `request.recipients` only.

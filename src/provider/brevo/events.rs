@@ -70,7 +70,7 @@ impl BrevoEvent {
             cause,
             // The field `id` identifies the webhook, not the event.
             deduplication_key: format!("{} {}", self.event, seconds.unwrap_or_default()),
-            message_id: self.custom.and_then(|text| Some(text.strip_prefix(OUR_ID)?.strip_prefix(':')?.to_owned())),
+            message_id: self.custom.as_deref().and_then(parse_our_id),
             provider_message_id: self.message_id.map(in_angle_brackets),
             at: seconds.and_then(unix_time),
             recipient: self.email,
@@ -93,4 +93,10 @@ impl BrevoEvent {
             _ => return None,
         })
     }
+}
+
+/// Reads our message ID from the value of the header `X-Mailin-custom`.
+fn parse_our_id(custom: &str) -> Option<String> {
+    let id = custom.strip_prefix(OUR_ID)?.strip_prefix(':')?;
+    Some(id.to_owned())
 }

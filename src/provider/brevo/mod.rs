@@ -25,10 +25,9 @@ use crate::{
 };
 
 /// How long Brevo remembers an idempotency key.
-const IDEMPOTENCY: Duration = Duration::from_secs(15 * 60);
+const IDEMPOTENCY_WINDOW: Duration = Duration::from_secs(15 * 60);
 
-/// The file extensions that Brevo accepts.
-const ALLOWED: &[&str] = &[
+const ALLOWED_EXTENSIONS: &[&str] = &[
     "xlsx", "xls", "ods", "docx", "docm", "doc", "csv", "pdf", "txt", "gif", "jpg", "jpeg", "png", "tif", "tiff",
     "rtf", "bmp", "cgm", "css", "shtml", "html", "htm", "zip", "xml", "ppt", "pptx", "tar", "ez", "ics", "mobi", "msg",
     "pub", "eps", "odt", "mp3", "m4a", "m4v", "wma", "ogg", "flac", "wav", "aif", "aifc", "aiff", "mp4", "mov", "avi",
@@ -54,7 +53,7 @@ impl Api for Brevo {
             separate_envelope: false,
             inline_images: false,
             empty_files: false,
-            attachments: AttachmentNames::Only(ALLOWED),
+            attachments: AttachmentNames::Only(ALLOWED_EXTENSIONS),
             max_name: Some(70),
             max_reply_to: Some(1),
             max_header: Some(4095),
@@ -65,7 +64,7 @@ impl Api for Brevo {
             without_subject: false,
             smtputf8: false,
             originals: None,
-            idempotency: Some(IDEMPOTENCY),
+            idempotency: Some(IDEMPOTENCY_WINDOW),
         }
     }
 
@@ -82,7 +81,7 @@ impl Api for Brevo {
             ("subject", email.subject.as_str().into()),
             ("textContent", email.text.as_deref().into()),
             ("htmlContent", email.html.as_deref().into()),
-            ("headers", headers_of(context, message)),
+            ("headers", custom_headers(context, message)),
             ("tags", email.tags.iter().map(String::as_str).collect()),
             ("attachment", attachments.into()),
         ]);
@@ -92,15 +91,15 @@ impl Api for Brevo {
     /// Classifies a response by Brevo's error codes.
     fn classify(&self, context: &RequestContext<'_>, response: &ApiResponse) -> Option<Classification> {
         let json = response.json().unwrap_or_default();
-        let field = |name: &str| json[name].as_str();
-        let message = field("message").unwrap_or_default();
-        let accepted = (200..300).contains(&response.status);
-        let classification = match field("code") {
+        let code = json["code"].as_str();
+        let message = json["message"].as_str().unwrap_or_default();
+        let is_success = (200..300).contains(&response.status);
+        let classification = match code {
             _ if response.status == 429 => {
                 let delay = response.retry_after().or_else(|| response.delay_in("x-sib-ratelimit-reset"));
                 Classification::new(OutcomeClass::Throttled).with_retry_after(delay)
             }
-            None if accepted => return Some(Classification::accepted(fields::id_of(&json["messageId"]))),
+            None if is_success => return Some(Classification::accepted(fields::id_of(&json["messageId"]))),
             None => return None,
             // The idempotency key was used before. Brevo does not say whether that request succeeded.
             Some("duplicate_parameter") => Classification::known_key(),
@@ -109,11 +108,11 @@ impl Api for Brevo {
             Some("permission_denied" | "account_under_validation") => {
                 Classification::misconfigured(HealthCause::ACCOUNT_BLOCKED)
             }
-            Some("invalid_parameter") => invalid(context, &message.to_lowercase()),
-            Some(_) if accepted => classify::server_error(context.unknown_outcome),
+            Some("invalid_parameter") => classify_invalid_parameter(context, &message.to_lowercase()),
+            Some(_) if is_success => classify::server_error(context.unknown_outcome),
             Some(_) => classify::by_status(context.unknown_outcome, response),
         };
-        Some(classification.with_text(field("code").and_then(|code| fields::plain_code(&code.into())), message))
+        Some(classification.with_text(code.and_then(|code| fields::plain_code(&code.into())), message))
     }
 
     /// Reads the account that the key belongs to. Brevo allows 100 such requests an hour.
@@ -121,19 +120,19 @@ impl Api for Brevo {
         self.0.get(&["v3", "account"])
     }
 
-    fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
+    fn classify_check(&self, response: &ApiResponse, default_finding: CheckFinding) -> CheckFinding {
         let json = response.json().unwrap_or_default();
         // Brevo's help pages give this text, but no code.
         let is_denied = json["message"].as_str().is_some_and(|text| text.starts_with("Access denied for resource"));
         if is_denied || json["code"] == "permission_denied" {
-            CheckFinding::inconclusive(usual.detail).with_note("the key may not read the account")
+            CheckFinding::inconclusive(default_finding.detail).with_note("the key may not read the account")
         } else if json["relay"]["enabled"] == false {
             CheckFinding::misconfigured(HealthCause::ACCOUNT_BLOCKED)
                 .with_note("transactional emails are not activated")
         } else if has_no_credits(&json) {
             CheckFinding::quota_used_up("the plan has no credits for emails")
         } else {
-            usual
+            default_finding
         }
     }
 
@@ -146,8 +145,8 @@ impl Api for Brevo {
 /// (<https://developers.brevo.com/reference/get-account>).
 fn has_no_credits(account: &Value) -> bool {
     let plans = account["plan"].as_array().into_iter().flatten();
-    let mut for_emails = plans.filter(|plan| plan["type"] != "sms").peekable();
-    for_emails.peek().is_some() && for_emails.all(|plan| plan["credits"].as_f64() == Some(0.0))
+    let mut email_plans = plans.filter(|plan| plan["type"] != "sms").peekable();
+    email_plans.peek().is_some() && email_plans.all(|plan| plan["credits"].as_f64() == Some(0.0))
 }
 
 fn mailbox(mailbox: &Mailbox) -> Value {
@@ -171,13 +170,13 @@ fn mailboxes<'a>(list: impl IntoIterator<Item = &'a Mailbox>) -> Value {
 
 /// Writes a `reply_to` mailbox, and drops its name if that is not ASCII. Brevo would send the name as raw bytes, and
 /// some mail servers refuse such an email.
-fn reply_to(one: &Mailbox) -> Value {
-    let name = one.name.clone().filter(|name| name.is_ascii());
-    mailbox(&Mailbox { name, address: one.address.clone() })
+fn reply_to(original: &Mailbox) -> Value {
+    let name = original.name.clone().filter(|name| name.is_ascii());
+    mailbox(&Mailbox { name, address: original.address.clone() })
 }
 
 /// The custom headers, our message id, which comes back in events, and the idempotency key.
-fn headers_of(context: &RequestContext<'_>, message: &Message) -> Value {
+fn custom_headers(context: &RequestContext<'_>, message: &Message) -> Value {
     let mut headers = fields::single_headers(&message.email);
     headers.insert("X-Mailin-custom".to_owned(), format!("{OUR_ID}:{}", message.id).into());
     headers.insert("idempotencyKey".to_owned(), context.key(message).to_string().into());
@@ -201,7 +200,7 @@ fn ascii_filename(name: &str) -> String {
 }
 
 /// Classifies an `invalid_parameter` error. Only its text names the parameter: "email is not valid in to".
-fn invalid(context: &RequestContext<'_>, message: &str) -> Classification {
+fn classify_invalid_parameter(context: &RequestContext<'_>, message: &str) -> Classification {
     if fields::mentions_a_limit(message) {
         return Classification::new(OutcomeClass::Declined);
     }

@@ -16,13 +16,13 @@ const MAX_FIXED_BYTES: usize = 128 * 1024;
 
 /// Whether the email has more than `limit` bytes in the provider's encoding. This is exact for MIME. For JSON it counts
 /// the subject, the bodies and the attachments; the adapter counts the other fields too.
-pub(super) fn exceeds(can: &Capabilities, email: &Email, offered: &[RecipientIndex], limit: u64) -> bool {
+pub(super) fn exceeds(capabilities: &Capabilities, email: &Email, offered: &[RecipientIndex], limit: u64) -> bool {
     if email.original().is_some() {
         return email.content_bytes() > limit;
     }
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-    let texts = || [Some(&email.subject), email.text.as_ref(), email.html.as_ref()].into_iter().flatten();
-    let text_bytes: usize = texts().map(String::len).sum();
+    let texts = [Some(&email.subject), email.text.as_ref(), email.html.as_ref()];
+    let text_bytes: usize = texts.into_iter().flatten().map(String::len).sum();
     let base64_bytes: usize = email.attachments.iter().map(|file| file.content.len().div_ceil(3) * 4).sum();
     if text_bytes + base64_bytes > limit {
         return true;
@@ -33,26 +33,33 @@ pub(super) fn exceeds(can: &Capabilities, email: &Email, offered: &[RecipientInd
     if max_bytes <= limit {
         return false;
     }
-    match can.encoding {
-        Encoding::Json => texts().map(|text| json_length(text)).sum::<usize>() + base64_bytes > limit,
-        Encoding::Mime => mime_length(can, email, offered) > limit,
+    match capabilities.encoding {
+        Encoding::Json => {
+            let json_bytes: usize = texts.into_iter().flatten().map(|text| json_length(text)).sum();
+            json_bytes + base64_bytes > limit
+        }
+        Encoding::Mime => mime_length(capabilities, email, offered) > limit,
     }
 }
 
 /// The length of a text in JSON (RFC 8259, section 7), without its quotation marks.
 fn json_length(text: &str) -> usize {
-    let length = |byte: u8| match byte {
+    text.bytes().map(escaped_length).sum()
+}
+
+fn escaped_length(byte: u8) -> usize {
+    match byte {
         b'"' | b'\\' | b'\x08' | b'\x0c' | b'\n' | b'\r' | b'\t' => 2,
         ..b' ' => MAX_TEXT_GROWTH,
         _ => 1,
-    };
-    text.bytes().map(length).sum()
+    }
 }
 
 /// Measures the email as MIME, with a placeholder ID and time, which do not change the length. Returns 0 if the email
 /// cannot be rendered; the adapter reports that error.
-fn mime_length(can: &Capabilities, email: &Email, offered: &[RecipientIndex]) -> usize {
+fn mime_length(capabilities: &Capabilities, email: &Email, offered: &[RecipientIndex]) -> usize {
     let message = Message::new(ClientId::new(""), OffsetDateTime::UNIX_EPOCH, email.clone());
-    let rendered = if can.separate_envelope { mime::render(&message) } else { mime::render_for(&message, offered) };
+    let rendered =
+        if capabilities.separate_envelope { mime::render(&message) } else { mime::render_for(&message, offered) };
     rendered.map_or(0, |mime| mime.len())
 }

@@ -46,19 +46,26 @@ impl StandardWebhooks {
 
     /// Verifies the request, and returns its ID.
     pub(in crate::provider) fn verify<'a>(&self, request: &EventRequest<'a>) -> Result<&'a str, EventRefusal> {
-        // Resend uses the older header names of Svix.
-        let header =
-            |name, older, missing| request.header(name).or(request.header(older)).ok_or(Unauthenticated(missing));
-        let id = header("webhook-id", "svix-id", "webhook-id: missing")?;
-        let timestamp = header("webhook-timestamp", "svix-timestamp", "webhook-timestamp: missing")?;
-        let signatures = header("webhook-signature", "svix-signature", "webhook-signature: missing")?;
-        let is_recent = |at: &i64| at.abs_diff(request.received_at.unix_timestamp()) <= TOLERANCE_SECONDS;
-        let Some(timestamp) = timestamp.parse().ok().filter(is_recent) else {
-            return Err(Unauthenticated("webhook-timestamp: not within 5 minutes of the server's time"));
+        let id = webhook_header(request, "webhook-id", "svix-id").ok_or(Unauthenticated("webhook-id: missing"))?;
+        let timestamp = webhook_header(request, "webhook-timestamp", "svix-timestamp")
+            .ok_or(Unauthenticated("webhook-timestamp: missing"))?;
+        let signatures = webhook_header(request, "webhook-signature", "svix-signature")
+            .ok_or(Unauthenticated("webhook-signature: missing"))?;
+
+        let now = request.received_at.unix_timestamp();
+        let timestamp = match timestamp.parse::<i64>() {
+            Ok(at) if at.abs_diff(now) <= TOLERANCE_SECONDS => at,
+            _ => return Err(Unauthenticated("webhook-timestamp: not within 5 minutes of the server's time")),
         };
+
         let is_signed = self.0.iter().any(|secret| secret.verifies(signatures, id, timestamp, request.body));
-        is_signed.then_some(id).ok_or(WRONG_SIGNATURE)
+        if is_signed { Ok(id) } else { Err(WRONG_SIGNATURE) }
     }
+}
+
+/// Reads a header by its standard name, or else by the older name of Svix, which Resend uses.
+fn webhook_header<'a>(request: &EventRequest<'a>, name: &str, svix_name: &str) -> Option<&'a str> {
+    request.header(name).or(request.header(svix_name))
 }
 
 /// Authenticates providers that do not sign their requests. The secret is the password of Basic authentication, or a
@@ -71,10 +78,12 @@ impl Passwords {
     }
 
     pub(in crate::provider) fn verify(&self, request: &EventRequest<'_>) -> Result<(), EventRefusal> {
-        let given = request.header("authorization").and_then(password);
-        let given = sha256::hash(given.ok_or(Unauthenticated("authorization: expected Basic or Bearer"))?);
-        let is_known = self.0.iter().any(|known| known[..].ct_eq(&given[..]).into());
-        is_known.then_some(()).ok_or(Unauthenticated("authorization: wrong password or token"))
+        let Some(secret) = request.header("authorization").and_then(password) else {
+            return Err(Unauthenticated("authorization: expected Basic or Bearer"));
+        };
+        let hash = sha256::hash(secret);
+        let is_valid = self.0.iter().any(|expected| expected[..].ct_eq(&hash[..]).into());
+        if is_valid { Ok(()) } else { Err(Unauthenticated("authorization: wrong password or token")) }
     }
 }
 

@@ -130,7 +130,7 @@ impl EventBatch {
         Self { ignored: 1, ..Self::default() }
     }
 
-    /// Adds the events of the request's `index` item.
+    /// Adds the events of the request's item at `index`.
     pub(in crate::provider) fn add(
         &mut self,
         request: &EventRequest<'_>,
@@ -138,7 +138,9 @@ impl EventBatch {
         events: impl IntoIterator<Item = RawEvent>,
     ) {
         let mut events = events.into_iter().peekable();
-        self.ignored += usize::from(events.peek().is_none());
+        if events.peek().is_none() {
+            self.ignored += 1;
+        }
         for event in events {
             match event.parse(request) {
                 Ok(event) => self.events.push(event),
@@ -157,19 +159,25 @@ impl EventBatch {
 
 impl RawEvent {
     fn parse(self, request: &EventRequest<'_>) -> Result<IncomingEvent, String> {
-        let recipient = self.recipient.as_deref().filter(|text| !text.is_empty()).map(address).transpose()?;
-        let (code, detail) = (self.code.unwrap_or_default(), self.detail.unwrap_or_default());
+        let recipient = match self.recipient.as_deref() {
+            None | Some("") => None,
+            Some(text) => Some(address(text)?),
+        };
+        let code = self.code.unwrap_or_default();
+        let detail = self.detail.unwrap_or_default();
         let status = SmtpStatus::find(&code, &detail);
         let (kind, bounce) = match self.kind {
             Reported::Delivered => (DeliveryEventKind::Delivered, None),
             Reported::Delayed => (DeliveryEventKind::Delayed, None),
-            Reported::UnclassifiedBounce(given) => {
-                (DeliveryEventKind::Bounced, Some(bounce_reason::classify(given, status, &detail, recipient.as_ref())))
-            }
+            Reported::UnclassifiedBounce(category) => (
+                DeliveryEventKind::Bounced,
+                Some(bounce_reason::classify(category, status, &detail, recipient.as_ref())),
+            ),
             Reported::ClassifiedBounce(bounce) => (DeliveryEventKind::Bounced, Some(bounce)),
             Reported::Complained => (DeliveryEventKind::Complained, None),
             Reported::Unsubscribed => (DeliveryEventKind::Unsubscribed, None),
         };
+
         let is_about_mailbox = bounce
             .is_some_and(|bounce| matches!(bounce.reason, BounceReason::NoSuchAddress | BounceReason::MailboxFull));
         let cause = match self.cause {
@@ -177,7 +185,9 @@ impl RawEvent {
             CauseSource::Stated(cause) => Some(cause),
             CauseSource::Reply | CauseSource::Never => None,
         };
-        let (at, provider) = (self.at.unwrap_or(request.received_at), request.provider.clone());
+
+        let at = self.at.unwrap_or(request.received_at);
+        let provider = request.provider.clone();
         let code = status.text().unwrap_or(code);
         Ok(IncomingEvent {
             event: DeliveryEvent { kind, bounce, cause, at, recipient, provider, code, detail },

@@ -12,7 +12,7 @@ use self::{
     names::{NamedAddress, is_host, mailboxes, names_another_domain},
     phrases::{
         ABSENT, ABSENT_WORDS, ADDRESS_WORDS, AMBIGUOUS, BLOCKED, FILLERS, FULL, GAVE_UP, GENERAL_WORDS, NOT_IN_USE,
-        OTHER_THINGS, PROBABLY_FULL, UNCERTAIN, UNKNOWN_DOMAIN, UNKNOWN_MAILBOX, UNROUTABLE,
+        OTHER_SUBJECTS, PROBABLY_FULL, UNCERTAIN, UNKNOWN_DOMAIN, UNKNOWN_MAILBOX, UNROUTABLE,
     },
 };
 use super::reply_text::{RefusedStep, SmtpStatus, beginning, quoted_reply, without_introduction, words};
@@ -36,12 +36,13 @@ pub(crate) fn bounce_of_reply(code: &str, reply: &str, recipient: Option<&EmailA
 /// Whether our provider's refusal says that the mailbox does not exist. The rules for a bounce apply, but a domain or a
 /// route that is not found does not count: a relay with broken DNS says that about every address.
 pub(crate) fn is_unknown_address(code: &str, reply: &str, recipient: Option<&EmailAddress>) -> bool {
-    let (status, unknown) = (SmtpStatus::find(code, reply), Bounce { permanent: true, reason: NoSuchAddress });
+    let status = SmtpStatus::find(code, reply);
     let evidence = Evidence::new(status, reply, recipient);
     let is_about_mailbox =
-        evidence.states(UNKNOWN_MAILBOX) || evidence.code == Some((1, 1)) && !evidence.is_about_domain();
-    let is_about_route = has_any(&evidence.text, UNKNOWN_DOMAIN) || has_any(&evidence.text, UNROUTABLE);
-    status.has_class(5) && is_about_mailbox && !is_about_route && bounce_of_reply(code, reply, recipient) == unknown
+        evidence.states(UNKNOWN_MAILBOX) || (evidence.code == Some((1, 1)) && !evidence.is_about_domain());
+    let is_about_route = evidence.mentions(UNKNOWN_DOMAIN) || evidence.mentions(UNROUTABLE);
+    let hard_bounce = Bounce { permanent: true, reason: NoSuchAddress };
+    status.has_class(5) && is_about_mailbox && !is_about_route && bounce_of_reply(code, reply, recipient) == hard_bounce
 }
 
 /// Whether the text is a server's reply that shows a success, a temporary failure, or a reason other than an unknown
@@ -52,7 +53,7 @@ pub(crate) fn names_another_cause(code: &str, reply: &str, recipient: Option<&Em
     let is_another = evidence.named_address == NamedAddress::Other
         || evidence.reason().is_some_and(|reason| reason != NoSuchAddress);
     let is_reply = status != SmtpStatus::default() || code.parse::<u16>().is_ok();
-    status.has_class(2) || status.has_class(4) || is_reply && is_another
+    status.has_class(2) || status.has_class(4) || (is_reply && is_another)
 }
 
 /// The bounce reason that a text gives, regardless of which address it names.
@@ -60,23 +61,22 @@ pub(super) fn reason_in(text: &str) -> Option<BounceReason> {
     Evidence::new(SmtpStatus::find("", text), text, None).reason()
 }
 
-/// Whether the text gives a reason.
 pub(super) fn gives_reason(text: &str) -> bool {
     reason_in(text).is_some()
 }
 
 /// Combines the provider's category with the reply.
-pub(super) fn classify(given: Bounce, status: SmtpStatus, reply: &str, recipient: Option<&EmailAddress>) -> Bounce {
+pub(super) fn classify(category: Bounce, status: SmtpStatus, reply: &str, recipient: Option<&EmailAddress>) -> Bounce {
     let evidence = Evidence::new(status, reply, recipient);
-    let reason = match (evidence.reason(), given.reason) {
-        (Some(NoSuchAddress | Other), MailboxFull | Blocked | Content) => given.reason,
+    let reason = match (evidence.reason(), category.reason) {
+        (Some(NoSuchAddress | Other), MailboxFull | Blocked | Content) => category.reason,
         (Some(reason), _) => reason,
         // Providers call many refusals a hard bounce.
         (None, NoSuchAddress) if !evidence.gives_no_reason() => Other,
         (None, reason) => reason,
     };
     let is_uncertain = reason == NoSuchAddress && evidence.named_address == NamedAddress::Other;
-    Bounce { permanent: given.permanent && !status.has_class(4), reason: if is_uncertain { Other } else { reason } }
+    Bounce { permanent: category.permanent && !status.has_class(4), reason: if is_uncertain { Other } else { reason } }
 }
 
 /// The parts of a reply that the rules examine.
@@ -95,11 +95,15 @@ struct Evidence {
 
 impl Evidence {
     fn new(status: SmtpStatus, whole: &str, recipient: Option<&EmailAddress>) -> Self {
-        let (unintroduced, quoted) = (without_introduction(whole), quoted_reply(whole));
+        let unintroduced = without_introduction(whole);
+        let quoted = quoted_reply(whole);
         let domain = recipient.map(names::domain).unwrap_or_default();
         let text = plain_words(unintroduced, &domain);
-        let reply =
-            Some(plain_words(quoted, &domain)).filter(|reply| !reply.is_empty()).unwrap_or_else(|| text.clone());
+        let mut reply = plain_words(quoted, &domain);
+        if reply.is_empty() {
+            reply.clone_from(&text);
+        }
+
         let mut evidence = Self {
             code: status.subject_and_detail(),
             text,
@@ -117,87 +121,98 @@ impl Evidence {
     /// Whether the reply may be about a missing domain or host rather than a missing mailbox.
     fn is_about_domain(&self) -> bool {
         let names_no_mailbox = self.named_address == NamedAddress::Unknown && has(&self.reply, "exist");
-        let says_so = has_any(&self.text, UNKNOWN_DOMAIN) || has_any(&self.reply, &["domain", "host"]);
-        (says_so || names_no_mailbox || self.code == Some((1, 2)))
+        let mentions_domain = has_any(&self.text, UNKNOWN_DOMAIN) || has_any(&self.reply, &["domain", "host"]);
+        (mentions_domain || names_no_mailbox || self.code == Some((1, 2)))
             && !self.states(UNKNOWN_MAILBOX)
             && !self.states(UNROUTABLE)
     }
 
-    /// Whether the text has one of these phrases, and no word in it or after it changes its meaning.
+    /// Whether the text has one of these phrases.
+    fn mentions(&self, phrases: &[&str]) -> bool {
+        has_any(&self.text, phrases)
+    }
+
+    /// Like [`Self::mentions`], but no word inside the phrase or after it may change its meaning.
     fn states(&self, phrases: &[&str]) -> bool {
-        let is_filler = |word: &str| {
-            is_among(word, FILLERS)
-                || self.mailboxes.iter().any(|name| name == word.trim_matches(['\'', '"', '(', ')']))
-        };
-        let is_end = |phrase: &str, rest: &str| {
-            let is_plural = rest.starts_with('s') && !phrase.ends_with("exist");
-            let next = rest.strip_prefix(' ').and_then(|rest| words(rest).next());
-            !is_plural && !next.is_some_and(|word| is_among(word, OTHER_THINGS))
-        };
-        let is_stated = |phrase: &&str| {
-            if phrase.contains('*') {
-                return has(&self.text, phrase);
+        phrases.iter().any(|phrase| self.states_phrase(phrase))
+    }
+
+    fn states_phrase(&self, phrase: &str) -> bool {
+        if phrase.contains('*') {
+            return has(&self.text, phrase);
+        }
+
+        let (first, last) = phrase.split_once(" _ ").unwrap_or((phrase, ""));
+        self.text.match_indices(first).any(|(at, _)| {
+            let rest = &self.text[at + first.len()..];
+            if last.is_empty() {
+                return ends_phrase(phrase, rest);
             }
-            let (first, last) = phrase.split_once(" _ ").unwrap_or((phrase, ""));
-            self.text.match_indices(first).any(|(at, _)| {
-                let rest = &self.text[at + first.len()..];
-                if last.is_empty() {
-                    return is_end(phrase, rest);
-                }
-                let rest = rest.trim_start();
-                let after_filler = rest.split_once(' ').filter(|(word, _)| is_filler(word)).map(|(_, rest)| rest);
-                [Some(rest), after_filler]
-                    .into_iter()
-                    .filter_map(|rest| rest?.strip_prefix(last))
-                    .any(|rest| is_end(phrase, rest))
-            })
-        };
-        phrases.iter().any(is_stated)
+
+            let rest = rest.trim_start();
+            [Some(rest), self.skip_filler(rest)]
+                .into_iter()
+                .filter_map(|rest| rest?.strip_prefix(last))
+                .any(|rest| ends_phrase(phrase, rest))
+        })
+    }
+
+    /// Returns the text after its first word, if that word is one of `FILLERS` or a mailbox name.
+    fn skip_filler<'a>(&self, text: &'a str) -> Option<&'a str> {
+        let (word, rest) = text.split_once(' ')?;
+        let unquoted = word.trim_matches(['\'', '"', '(', ')']);
+        let is_filler = is_among(word, FILLERS) || self.mailboxes.iter().any(|name| name == unquoted);
+        is_filler.then_some(rest)
     }
 
     /// The first matching rule wins. The text outranks the code, since some servers give 5.1.1 for every refusal.
     fn reason(&self) -> Option<BounceReason> {
-        let says = |phrases| has_any(&self.text, phrases);
-        if self.code == Some((2, 2)) || says(FULL) {
+        if self.code == Some((2, 2)) || self.mentions(FULL) {
             return Some(MailboxFull);
         }
-        of_topic(None, &self.text).or_else(|| of_topic(self.code, "")).or_else(|| match self.code {
+        if let Some(reason) = reason_unrelated_to_recipient(None, &self.text) {
+            return Some(reason);
+        }
+        if let Some(reason) = reason_unrelated_to_recipient(self.code, "") {
+            return Some(reason);
+        }
+
+        match self.code {
             _ if self.step == Some(RefusedStep::Sender) => Some(Blocked),
-            _ if says(PROBABLY_FULL) => Some(MailboxFull),
+            _ if self.mentions(PROBABLY_FULL) => Some(MailboxFull),
             // Exchange Online.
-            Some((4, 1)) if self.says_nothing_but("recipient address rejected: access denied") => Some(NoSuchAddress),
+            Some((4, 1)) if self.has_only_phrase("recipient address rejected: access denied") => Some(NoSuchAddress),
             Some((4, 1)) if self.rejects_all_recipients() => Some(NoSuchAddress),
-            _ if says(NOT_IN_USE) || says(GAVE_UP) => Some(Other),
-            _ if says(BLOCKED) => Some(Blocked),
-            _ if says(UNCERTAIN) => Some(Other),
+            _ if self.mentions(NOT_IN_USE) || self.mentions(GAVE_UP) => Some(Other),
+            _ if self.mentions(BLOCKED) => Some(Blocked),
+            _ if self.mentions(UNCERTAIN) => Some(Other),
             _ if self.states(UNKNOWN_MAILBOX) || self.states(UNROUTABLE) => Some(NoSuchAddress),
             Some((7, _)) => Some(Blocked),
             _ if self.states(UNKNOWN_DOMAIN) => Some(NoSuchAddress),
             // Bad mailbox, system or syntax; mailbox has moved (RFC 3463); null MX (RFC 7505).
-            Some((1, 1 | 2 | 3 | 6 | 10)) if self.speaks_of_an_address() && says(ABSENT) => Some(NoSuchAddress),
+            Some((1, 1 | 2 | 3 | 6 | 10)) if self.mentions_address() && self.mentions(ABSENT) => Some(NoSuchAddress),
             Some((1, 1 | 2 | 3 | 6 | 10)) if self.has_only(&[GENERAL_WORDS, ABSENT_WORDS]) => Some(NoSuchAddress),
             // IronPort, Outlook.com and Amazon SES.
-            Some((1, 0)) if self.says_nothing_but("address rejected") => Some(NoSuchAddress),
-            Some((5, 0)) if self.says_nothing_but("mailbox unavailable") => Some(NoSuchAddress),
+            Some((1, 0)) if self.has_only_phrase("address rejected") => Some(NoSuchAddress),
+            Some((5, 0)) if self.has_only_phrase("mailbox unavailable") => Some(NoSuchAddress),
             Some((4, 4)) if has(&self.text, "invalid domain") => Some(NoSuchAddress),
             Some((2 | 3, _)) => Some(Other),
             // "<anna@example.org> does not exist".
             _ if self.named_address == NamedAddress::Recipient
-                && says(ABSENT)
+                && self.mentions(ABSENT)
                 && self.has_only(&[GENERAL_WORDS, ABSENT_WORDS]) =>
             {
                 Some(NoSuchAddress)
             }
             _ => None,
-        })
+        }
     }
 
     /// Whether the text has a word for an address, and uses no such word in another term such as "recipient count".
-    fn speaks_of_an_address(&self) -> bool {
-        let all: Vec<&str> = self.text.split(' ').collect();
-        let is_other_thing = |word: &str| words(word).next().is_some_and(|word| is_among(word, OTHER_THINGS));
-        has_any(&self.text, ADDRESS_WORDS)
-            && !all.windows(2).any(|two| ADDRESS_WORDS.contains(&two[0]) && is_other_thing(two[1]))
+    fn mentions_address(&self) -> bool {
+        let tokens: Vec<&str> = self.text.split(' ').collect();
+        self.mentions(ADDRESS_WORDS)
+            && !tokens.windows(2).any(|pair| ADDRESS_WORDS.contains(&pair[0]) && starts_with_other_subject(pair[1]))
     }
 
     /// Exchange Online may look the recipients up only after the content. It then names none of them.
@@ -207,24 +222,35 @@ impl Evidence {
     }
 
     fn gives_no_reason(&self) -> bool {
-        self.reply.is_empty() || has_any(&self.reply, AMBIGUOUS) && self.has_only(&[GENERAL_WORDS])
+        self.reply.is_empty() || (has_any(&self.reply, AMBIGUOUS) && self.has_only(&[GENERAL_WORDS]))
     }
 
     /// Whether the reply has this phrase, and no other word that may give a reason.
-    fn says_nothing_but(&self, phrase: &str) -> bool {
+    fn has_only_phrase(&self, phrase: &str) -> bool {
         self.reply.contains(phrase) && self.has_only(&[GENERAL_WORDS, &phrase.replace(':', "")])
     }
 
     /// Whether each word of the reply is in one of these lists. Short words and IDs (words with digits) are ignored.
     fn has_only(&self, lists: &[&str]) -> bool {
-        let is_listed = |word: &str| word.len() < 3 || lists.iter().any(|list| is_among(word, list));
-        let words = words(&self.reply).filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
-        words.flat_map(|word| word.split(|c: char| !c.is_alphabetic())).all(is_listed)
+        let without_ids = words(&self.reply).filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
+        let mut parts = without_ids.flat_map(|word| word.split(|c: char| !c.is_alphabetic()));
+        parts.all(|word| word.len() < 3 || is_in_any(word, lists))
     }
 }
 
+/// Whether the text after a phrase leaves its meaning as it is. A plural or a further noun changes it: "invalid
+/// recipients", "invalid mailbox format".
+fn ends_phrase(phrase: &str, rest: &str) -> bool {
+    let is_plural = rest.starts_with('s') && !phrase.ends_with("exist");
+    !is_plural && !rest.strip_prefix(' ').is_some_and(starts_with_other_subject)
+}
+
+fn starts_with_other_subject(text: &str) -> bool {
+    words(text).next().is_some_and(|word| is_among(word, OTHER_SUBJECTS))
+}
+
 /// Finds a reason that is unrelated to the recipient, using the rules of the SMTP adapter.
-fn of_topic(enhanced: Option<(u16, u16)>, text: &str) -> Option<BounceReason> {
+fn reason_unrelated_to_recipient(enhanced: Option<(u16, u16)>, text: &str) -> Option<BounceReason> {
     match RefusalReason::of(&Reply { code: 550, enhanced, lines: vec![text.to_owned()] })? {
         RefusalReason::Size | RefusalReason::Content | RefusalReason::Form => Some(Content),
         RefusalReason::Recipient | RefusalReason::SomeAccount | RefusalReason::Outage => None,
@@ -245,17 +271,32 @@ fn of_topic(enhanced: Option<(u16, u16)>, text: &str) -> Option<BounceReason> {
 fn plain_words(text: &str, domain: &str) -> String {
     // Sendmail joins the address and the reason with dots.
     let text = text.to_lowercase().replace("...", " ").replace('<', " <").replace('>', "> ");
-    let is_address =
-        |word: &str| word.contains('@') || word.contains("://") || word.starts_with('<') && word.ends_with('>');
-    let is_code = |word: &str| word.chars().all(|c| c.is_ascii_digit() || "#.-:".contains(c));
-    let own = text.split_whitespace().filter(|word| !is_address(word)).map(|word| word.trim_matches(['<', '>']));
-    own.filter(|word| !is_code(word) && !words(word).any(|word| word == domain || is_host(word)))
-        .collect::<Vec<_>>()
-        .join(" ")
+
+    let mut plain = Vec::new();
+    for token in text.split_whitespace() {
+        if is_address_or_link(token) {
+            continue;
+        }
+        let token = token.trim_matches(['<', '>']);
+        let is_code = token.chars().all(|c| c.is_ascii_digit() || "#.-:".contains(c));
+        if !is_code && !words(token).any(|word| word == domain || is_host(word)) {
+            plain.push(token);
+        }
+    }
+    plain.join(" ")
 }
 
+fn is_address_or_link(token: &str) -> bool {
+    token.contains('@') || token.contains("://") || (token.starts_with('<') && token.ends_with('>'))
+}
+
+/// Whether the word is in a list of words separated by spaces.
 fn is_among(word: &str, list: &str) -> bool {
-    list.split(' ').any(|own| own == word)
+    list.split(' ').any(|entry| entry == word)
+}
+
+fn is_in_any(word: &str, lists: &[&str]) -> bool {
+    lists.iter().any(|list| is_among(word, list))
 }
 
 fn has_any(text: &str, phrases: &[&str]) -> bool {

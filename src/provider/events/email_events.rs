@@ -10,13 +10,13 @@ use super::{
     EventRequest,
     batch::{CauseSource, EventBatch, RawEvent, Reported, address},
     bounce_reason::{gives_reason, reason_in},
-    notice::{BounceText, Explanation},
+    bounce_text::{BounceText, Explanation},
     reply_text::{SmtpStatus, addresses},
     report_email::{Fields, MAX_RECIPIENTS, ReportEmail},
 };
 use crate::{
     delivery::{Bounce, BounceReason},
-    message::MessageId,
+    message::{EmailAddress, MessageId},
     provider::smtp::refusal_reason::has,
 };
 
@@ -53,17 +53,19 @@ fn events(email: &ReportEmail, id: MessageId) -> Vec<RawEvent> {
     if let Some(complaint) = complaint(email, &event) {
         return vec![complaint];
     }
-    let notice = BounceText::new(&email.notice, &own_addresses(email));
+
+    let text = BounceText::new(&email.text, &sender_addresses(email));
     let is_from_server = is_from_server(email);
-    // Some servers write the fields of a report into the notice.
-    let in_notice = if is_from_server { Fields::groups(&email.notice) } else { Vec::new() };
-    let groups = if email.delivery_status.is_empty() { &in_notice } else { &email.delivery_status };
+    // Some servers write the fields of a report into the human-readable text.
+    let in_text = if is_from_server { Fields::groups(&email.text) } else { Vec::new() };
+    let groups = if email.delivery_status.is_empty() { &in_text } else { &email.delivery_status };
     let statuses: Vec<RecipientStatus<'_>> = groups.iter().filter_map(RecipientStatus::read).collect();
     if !statuses.is_empty() {
-        let explanations = notice.explain(&statuses.iter().map(|status| status.last.clone()).collect());
+        let final_recipients = statuses.iter().map(|status| status.final_recipient.clone()).collect();
+        let explanations = text.explain(&final_recipients);
         return statuses.iter().filter_map(|status| status.event(&explanations, &event)).collect();
     }
-    if is_from_server { free_text(email, &notice, &event) } else { Vec::new() }
+    if is_from_server { free_text_events(email, &text, &event) } else { Vec::new() }
 }
 
 fn complaint(email: &ReportEmail, event: &RawEvent) -> Option<RawEvent> {
@@ -92,7 +94,7 @@ fn is_from_server(email: &ReportEmail) -> bool {
 }
 
 /// The sender and the return path of our email.
-fn own_addresses(email: &ReportEmail) -> HashSet<String> {
+fn sender_addresses(email: &ReportEmail) -> HashSet<String> {
     let returned = ["from", "return-path"].map(|name| email.returned.get(name));
     returned.into_iter().chain([email.headers.get("to")]).flatten().flat_map(addresses).collect()
 }
@@ -108,33 +110,36 @@ struct RecipientStatus<'a> {
     /// The address that we sent the email to.
     recipient: String,
     /// The final recipient, after any forwarding. The server's reply is about this address.
-    last: String,
+    final_recipient: String,
     is_forwarded: bool,
 }
 
 impl<'a> RecipientStatus<'a> {
     fn read(fields: &'a Fields) -> Option<Self> {
-        let named = |name| address(&unescape(fields.without_type(name)?)).ok();
-        let (original, last) = (named("original-recipient"), named("final-recipient"));
+        let final_recipient = address_in(fields, "final-recipient");
+        let mut original = address_in(fields, "original-recipient");
         // Some servers leave the address in the encoding of the ORCPT parameter (RFC 3461, section 4).
-        let as_xtext = last.as_ref().map(|last| last.as_str().replace('+', "+2B").replace('=', "+3D"));
-        let original =
-            original.filter(|original| !as_xtext.is_some_and(|last| last.eq_ignore_ascii_case(original.as_str())));
-        let recipient = original.as_ref().or(last.as_ref())?;
-        let key = last.as_ref().unwrap_or(recipient).key();
+        if let Some(final_recipient) = &final_recipient {
+            let as_xtext = final_recipient.as_str().replace('+', "+2B").replace('=', "+3D");
+            original.take_if(|original| as_xtext.eq_ignore_ascii_case(original.as_str()));
+        }
+
+        let recipient = original.as_ref().or(final_recipient.as_ref())?;
+        let key = final_recipient.as_ref().unwrap_or(recipient).key();
         // A final recipient that is not an address is a program or a file.
-        let is_unreadable = last.is_none() && fields.get("final-recipient").is_some();
+        let is_unreadable = final_recipient.is_none() && fields.get("final-recipient").is_some();
         Some(Self {
             fields,
             action: fields.keyword("action")?,
             recipient: recipient.as_str().to_ascii_lowercase(),
             is_forwarded: is_unreadable || key != recipient.key(),
-            last: key,
+            final_recipient: key,
         })
     }
 
     fn event(&self, explanations: &HashMap<String, Explanation>, event: &RawEvent) -> Option<RawEvent> {
-        let (status, explanation) = (self.fields.keyword("status").unwrap_or_default(), explanations.get(&self.last));
+        let status = self.fields.keyword("status").unwrap_or_default();
+        let explanation = explanations.get(&self.final_recipient);
         let reply = self.reply(explanation);
         let has_status = status.starts_with(['4', '5']);
         let permanent = if has_status { status.starts_with('5') } else { is_permanent(reply.unwrap_or_default()) };
@@ -156,14 +161,25 @@ impl<'a> RecipientStatus<'a> {
         })
     }
 
-    /// Finds the server's reply: in a diagnostic field, or else in the notice, or else in the comment after the status.
+    /// Finds the server's reply: in a diagnostic field, or else in the text, or else in the comment after the status.
     fn reply<'b>(&'b self, explanation: Option<&'b Explanation>) -> Option<&'b str> {
         let diagnostic = self.fields.without_type("diagnostic-code");
-        let in_notice = || explanation.filter(|explanation| explanation.is_clear).map(|clear| clear.text.as_str());
-        let comment = || Some(self.fields.get("status")?.split_once(' ')?.1).filter(|text| gives_reason(text));
-        let in_fields =
-            diagnostic.into_iter().chain(self.supplementary_reply()).find(|text| text.contains(char::is_alphabetic));
-        in_fields.or_else(in_notice).or_else(comment).or(diagnostic)
+        let mut in_fields = diagnostic.into_iter().chain(self.supplementary_reply());
+        if let Some(reply) = in_fields.find(|text| text.contains(char::is_alphabetic)) {
+            return Some(reply);
+        }
+        if let Some(explanation) = explanation
+            && explanation.is_clear
+        {
+            return Some(explanation.text.as_str());
+        }
+        self.status_comment().or(diagnostic)
+    }
+
+    /// The comment after the status code, if it gives a reason.
+    fn status_comment(&self) -> Option<&'a str> {
+        let (_, comment) = self.fields.get("status")?.split_once(' ')?;
+        gives_reason(comment).then_some(comment)
     }
 
     /// Exchange has a field of its own for the reply: `<mx.example.org #5.1.1 smtp;550 5.1.1 User unknown>`.
@@ -174,24 +190,36 @@ impl<'a> RecipientStatus<'a> {
     }
 }
 
+fn address_in(fields: &Fields, name: &'static str) -> Option<EmailAddress> {
+    let value = fields.without_type(name)?;
+    address(&unescape(value)).ok()
+}
+
 /// Reads a bounce or a delay warning that has no status fields. If it names no address, it is stored for the message's
 /// only recipient but suppresses nobody: it may be about a member of an alias or a list, mentioned only by name.
-fn free_text(email: &ReportEmail, notice: &BounceText<'_>, event: &RawEvent) -> Vec<RawEvent> {
+fn free_text_events(email: &ReportEmail, text: &BounceText<'_>, event: &RawEvent) -> Vec<RawEvent> {
     let listed: HashSet<String> =
         email.headers.all("x-failed-recipients").flat_map(addresses).take(MAX_RECIPIENTS).collect();
-    let is_delay = listed.is_empty() && notice.is_delay();
-    if listed.is_empty() && !is_delay && !notice.is_failure() {
+    let is_delay = listed.is_empty() && text.is_delay();
+    if listed.is_empty() && !is_delay && !text.is_failure() {
         return Vec::new();
     }
-    let failed = if listed.is_empty() { notice.recipients() } else { listed };
-    let mut explained: Vec<_> = notice.explain(&failed).into_iter().map(|(to, why)| (Some(to), why)).collect();
-    explained.extend(failed.is_empty().then(|| (None, notice.explain_whole())));
+    let failed = if listed.is_empty() { text.recipients() } else { listed };
+    let mut explained = Vec::new();
+    for (recipient, explanation) in text.explain(&failed) {
+        explained.push((Some(recipient), explanation));
+    }
+    if failed.is_empty() {
+        explained.push((None, text.explain_whole()));
+    }
     explained.sort_by(|(one, _), (other, _)| one.cmp(other));
+
     let events = explained.into_iter().map(|(named, explanation)| {
         let permanent = !is_delay && is_permanent(&explanation.text);
-        let is_unknown = || reason_in(&explanation.text) == Some(BounceReason::NoSuchAddress);
-        // An address in a notice that names no recipient is our own.
-        let is_about_another = named.is_none() && (addresses(&explanation.text).next().is_some() || is_unknown());
+        // If the text names no recipient, an address in it is our own.
+        let is_about_another = named.is_none()
+            && (addresses(&explanation.text).next().is_some()
+                || reason_in(&explanation.text) == Some(BounceReason::NoSuchAddress));
         let kind = if is_delay { Reported::Delayed } else { bounce(permanent, is_about_another, Some(&explanation)) };
         RawEvent {
             kind,
@@ -206,14 +234,13 @@ fn free_text(email: &ReportEmail, notice: &BounceText<'_>, event: &RawEvent) -> 
 }
 
 fn bounce(permanent: bool, is_about_another: bool, explanation: Option<&Explanation>) -> Reported {
-    let bounce = |reason| Bounce { permanent, reason };
     if is_about_another || explanation.is_some_and(|explanation| explanation.forwarded_by.is_some()) {
         // The reply is about an address that our recipient forwards to, perhaps one of several.
-        Reported::ClassifiedBounce(bounce(BounceReason::Other))
+        Reported::ClassifiedBounce(Bounce { permanent, reason: BounceReason::Other })
     } else if explanation.is_some_and(|explanation| explanation.refuses_sender) {
-        Reported::UnclassifiedBounce(bounce(BounceReason::Blocked))
+        Reported::UnclassifiedBounce(Bounce { permanent, reason: BounceReason::Blocked })
     } else {
-        Reported::UnclassifiedBounce(bounce(BounceReason::Other))
+        Reported::UnclassifiedBounce(Bounce { permanent, reason: BounceReason::Other })
     }
 }
 

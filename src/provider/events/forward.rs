@@ -50,15 +50,20 @@ impl BounceForwarder {
             let cause = failure.signal().1.map(|cause| format!(": {cause}")).unwrap_or_default();
             ForwardError(format!("the service cannot be reached{cause}"))
         })?;
+
         let answer = response.json().unwrap_or_default();
-        answer["accepted"].as_u64().filter(|_| response.status == 200).ok_or_else(|| {
-            let error = answer["error"].as_str().unwrap_or("not an answer of the listener on events.listen");
-            ForwardError(format!("HTTP status {}: {error}", response.status))
-        })
+        if response.status == 200
+            && let Some(accepted) = answer["accepted"].as_u64()
+        {
+            return Ok(accepted);
+        }
+        let error = answer["error"].as_str().unwrap_or("not an answer of the listener on events.listen");
+        Err(ForwardError(format!("HTTP status {}: {error}", response.status)))
     }
 
     fn headers(&self, email: &[u8]) -> HeaderMap {
-        let (id, now) = (format!("bounce_{:032x}", rand::random::<u128>()), OffsetDateTime::now_utc().unix_timestamp());
+        let id = format!("bounce_{:032x}", rand::random::<u128>());
+        let now = OffsetDateTime::now_utc().unix_timestamp();
         let mut headers = HeaderMap::new();
         for (name, value) in [
             ("content-type", EMAIL_TYPE.to_owned()),

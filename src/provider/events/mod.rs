@@ -7,9 +7,9 @@
 pub(super) mod authentication;
 pub(super) mod batch;
 mod bounce_reason;
+mod bounce_text;
 mod email_events;
 mod forward;
-mod notice;
 mod reply_text;
 pub(super) mod report_email;
 

@@ -6,7 +6,7 @@ use memchr::memmem;
 use crate::message::EmailAddress;
 
 /// How many bytes of a reply are examined.
-const LONGEST_REPLY: usize = 2000;
+const MAX_REPLY_BYTES: usize = 2000;
 
 /// What servers write before the reply of another server: Postfix, IronPort, Exchange and Momentum.
 const QUOTATION_STARTS: [&str; 5] =
@@ -71,8 +71,8 @@ impl SmtpStatus {
     pub(super) fn find(code: &str, reply: &str) -> Self {
         // qmail writes the enhanced code last: "(#5.1.1)".
         let trailing = beginning(reply).split_once("(#").and_then(|(_, rest)| rest.split([')', ' ']).next());
-        let words = || leading_words(reply).chain(trailing).chain(leading_words(code));
-        Self { basic: words().find_map(basic), enhanced: words().find_map(enhanced) }
+        let candidates = || leading_words(reply).chain(trailing).chain(leading_words(code));
+        Self { basic: candidates().find_map(parse_basic), enhanced: candidates().find_map(parse_enhanced) }
     }
 
     /// "550 5.1.1", or the part of it that is known.
@@ -99,17 +99,23 @@ impl RefusedStep {
     /// The last step that the text names. A transcript also names the earlier ones, which succeeded.
     pub(super) fn find(text: &str) -> Option<Self> {
         let text = in_one_line(text).to_ascii_lowercase();
-        let last = |phrases: &[&str]| phrases.iter().filter_map(|phrase| text.rfind(phrase)).max();
-        match (last(&BEFORE_RCPT), last(&RCPT_OR_LATER)) {
+        match (last_position(&text, &BEFORE_RCPT), last_position(&text, &RCPT_OR_LATER)) {
             (None, None) => None,
-            (sender, recipient) => Some(if sender > recipient { Self::Sender } else { Self::Recipient }),
+            (Some(_), None) => Some(Self::Sender),
+            (Some(sender), Some(recipient)) if sender > recipient => Some(Self::Sender),
+            (_, Some(_)) => Some(Self::Recipient),
         }
     }
 }
 
+/// The byte offset of the last occurrence of any of the phrases.
+fn last_position(text: &str, phrases: &[&str]) -> Option<usize> {
+    phrases.iter().filter_map(|phrase| text.rfind(phrase)).max()
+}
+
 /// The part of a reply that is examined.
 pub(super) fn beginning(text: &str) -> &str {
-    &text[..text.floor_char_boundary(LONGEST_REPLY)]
+    &text[..text.floor_char_boundary(MAX_REPLY_BYTES)]
 }
 
 pub(super) fn in_one_line(text: &str) -> String {
@@ -128,18 +134,21 @@ pub(super) fn quoted_reply(text: &str) -> &str {
     let text = without_introduction(text);
     // Numbers later in a success reply are not status codes.
     let is_success = text.trim_start_matches(|c: char| !c.is_ascii_digit()).starts_with("250");
-    code_position(text).filter(|_| !is_success).map_or(text, |at| &text[at..])
+    match code_position(text) {
+        Some(at) if !is_success => &text[at..],
+        _ => text,
+    }
 }
 
 /// The byte offset of the first 4xx or 5xx status code, basic or enhanced.
 pub(super) fn code_position(text: &str) -> Option<usize> {
-    let is_introduced = |before: &str| {
-        let words = before.trim_end_matches([' ', '\t']);
-        words.is_empty() || BEFORE_A_CODE.iter().any(|end| words.ends_with(end)) && !before.ends_with("(#")
-    };
-    text.match_indices(['4', '5'])
-        .map(|(at, _)| at)
-        .find(|&at| is_introduced(&text[..at]) && starts_with_code(&text[at..]))
+    let mut candidates = text.match_indices(['4', '5']).map(|(at, _)| at);
+    candidates.find(|&at| can_precede_code(&text[..at]) && starts_with_code(&text[at..]))
+}
+
+fn can_precede_code(before: &str) -> bool {
+    let trimmed = before.trim_end_matches([' ', '\t']);
+    trimmed.is_empty() || (BEFORE_A_CODE.iter().any(|end| trimmed.ends_with(end)) && !before.ends_with("(#"))
 }
 
 fn starts_with_code(text: &str) -> bool {
@@ -152,13 +161,13 @@ fn starts_with_code(text: &str) -> bool {
         _ => matches!(number, "465" | "587") || rest.starts_with(" bytes"),
     };
     let is_whole = rest.chars().next().is_none_or(|next| next.is_whitespace() || "-:,;".contains(next));
-    is_whole && !is_other_number && (basic(number).is_some() || enhanced(number).is_some())
+    is_whole && !is_other_number && (parse_basic(number).is_some() || parse_enhanced(number).is_some())
 }
 
 /// The addresses in a text as [`EmailAddress::key`] gives them, up to a word of advice such as "contact".
 pub(super) fn addresses(text: &str) -> impl Iterator<Item = String> {
     // Some servers mask the address with asterisks.
-    let candidates = words(text).take_while(|word| !is_advice(word)).filter(|word| !word.contains('*'));
+    let candidates = words(text).take_while(|word| !is_advice_word(word)).filter(|word| !word.contains('*'));
     candidates.filter(|word| word.contains('@')).filter_map(|word| {
         // Exchange writes "SMTP=" before an address, and a line of a longer reply begins with "550-".
         let after_code =
@@ -169,7 +178,7 @@ pub(super) fn addresses(text: &str) -> impl Iterator<Item = String> {
 }
 
 pub(super) fn gives_advice(text: &str) -> bool {
-    words(text).any(is_advice)
+    words(text).any(is_advice_word)
 }
 
 /// The words of a text, without the punctuation around them. Addresses and host names stay whole.
@@ -179,7 +188,7 @@ pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
     pieces.map(|word| word.trim_matches(['\'', '.', '!', '?'])).filter(|word| !word.is_empty())
 }
 
-fn is_advice(word: &str) -> bool {
+fn is_advice_word(word: &str) -> bool {
     ADVICE.iter().any(|advice| word.eq_ignore_ascii_case(advice))
 }
 
@@ -188,11 +197,11 @@ fn leading_words(text: &str) -> impl Iterator<Item = &str> {
     quoted_reply(text).split([' ', '\'', ';', ':', ',', '-', '#', '\r', '\n']).filter(|word| !word.is_empty()).take(3)
 }
 
-fn basic(word: &str) -> Option<u16> {
+fn parse_basic(word: &str) -> Option<u16> {
     word.parse().ok().filter(|code| matches!(code, 200..260 | 400..600))
 }
 
-fn enhanced(word: &str) -> Option<(u16, u16, u16)> {
+fn parse_enhanced(word: &str) -> Option<(u16, u16, u16)> {
     let mut parts = word.split('.').map(|part| part.parse().ok().filter(|number| *number < 1000));
     let code = (parts.next()??, parts.next()??, parts.next()??);
     (parts.next().is_none() && matches!(code.0, 2 | 4 | 5)).then_some(code)

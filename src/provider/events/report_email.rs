@@ -1,4 +1,4 @@
-//! Splits a bounce or a complaint into its human-readable notice, its machine-readable parts (RFC 6522), and the
+//! Splits a bounce or a complaint into its human-readable text, its machine-readable parts (RFC 6522), and the
 //! headers of the returned message.
 //!
 //! Anyone can send such an email, and it may be cut off. So it is not parsed as a whole: the returned message is read
@@ -21,8 +21,8 @@ pub(super) const LONGEST_EMAIL: usize = 512 * 1024;
 /// The most recipients of a report that are read.
 pub(super) const MAX_RECIPIENTS: usize = 1000;
 
-/// The limit on nested multiparts. Gmail nests its notice three deep, and some gateways wrap the report once more.
-const DEEPEST_NESTING: usize = 4;
+/// The limit on nested multiparts. Gmail nests its text three deep, and some gateways wrap the report once more.
+const MAX_NESTING: usize = 4;
 const MAX_PARTS: usize = 10;
 const MAX_FIELDS: usize = 500;
 
@@ -41,7 +41,7 @@ const FIRST_HEADERS: [&str; 7] = [
 ];
 
 /// Phrases in the line that introduces the returned message.
-const COPY_NAMES: [&str; 12] = [
+const COPY_HEADINGS: [&str; 12] = [
     "copy of the",
     "copy of your",
     "original message",
@@ -60,7 +60,7 @@ const COPY_NAMES: [&str; 12] = [
 pub(in crate::provider) struct ReportEmail {
     pub(in crate::provider) headers: Fields,
     /// The human-readable text, without the returned message.
-    pub(super) notice: String,
+    pub(super) text: String,
     /// The groups of fields of a delivery status notification (RFC 3464, section 2.1).
     pub(super) delivery_status: Vec<Fields>,
     /// The fields of a feedback report (RFC 5965, section 3).
@@ -89,7 +89,7 @@ impl ReportEmail {
         let media_type = header.content_type()?;
         let text = || decode(&headers, media_type, body);
         match (media_type.ctype(), media_type.subtype().unwrap_or_default()) {
-            ("multipart", _) if depth < DEEPEST_NESTING => self.read_multipart(part, body, media_type, depth),
+            ("multipart", _) if depth < MAX_NESTING => self.read_multipart(part, body, media_type, depth),
             // The "global" types are those of RFC 6533, for addresses that are not ASCII.
             ("message", "delivery-status" | "global-delivery-status") => {
                 self.delivery_status = Fields::groups(&text()?)
@@ -100,8 +100,8 @@ impl ReportEmail {
             }
             // Some servers return the message as a part without a type.
             _ if depth > 0 && headers.get("received").is_some() => self.returned = headers,
-            ("text", "html") if self.lacks_notice() => self.read_notice(&html_to_text(&text()?)),
-            ("text", _) if self.lacks_notice() => self.read_notice(&text()?),
+            ("text", "html") if self.lacks_text() => self.read_text(&html_to_text(&text()?)),
+            ("text", _) if self.lacks_text() => self.read_text(&text()?),
             _ => {}
         }
         Some(())
@@ -116,7 +116,7 @@ impl ReportEmail {
                     self.read_part(part, depth + 1);
                 }
             }
-            None if self.lacks_notice() => self.read_notice(body),
+            None if self.lacks_text() => self.read_text(body),
             None => {}
         }
     }
@@ -125,37 +125,37 @@ impl ReportEmail {
     /// attachment, reads it as the report.
     fn read_returned(&mut self, message: &str, depth: usize) {
         let headers = Fields::parse(message);
-        if self.delivery_status.is_empty() && depth < DEEPEST_NESTING && headers.is_delivery_report() {
-            self.notice.clear();
+        if self.delivery_status.is_empty() && depth < MAX_NESTING && headers.is_delivery_report() {
+            self.text.clear();
             self.read_part(message.trim_start(), depth + 1);
         } else {
             self.returned = headers;
         }
     }
 
-    /// Whether the next text part is the notice. Text after the returned message belongs to that message.
-    fn lacks_notice(&self) -> bool {
-        self.notice.trim().is_empty() && self.returned.0.is_empty()
+    /// Whether the human-readable text is still to come. Text after the returned message belongs to that message.
+    fn lacks_text(&self) -> bool {
+        self.text.trim().is_empty() && self.returned.0.is_empty()
     }
 
-    /// Our own email may contain any words, so the notice ends where the copy of it begins.
-    fn read_notice(&mut self, text: &str) {
+    /// Our own email may contain any words, so the human-readable text ends where the copy of it begins.
+    fn read_text(&mut self, text: &str) {
         let length = text.split_inclusive('\n').take_while(|line| !begins_copy(line)).map(str::len).sum();
-        let (notice, copy) = text.split_at(length);
-        self.notice = notice.to_owned();
-        self.returned = Fields::of_lines(copy.lines().skip_while(|line| field(line).is_none()), MAX_FIELDS);
+        let (before_copy, copy) = text.split_at(length);
+        self.text = before_copy.to_owned();
+        self.returned = Fields::from_lines(copy.lines().skip_while(|line| field(line).is_none()), MAX_FIELDS);
     }
 }
 
 impl Fields {
     /// Reads the fields before the first empty line.
     fn parse(text: &str) -> Self {
-        Self::of_lines(text.trim_start().lines().take_while(|line| !line.is_empty()), MAX_FIELDS)
+        Self::from_lines(text.trim_start().lines().take_while(|line| !line.is_empty()), MAX_FIELDS)
     }
 
     /// Parses at most `limit` fields. A line that starts no field continues the previous one, even if it is not
     /// indented.
-    fn of_lines<'a>(lines: impl Iterator<Item = &'a str>, limit: usize) -> Self {
+    fn from_lines<'a>(lines: impl Iterator<Item = &'a str>, limit: usize) -> Self {
         let mut fields: Vec<(String, String)> = Vec::new();
         // Mail servers put "From SENDER DATE" before an email that they pipe to a program.
         for line in lines.filter(|line| !line.starts_with("From ")) {
@@ -171,26 +171,30 @@ impl Fields {
 
     /// The groups of a delivery status notification. Some servers write no empty line between them.
     pub(super) fn groups(text: &str) -> Vec<Self> {
-        let paragraphs = text.split("\n\n").map(|paragraph| Self::of_lines(paragraph.trim_start().lines(), usize::MAX));
+        let paragraphs =
+            text.split("\n\n").map(|paragraph| Self::from_lines(paragraph.trim_start().lines(), usize::MAX));
         paragraphs.flat_map(Self::split_at_repetitions).take(1 + MAX_RECIPIENTS).collect()
     }
 
     fn split_at_repetitions(self) -> Vec<Self> {
-        let (mut groups, mut group) = (Vec::new(), Vec::<(String, String)>::new());
+        let mut groups = Vec::new();
+        let mut group: Vec<(String, String)> = Vec::new();
         for (name, value) in self.0.into_iter().filter(|(name, _)| is_status_field(name)) {
-            if RECIPIENT_FIELDS.contains(&name.as_str()) && group.iter().any(|(known, _)| *known == name) {
+            if RECIPIENT_FIELDS.contains(&name.as_str()) && group.iter().any(|(field_name, _)| *field_name == name) {
                 // The original recipient is optional, and stands before the final one.
                 let last_two = group.last_chunk().map(|[(before, _), (last, _)]| (before.as_str(), last.as_str()));
-                let is_of_next = name == "final-recipient"
+                let belongs_to_next = name == "final-recipient"
                     && last_two.is_some_and(|(before, last)| last == "original-recipient" && before != name);
-                let next = group.split_off(group.len() - usize::from(is_of_next));
+                let next = group.split_off(group.len() - usize::from(belongs_to_next));
                 groups.push(Self(std::mem::replace(&mut group, next)));
             }
-            if group.iter().all(|(known, _)| *known != name) {
+            if group.iter().all(|(field_name, _)| *field_name != name) {
                 group.push((name, value));
             }
         }
-        groups.extend((!group.is_empty()).then_some(Self(group)));
+        if !group.is_empty() {
+            groups.push(Self(group));
+        }
         groups
     }
 
@@ -202,7 +206,7 @@ impl Fields {
 
     /// The values of the fields with this lowercase name.
     pub(in crate::provider) fn all(&self, name: &'static str) -> impl Iterator<Item = &str> {
-        self.0.iter().filter(move |(known, _)| known == name).map(|(_, value)| value.trim())
+        self.0.iter().filter(move |(field_name, _)| field_name == name).map(|(_, value)| value.trim())
     }
 
     pub(in crate::provider) fn get(&self, name: &'static str) -> Option<&str> {
@@ -229,8 +233,10 @@ fn is_status_field(name: &str) -> bool {
 /// The name and the value, if the line begins a field.
 fn field(line: &str) -> Option<(&str, &str)> {
     let (name, value) = line.split_once(':')?;
-    let is_name = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
-    (name.starts_with(|c: char| c.is_ascii_alphabetic()) && is_name(name.trim_end())).then(|| (name.trim_end(), value))
+    let name = name.trim_end();
+    let is_name = name.starts_with(|c: char| c.is_ascii_alphabetic())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
+    is_name.then_some((name, value))
 }
 
 fn begins_copy(line: &str) -> bool {
@@ -239,8 +245,8 @@ fn begins_copy(line: &str) -> bool {
         || line.ends_with(':')
         || ["follow", "below"].iter().any(|word| line.contains(word));
     // "The following addresses did not receive a copy of your message:"
-    let is_about_copy = COPY_NAMES.iter().any(|name| line.contains(name)) && !line.contains(" not ");
-    is_heading && is_about_copy || FIRST_HEADERS.iter().any(|name| line.starts_with(name))
+    let is_about_copy = COPY_HEADINGS.iter().any(|name| line.contains(name)) && !line.contains(" not ");
+    (is_heading && is_about_copy) || FIRST_HEADERS.iter().any(|name| line.starts_with(name))
 }
 
 fn decode(headers: &Fields, media_type: &ContentType<'_>, body: &str) -> Option<String> {
@@ -252,7 +258,11 @@ fn decode(headers: &Fields, media_type: &ContentType<'_>, body: &str) -> Option<
         _ => body.into(),
     };
     let decoder = media_type.attribute("charset").and_then(|name| charset_decoder(name.as_bytes()));
-    Some(with_line_feeds(&decoder.map(|decode| decode(&bytes).into_bytes()).unwrap_or(bytes)))
+    let decoded = match decoder {
+        Some(decode) => decode(&bytes).into_bytes(),
+        None => bytes,
+    };
+    Some(with_line_feeds(&decoded))
 }
 
 fn with_line_feeds(bytes: &[u8]) -> String {

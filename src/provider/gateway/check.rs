@@ -42,30 +42,35 @@ pub(super) fn request(url: Url, mut headers: HeaderMap) -> Request {
     Request::post(url, headers, RequestBody::new(vec![Piece::Plain(json.to_string().into())]))
 }
 
-/// What the response to a check means; `usual` is what it would mean for an email.
-pub(super) fn classify(response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
+/// What the response to a check means; `default_finding` is what it would mean for an email.
+pub(super) fn classify(response: &ApiResponse, default_finding: CheckFinding) -> CheckFinding {
     let refusal = GatewayResponse::read(response.bytes()).and_then(|read| read.refusal).unwrap_or_default();
-    let words = usual.detail.to_lowercase();
-    let refuses_the_sender = response.status < 500 && words.contains("sender");
-    let is_about_the_check = refuses_the_sender || words.contains("recipient") || words.contains(DOMAIN);
-    let unclear =
-        |usual: CheckFinding| CheckFinding::inconclusive(usual.detail).with_note("the check has no recipients");
+    let text = default_finding.detail.to_lowercase();
+    let refuses_the_sender = response.status < 500 && text.contains("sender");
+    let is_about_the_check = refuses_the_sender || text.contains("recipient") || text.contains(DOMAIN);
+
     match response.status {
-        401 | 429 => usual,
+        401 | 429 => default_finding,
         // The gateway's own code has read the request.
         _ if refusal.about_sender_domain => CheckFinding::passed("the request is authorized"),
-        400 | 422 if refusal.follows_contract && usual.result == StepResult::Inconclusive => {
+        400 | 422 if refusal.follows_contract && default_finding.result == StepResult::Inconclusive => {
             CheckFinding::passed("the request is authorized")
         }
-        200..300 | 500 if refusal.class.is_none() && matches!(usual.signal, ProviderSignal::Failing { .. }) => {
-            unclear(usual)
+        200..300 | 500
+            if refusal.class.is_none() && matches!(default_finding.signal, ProviderSignal::Failing { .. }) =>
+        {
+            without_recipients(default_finding)
         }
-        _ if usual.result == StepResult::Failed && is_about_the_check => unclear(usual),
-        400 | 422 if usual.result == StepResult::Inconclusive => unclear(usual),
+        _ if default_finding.result == StepResult::Failed && is_about_the_check => without_recipients(default_finding),
+        400 | 422 if default_finding.result == StepResult::Inconclusive => without_recipients(default_finding),
         // Unless the token is refused, only a real email may mark the gateway as misconfigured and take it out of use.
-        _ if usual.signal == ProviderSignal::Misconfigured => {
-            CheckFinding { signal: ProviderSignal::Refusing, ..usual }
+        _ if default_finding.signal == ProviderSignal::Misconfigured => {
+            CheckFinding { signal: ProviderSignal::Refusing, ..default_finding }
         }
-        _ => usual,
+        _ => default_finding,
     }
+}
+
+fn without_recipients(finding: CheckFinding) -> CheckFinding {
+    CheckFinding::inconclusive(finding.detail).with_note("the check has no recipients")
 }

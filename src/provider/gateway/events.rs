@@ -71,7 +71,8 @@ impl GatewayEvent {
         let id = text("id", self.id)?.ok_or("id: missing")?;
         let mut kind = text("kind", self.kind)?.ok_or("kind: missing")?;
         kind.make_ascii_uppercase();
-        let (code, detail) = (text("code", self.code)?, text("detail", self.detail)?);
+        let code = text("code", self.code)?;
+        let detail = text("detail", self.detail)?;
         let kind = match DeliveryEventKind::parse(&kind) {
             Some(DeliveryEventKind::Delivered) => Reported::Delivered,
             Some(DeliveryEventKind::Delayed) => Reported::Delayed,
@@ -87,18 +88,22 @@ impl GatewayEvent {
         if let Some(Err(error)) = message_id.as_deref().map(str::parse::<MessageId>) {
             return Err(format!("message_id: {error}"));
         }
-        let time = |at: String| rfc3339(&at).ok_or("occurred_at: expected a time as in RFC 3339");
         let cause = match kind {
             Reported::ClassifiedBounce(Bounce { reason: BounceReason::Blocked, .. }) => CauseSource::Reply,
             _ => CauseSource::of(kind),
+        };
+        let provider_message_id = text("provider_message_id", self.provider_message_id)?;
+        let at = match text("occurred_at", self.occurred_at)? {
+            Some(at) => Some(rfc3339(&at).ok_or("occurred_at: expected a time as in RFC 3339")?),
+            None => None,
         };
         Ok(Some(RawEvent {
             kind,
             cause,
             deduplication_key: id,
             message_id,
-            provider_message_id: text("provider_message_id", self.provider_message_id)?,
-            at: text("occurred_at", self.occurred_at)?.map(time).transpose()?,
+            provider_message_id,
+            at,
             recipient: text("recipient", self.recipient)?,
             code,
             detail,
@@ -110,12 +115,14 @@ impl GatewayEvent {
 fn bounce(permanent: &Value, reason: Value, permanent_by_code: bool) -> Result<Reported, String> {
     let permanent = match permanent {
         Value::Null => permanent_by_code,
-        given => given.as_bool().ok_or("permanent: expected true or false")?,
+        value => value.as_bool().ok_or("permanent: expected true or false")?,
     };
-    match text("bounce_reason", reason)?.map(|name| BounceReason::parse(&name.to_ascii_uppercase())) {
-        None => Ok(Reported::UnclassifiedBounce(Bounce { permanent, reason: BounceReason::Other })),
-        Some(Some(reason)) => Ok(Reported::ClassifiedBounce(Bounce { permanent, reason })),
-        Some(None) => {
+    let Some(name) = text("bounce_reason", reason)? else {
+        return Ok(Reported::UnclassifiedBounce(Bounce { permanent, reason: BounceReason::Other }));
+    };
+    match BounceReason::parse(&name.to_ascii_uppercase()) {
+        Some(reason) => Ok(Reported::ClassifiedBounce(Bounce { permanent, reason })),
+        None => {
             Err(format!("bounce_reason: expected one of {}", BounceReason::ALL.map(BounceReason::as_str).join(", ")))
         }
     }

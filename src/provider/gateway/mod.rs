@@ -83,8 +83,8 @@ impl Api for MailGateway {
         check::request(self.url.clone(), self.headers.clone())
     }
 
-    fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
-        check::classify(response, usual)
+    fn classify_check(&self, response: &ApiResponse, default_finding: CheckFinding) -> CheckFinding {
+        check::classify(response, default_finding)
     }
 
     fn liveness_request(&self) -> Option<Request> {
@@ -94,18 +94,24 @@ impl Api for MailGateway {
 
 /// The outcome of a response, including its verdicts for individual recipients.
 fn outcome(context: &RequestContext<'_>, response: &ApiResponse) -> Outcome {
-    let read = GatewayResponse::read(response.bytes());
-    let classification = classify(context, response, read.as_ref());
-    let report = read.unwrap_or_default();
-    // The gateway's own code says more than the usual cause.
+    let report = GatewayResponse::read(response.bytes());
+    let classification = classify(context, response, report.as_ref());
+    let report = report.unwrap_or_default();
+    // The gateway's own code says more than the generic cause.
     let has_code = report.refusal.as_ref().is_some_and(|refusal| refusal.code.is_some());
     let others = verdict_of_others(context, &report, classification.verdict(response));
-    let verdict = |&(index, address): &(RecipientIndex, &str)| {
-        let result = report.recipients.iter().find(|result| is_about(result, index, address));
-        (index, result.map_or_else(|| others.clone(), |result| verdict_of(result, response.status)))
-    };
+
+    let mut verdicts = Vec::with_capacity(context.recipients.len());
+    for &(index, address) in &context.recipients {
+        let verdict = match report.recipients.iter().find(|result| is_about(result, index, address)) {
+            Some(result) => verdict_of(result, response.status),
+            None => others.clone(),
+        };
+        verdicts.push((index, verdict));
+    }
+
     Outcome {
-        verdicts: context.recipients.iter().map(verdict).collect(),
+        verdicts,
         signal: classification.signal(response),
         cause: classification.cause(response).filter(|_| !has_code),
         provider_message_id: report.id,
@@ -114,19 +120,22 @@ fn outcome(context: &RequestContext<'_>, response: &ApiResponse) -> Outcome {
 
 /// Classifies a response. An error class in the body takes precedence over the status.
 fn classify(context: &RequestContext<'_>, response: &ApiResponse, report: Option<&GatewayResponse>) -> Classification {
-    let by_status = || by_status(context.unknown_outcome, response);
     // A redirect does not come from the gateway, whatever the body says.
-    let Some(report) = report.filter(|_| !(300..400).contains(&response.status)) else { return by_status() };
-    let (classification, code, detail) = match &report.refusal {
-        None => (by_status(), None, ""),
-        Some(refusal) => (refused(context, response, refusal), refusal.code.clone(), refusal.detail.as_str()),
+    let is_redirect = (300..400).contains(&response.status);
+    let report = match report {
+        Some(report) if !is_redirect => report,
+        _ => return by_status(context.unknown_outcome, response),
     };
-    let knows_the_key = response.status == 409 && classification.class == OutcomeClass::OutcomeUnknown;
-    let classification = if knows_the_key { Classification::known_key() } else { classification };
+    let (classification, code, detail) = match &report.refusal {
+        None => (by_status(context.unknown_outcome, response), None, ""),
+        Some(refusal) => (classify_refusal(context, response, refusal), refusal.code.clone(), refusal.detail.as_str()),
+    };
+    let is_known_key = response.status == 409 && classification.class == OutcomeClass::OutcomeUnknown;
+    let classification = if is_known_key { Classification::known_key() } else { classification };
     classification.with_text(code, detail)
 }
 
-fn refused(context: &RequestContext<'_>, response: &ApiResponse, refusal: &GatewayError) -> Classification {
+fn classify_refusal(context: &RequestContext<'_>, response: &ApiResponse, refusal: &GatewayError) -> Classification {
     match refusal.class {
         Some(OutcomeClass::Misconfigured) if refusal.about_sender_domain => Classification::sender_not_verified(),
         Some(class) => Classification::new(class),
@@ -145,11 +154,12 @@ fn refused(context: &RequestContext<'_>, response: &ApiResponse, refusal: &Gatew
 /// If the gateway rejects named recipients, the others are offered to it again immediately. If it rejects a recipient
 /// without naming one, the message goes to the next provider, which may name the recipient.
 fn verdict_of_others(context: &RequestContext<'_>, report: &GatewayResponse, general: Verdict) -> Verdict {
-    let names_a_rejected = report.recipients.iter().any(|result| result.class == OutcomeClass::RecipientRejected);
+    let has_rejected_recipient = report.recipients.iter().any(|result| result.class == OutcomeClass::RecipientRejected);
     let class = report.refusal.as_ref().and_then(|refusal| refusal.class);
     let scope = match general.class {
         OutcomeClass::RecipientRejected | OutcomeClass::MessageRejected | OutcomeClass::Declined
-            if names_a_rejected && !matches!(class, Some(OutcomeClass::MessageRejected | OutcomeClass::Declined)) =>
+            if has_rejected_recipient
+                && !matches!(class, Some(OutcomeClass::MessageRejected | OutcomeClass::Declined)) =>
         {
             OutcomeScope::Recipient
         }

@@ -54,8 +54,8 @@ impl GatewayResponse {
 /// write.
 fn refusal(json: &Value) -> Option<GatewayError> {
     let error = [&json["error"], &json["errors"]].into_iter().find(|value| is_set(value));
-    let (says_so, by_status) = status_word(json["status"].as_str().unwrap_or_default());
-    if error.is_none() && !says_so && json["success"] != Value::Bool(false) {
+    let (is_error_status, status_class) = parse_status(json["status"].as_str().unwrap_or_default());
+    if error.is_none() && !is_error_status && json["success"] != Value::Bool(false) {
         return None;
     }
     let error = match error {
@@ -64,7 +64,7 @@ fn refusal(json: &Value) -> Option<GatewayError> {
         None => &Value::Null,
     };
     Some(GatewayError {
-        class: error["class"].as_str().and_then(class_of).or(by_status),
+        class: error["class"].as_str().and_then(parse_error_class).or(status_class),
         about_sender_domain: error["scope"] == "sender_domain",
         code: plain_code(&error["code"]),
         detail: error_text(error).or_else(|| error_text(json)).unwrap_or_default().to_owned(),
@@ -84,7 +84,7 @@ fn is_set(value: &Value) -> bool {
 }
 
 /// Whether a `status` says that the message was not accepted, and its class.
-fn status_word(word: &str) -> (bool, Option<OutcomeClass>) {
+fn parse_status(word: &str) -> (bool, Option<OutcomeClass>) {
     match word.to_ascii_lowercase().as_str() {
         "rejected" => (true, Some(OutcomeClass::MessageRejected)),
         "deferred" => (true, Some(OutcomeClass::Deferred)),
@@ -94,7 +94,7 @@ fn status_word(word: &str) -> (bool, Option<OutcomeClass>) {
 }
 
 /// The class in `error.class`. "accepted" does not describe an error.
-fn class_of(word: &str) -> Option<OutcomeClass> {
+fn parse_error_class(word: &str) -> Option<OutcomeClass> {
     OutcomeClass::parse(&word.to_ascii_uppercase()).filter(|&class| class != OutcomeClass::Accepted)
 }
 
@@ -103,16 +103,21 @@ fn error_text(value: &Value) -> Option<&str> {
 }
 
 fn recipient_result(json: &Value) -> Option<RecipientResult> {
-    json.is_object().then(|| RecipientResult {
+    if !json.is_object() {
+        return None;
+    }
+    let status = json["status"].as_str().map(str::to_ascii_lowercase);
+    let class = match status.as_deref() {
+        Some("accepted") => OutcomeClass::Accepted,
+        Some("rejected") => OutcomeClass::RecipientRejected,
+        Some("deferred") => OutcomeClass::Deferred,
+        // A status outside the contract: it is unknown whether the recipient was accepted.
+        _ => OutcomeClass::OutcomeUnknown,
+    };
+    Some(RecipientResult {
         index: json["index"].as_u64(),
         address: json["address"].as_str().map(str::to_owned),
-        class: match json["status"].as_str().map(str::to_ascii_lowercase).as_deref() {
-            Some("accepted") => OutcomeClass::Accepted,
-            Some("rejected") => OutcomeClass::RecipientRejected,
-            Some("deferred") => OutcomeClass::Deferred,
-            // A status outside the contract: it is unknown whether the recipient was accepted.
-            _ => OutcomeClass::OutcomeUnknown,
-        },
+        class,
         code: plain_code(&json["code"]),
         detail: error_text(json).unwrap_or_default().to_owned(),
     })

@@ -144,11 +144,11 @@ impl Api for Graph {
         Some(Box::pin(self.tokens.renew_now()))
     }
 
-    fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
+    fn classify_check(&self, response: &ApiResponse, default_finding: CheckFinding) -> CheckFinding {
         match GraphError::read(response) {
-            Some(refusal) => refusal.of_check(response.status, self.access()).unwrap_or(usual),
+            Some(refusal) => refusal.check_finding(response.status, self.access()).unwrap_or(default_finding),
             None if response.status == 200 && response.json().is_some() => CheckFinding::passed(TOKEN_ACCEPTED),
-            None => usual,
+            None => default_finding,
         }
     }
 }

@@ -68,21 +68,18 @@ impl GraphError {
         response: &ApiResponse,
         access: MailboxAccess,
     ) -> Classification {
-        let of_this_email = |class| {
-            Classification::new(class).about(OutcomeScope::MessageAtProvider).with_signal(ProviderSignal::Healthy)
-        };
-        let classification = match self.reason_with(access) {
+        let classification = match self.effective_reason(access) {
             Reason::AccessDenied if access.has_one_mailbox => Classification::misconfigured(NO_PERMISSION),
             // The results of other emails will show whether all senders are affected.
             Reason::AccessDenied => Classification::misconfigured(NO_PERMISSION).with_signal(ProviderSignal::Refusing),
             Reason::Mailbox if access.has_one_mailbox => Classification::misconfigured(MAILBOX_UNUSABLE),
             Reason::MailboxQuota if access.has_one_mailbox => Classification::new(OutcomeClass::QuotaUsedUp),
             // The condition is temporary, so the email is retried in later rounds.
-            Reason::MailboxQuota => of_this_email(OutcomeClass::Unavailable),
-            Reason::Mailbox | Reason::SendAs | Reason::Email => of_this_email(OutcomeClass::Declined),
+            Reason::MailboxQuota => about_this_email(OutcomeClass::Unavailable),
+            Reason::Mailbox | Reason::SendAs | Reason::Email => about_this_email(OutcomeClass::Declined),
             Reason::Recipients => match context.named_in(&self.text) {
                 // Exchange also says this if it has found no recipient in the headers.
-                named if named.is_empty() => of_this_email(OutcomeClass::Declined),
+                named if named.is_empty() => about_this_email(OutcomeClass::Declined),
                 named => Classification::of_recipients(context, named),
             },
             Reason::Throttled => Classification::new(OutcomeClass::Throttled),
@@ -92,10 +89,10 @@ impl GraphError {
     }
 
     /// Interprets the refusal as the response to a check; `None` if it means the same as for an email.
-    pub(super) fn of_check(self, status: u16, access: MailboxAccess) -> Option<CheckFinding> {
+    pub(super) fn check_finding(self, status: u16, access: MailboxAccess) -> Option<CheckFinding> {
         const UNLISTED: &str = "the token does not list the permission Mail.Send: no email is sent unless Exchange \
                                 grants it for the sender's mailbox";
-        Some(match (self.reason_with(access), access.token_may_send) {
+        Some(match (self.effective_reason(access), access.token_may_send) {
             (Reason::Recipients, _) if access.has_one_mailbox => {
                 CheckFinding::passed("the application may use the mailbox")
             }
@@ -117,12 +114,17 @@ impl GraphError {
     }
 
     /// If the token has the permission, a denial can only be about this one mailbox.
-    fn reason_with(&self, access: MailboxAccess) -> Reason {
+    fn effective_reason(&self, access: MailboxAccess) -> Reason {
         match self.reason {
             Reason::AccessDenied if access.token_may_send == Some(true) => Reason::Mailbox,
             reason => reason,
         }
     }
+}
+
+/// A classification that affects only this email, and not the provider's health.
+fn about_this_email(class: OutcomeClass) -> Classification {
+    Classification::new(class).about(OutcomeScope::MessageAtProvider).with_signal(ProviderSignal::Healthy)
 }
 
 fn reason(status: u16, code: &str, text: &str) -> Reason {

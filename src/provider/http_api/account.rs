@@ -12,7 +12,7 @@ pub(super) enum AccountProblem {
     MayNotSend,
 }
 
-const QUOTAS: &[&str] = &[
+const QUOTA_PHRASES: &[&str] = &[
     "quota",
     "credit",
     "hourly",
@@ -26,7 +26,7 @@ const QUOTAS: &[&str] = &[
 ];
 
 /// States in which an account may not send.
-const STATES: &[&str] = &[
+const BLOCKED_STATES: &[&str] = &[
     "activated",
     "closed",
     "disabled",
@@ -48,15 +48,21 @@ pub(super) fn account_problem(context: &RequestContext<'_>, refusal: &str) -> Op
     if refusal.contains("mailbox") {
         return None;
     }
-    // Ignore text that the refusal repeats from the email: a subject may say that an account is suspended.
-    let is_repeated = |word: &str| context.lines.iter().any(|line| line.to_lowercase().contains(word));
-    let says = |text: &str, words: &[&str]| words.iter().any(|word| text.contains(word) && !is_repeated(word));
-    if says(&refusal, QUOTAS) {
+
+    if mentions(context, &refusal, QUOTA_PHRASES) {
         return Some(AccountProblem::QuotaUsedUp);
     }
-    let of_account = refusal.split_once("account").map_or("", |(_, state)| state);
-    let may_not_send = says(of_account, STATES) || says(&refusal, &["sending paused", "sending suspended"]);
+    let after_account = refusal.split_once("account").map_or("", |(_, state)| state);
+    let may_not_send = mentions(context, after_account, BLOCKED_STATES)
+        || mentions(context, &refusal, &["sending paused", "sending suspended"]);
     may_not_send.then_some(AccountProblem::MayNotSend)
+}
+
+/// Whether the text has one of the phrases. A phrase that is also in the email does not count, since the refusal may
+/// quote it: a subject may say that an account is suspended.
+fn mentions(context: &RequestContext<'_>, text: &str, phrases: &[&str]) -> bool {
+    let mut in_text = phrases.iter().copied().filter(|phrase| text.contains(*phrase));
+    in_text.any(|phrase| !context.lines.iter().any(|line| line.to_lowercase().contains(phrase)))
 }
 
 #[cfg(test)]
@@ -65,7 +71,7 @@ mod tests {
     use crate::message::UnknownOutcome;
 
     #[test]
-    fn refusals_about_our_account_are_told_from_those_about_a_message() {
+    fn refusals_about_our_account_are_distinguished_from_those_about_a_message() {
         let mut context = RequestContext::example(&["anna@example.com"], UnknownOutcome::Resend);
         context.lines = vec!["Your account is suspended", "X-Daily-Report", "credit note.exe"];
         let table = [

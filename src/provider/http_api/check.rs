@@ -17,27 +17,31 @@ const CHECK_HEADER: &str = "postrider-check";
 
 impl HttpApiProvider {
     pub(super) async fn check_account(&self) -> Check {
-        let end = Instant::now() + self.client.timeout.min(CHECK_TIMEOUT);
-        let token = match self.renew_credentials(end).await {
+        let deadline = Instant::now() + self.client.timeout.min(CHECK_TIMEOUT);
+        let token = match self.renew_credentials(deadline).await {
             Ok(step) => step,
             Err(finding) => return finding.ends("token", Vec::new()),
         };
-        let request = match self.authorize_check(self.api.check_request(), end).await {
+        let request = match self.authorize_check(self.api.check_request(), deadline).await {
             Ok(request) => request,
             Err(finding) => return finding.ends("token", Vec::new()),
         };
-        let (steps, secrets) = (token.into_iter().chain(self.steps(&request)).collect(), secrets_in(&request.headers));
-        let (body_started, connected_by) =
-            (request.body.body_started(), Instant::now() + self.check_client.connect_timeout);
-        let (step, mut finding) = match self.check_client.exchange(request, end).await {
-            Ok(response) => ("login", self.api.classify_check(&response, by_response(&*self.api, &response))),
+
+        let steps = token.into_iter().chain(self.steps(&request)).collect();
+        let secrets = secrets_in(&request.headers);
+        let body_started = request.body.body_started();
+        let connect_deadline = Instant::now() + self.check_client.connect_timeout;
+        let (step, mut finding) = match self.check_client.exchange(request, deadline).await {
+            Ok(response) => ("login", self.api.classify_check(&response, classify_response(&*self.api, &response))),
+            // The connection was made: the connect timeout would have fired earlier, or the body is being sent.
             Err(RequestFailure::Timeout)
-                if connected_by < end || body_started.progress() == BodyProgress::Something =>
+                if connect_deadline < deadline || body_started.progress() == BodyProgress::Something =>
             {
-                ("login", by_failure(RequestFailure::Timeout))
+                ("login", classify_failure(RequestFailure::Timeout))
             }
-            Err(failure) => self.unanswered(failure, end).await,
+            Err(failure) => self.diagnose_failure(failure, deadline).await,
         };
+
         if finding.signal == ProviderSignal::Misconfigured {
             self.api.forget_credentials();
         }
@@ -47,34 +51,39 @@ impl HttpApiProvider {
     }
 
     /// Renews temporary credentials, and returns the passed "token" step; `None` if the provider has no such step.
-    async fn renew_credentials(&self, end: Instant) -> Result<Option<(&'static str, String)>, CheckFinding> {
+    async fn renew_credentials(&self, deadline: Instant) -> Result<Option<(&'static str, String)>, CheckFinding> {
         let Some(renewal) = self.api.renew_credentials() else { return Ok(None) };
-        let renewed = timeout_at(end, renewal).await.map_err(|_| by_failure(RequestFailure::Timeout))?;
-        renewed
-            .map(|()| Some(("token", "issued".to_owned())))
-            .map_err(|reason| CheckFinding::without_credentials(&reason))
+        match timeout_at(deadline, renewal).await {
+            Ok(Ok(())) => Ok(Some(("token", "issued".to_owned()))),
+            Ok(Err(reason)) => Err(CheckFinding::without_credentials(&reason)),
+            Err(_) => Err(classify_failure(RequestFailure::Timeout)),
+        }
     }
 
-    async fn authorize_check(&self, mut request: Request, end: Instant) -> Result<Request, CheckFinding> {
+    async fn authorize_check(&self, mut request: Request, deadline: Instant) -> Result<Request, CheckFinding> {
         request.headers.insert(CHECK_HEADER, HeaderValue::from_static("true"));
-        match timeout_at(end, self.api.authorize(request)).await {
+        match timeout_at(deadline, self.api.authorize(request)).await {
             Ok(Ok(request)) => Ok(request),
             Ok(Err(reason)) => Err(CheckFinding::without_credentials(&reason)),
-            Err(_) => Err(by_failure(RequestFailure::Timeout)),
+            Err(_) => Err(classify_failure(RequestFailure::Timeout)),
         }
     }
 
     /// The steps before the response, as they are shown if they pass.
     fn steps(&self, request: &Request) -> Vec<(&'static str, String)> {
         let url = &request.url;
-        let (host, port) = (url.host_str().unwrap_or_default(), url.port_or_known_default().unwrap_or_default());
-        let way = if self.check_client.has_proxy { " through the proxy" } else { "" };
-        let tls = (url.scheme() == "https").then(|| ("TLS", "certificate verified".to_owned()));
-        [("connection", format!("{host}:{port}{way}"))].into_iter().chain(tls).collect()
+        let host = url.host_str().unwrap_or_default();
+        let port = url.port_or_known_default().unwrap_or_default();
+        let via = if self.check_client.has_proxy { " through the proxy" } else { "" };
+        let mut steps = vec![("connection", format!("{host}:{port}{via}"))];
+        if url.scheme() == "https" {
+            steps.push(("TLS", "certificate verified".to_owned()));
+        }
+        steps
     }
 
     /// The step at which a request failed, and what that means.
-    async fn unanswered(&self, failure: RequestFailure, end: Instant) -> (&'static str, CheckFinding) {
+    async fn diagnose_failure(&self, failure: RequestFailure, deadline: Instant) -> (&'static str, CheckFinding) {
         let step = match &failure {
             RequestFailure::BadCertificate { .. } | RequestFailure::Broken { code: "tls", .. } => "TLS",
             RequestFailure::Broken { code: "connection_lost", .. } => "login",
@@ -82,20 +91,20 @@ impl HttpApiProvider {
         };
         if step == "login"
             && let Some(request) = self.api.liveness_request()
-            && let Ok(request) = self.authorize_check(request, end).await
-            && self.check_client.exchange(request, end).await.is_ok()
+            && let Ok(request) = self.authorize_check(request, deadline).await
+            && self.check_client.exchange(request, deadline).await.is_ok()
         {
             return (
                 step,
                 CheckFinding::inconclusive("the server runs, but closed the connection instead of answering"),
             );
         }
-        (step, by_failure(failure))
+        (step, classify_failure(failure))
     }
 }
 
 /// What a response to a check means, by the rules for the response to an email.
-fn by_response(api: &dyn Api, response: &ApiResponse) -> CheckFinding {
+fn classify_response(api: &dyn Api, response: &ApiResponse) -> CheckFinding {
     let outcome = api.outcome(&RequestContext::of_check(), response);
     let (status, signal) = (response.status, outcome.signal);
     let Some((_, verdict)) = outcome.verdicts.first() else { return CheckFinding::inconclusive(status.to_string()) };
@@ -113,7 +122,7 @@ fn by_response(api: &dyn Api, response: &ApiResponse) -> CheckFinding {
     }
 }
 
-fn by_failure(failure: RequestFailure) -> CheckFinding {
+fn classify_failure(failure: RequestFailure) -> CheckFinding {
     let outcome = failure.outcome(&[RecipientIndex(0)], BodyProgress::Nothing);
     let detail = outcome.verdicts.first().map(|(_, verdict)| verdict.detail.clone()).unwrap_or_default();
     CheckFinding::failed(detail, outcome.signal, outcome.health_cause())

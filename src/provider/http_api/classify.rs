@@ -32,11 +32,11 @@ pub(in crate::provider) struct Classification {
 }
 
 impl Classification {
-    /// A classification with the usual scope of the class.
+    /// A classification with the default scope of the class.
     pub(in crate::provider) fn new(class: OutcomeClass) -> Self {
         Self {
             class,
-            scope: usual_scope(class),
+            scope: default_scope(class),
             code: None,
             detail: None,
             id: None,
@@ -84,30 +84,38 @@ impl Classification {
         // Several errors may name the same recipient.
         named.sort_unstable();
         named.dedup();
-        let all = context.recipients.len();
-        if all == 1 || named.len() == all {
+        let count = context.recipients.len();
+        if count == 1 || named.len() == count {
             return Self::new(OutcomeClass::RecipientRejected);
         }
         let declined = Self::new(OutcomeClass::Declined);
-        match named.is_empty() {
-            true => declined,
-            false => declined.about(OutcomeScope::Recipient).except(named, OutcomeClass::RecipientRejected),
+        if named.is_empty() {
+            return declined;
         }
+        declined.about(OutcomeScope::Recipient).except(named, OutcomeClass::RecipientRejected)
     }
 
-    /// Classifies a refusal whose text names recipient lists; `names` tells whether it names `to`, `cc` or `bcc`.
+    /// Classifies a refusal whose text names recipient lists; `is_named` tells whether it names `to`, `cc` or `bcc`.
     /// Returns `None` if it names no list, or is about a provider limit rather than an address.
     pub(in crate::provider) fn of_lists(
         context: &RequestContext<'_>,
-        words: &str,
-        names: impl Fn(&str) -> bool,
+        text: &str,
+        is_named: impl Fn(&str) -> bool,
     ) -> Option<Self> {
-        if fields::mentions_a_limit(words) {
+        if fields::mentions_a_limit(text) {
             return None;
         }
-        let lists = [("to", List::To), ("cc", List::Cc), ("bcc", List::Bcc)];
-        let lists: Vec<List> = lists.into_iter().filter(|(name, _)| names(name)).map(|(_, list)| list).collect();
-        (!lists.is_empty()).then(|| Self::of_recipients(context, context.meant(&lists, words)))
+
+        let mut lists = Vec::new();
+        for (name, list) in [("to", List::To), ("cc", List::Cc), ("bcc", List::Bcc)] {
+            if is_named(name) {
+                lists.push(list);
+            }
+        }
+        if lists.is_empty() {
+            return None;
+        }
+        Some(Self::of_recipients(context, context.refused_recipients(&lists, text)))
     }
 
     pub(in crate::provider) fn about(self, scope: OutcomeScope) -> Self {
@@ -135,20 +143,20 @@ impl Classification {
     }
 
     /// Changes the class if only the text, and neither the code nor the status, shows that our account is the reason.
-    fn or_about_our_account(self, context: &RequestContext<'_>, response: &ApiResponse) -> Self {
-        let may_be = match self.class {
+    fn detect_account_problem(self, context: &RequestContext<'_>, response: &ApiResponse) -> Self {
+        let may_be_about_account = match self.class {
             OutcomeClass::Declined => {
                 self.scope == OutcomeScope::MessageAtProvider && self.recipient_classes.is_empty()
             }
             OutcomeClass::Misconfigured => self.scope == OutcomeScope::Account && self.cause.is_none(),
             _ => false,
         };
-        if !may_be || self.signal.is_some() || !matches!(response.status, 400 | 401 | 403 | 422) {
+        if !may_be_about_account || self.signal.is_some() || !matches!(response.status, 400 | 401 | 403 | 422) {
             return self;
         }
         let code = self.code.as_deref().unwrap_or_default();
-        let words = self.detail.clone().unwrap_or_else(|| describe(response));
-        let (class, cause) = match account_problem(context, &format!("{code} {words}")) {
+        let text = self.detail.clone().unwrap_or_else(|| describe(response));
+        let (class, cause) = match account_problem(context, &format!("{code} {text}")) {
             Some(AccountProblem::QuotaUsedUp) => (OutcomeClass::QuotaUsedUp, None),
             Some(AccountProblem::MayNotSend) => (OutcomeClass::Misconfigured, Some(HealthCause::ACCOUNT_BLOCKED)),
             None => return self,
@@ -159,7 +167,7 @@ impl Classification {
     /// Weakens the signal of an unexplained 403 to `Refusing`. It may be about this email only: its sender, a
     /// recipient, or content that a firewall blocks. The results of other emails will show whether it is about our
     /// account.
-    fn or_unclear(self, response: &ApiResponse) -> Self {
+    fn soften_unexplained_403(self, response: &ApiResponse) -> Self {
         let is_about_account = self.class == OutcomeClass::Misconfigured && self.scope == OutcomeScope::Account;
         if response.status == 403 && is_about_account && self.cause.is_none() && self.signal.is_none() {
             return self.with_signal(ProviderSignal::Refusing);
@@ -172,8 +180,8 @@ impl Classification {
             Some(code) => format!("{} {code}", response.status),
             None => response.status.to_string(),
         };
-        let described = || describe(response);
-        Verdict::new(self.class, self.scope, code, &self.detail.clone().unwrap_or_else(described))
+        let detail = self.detail.clone().unwrap_or_else(|| describe(response));
+        Verdict::new(self.class, self.scope, code, &detail)
     }
 
     /// What the response says about the provider.
@@ -215,20 +223,20 @@ impl Classification {
 
     fn outcome(self, context: &RequestContext<'_>, response: &ApiResponse) -> Outcome {
         let general = self.verdict(response);
-        let verdict = |recipient| match self.recipient_classes.iter().find(|(named, _)| *named == recipient) {
-            Some((_, class)) => Verdict { class: *class, scope: usual_scope(*class), ..general.clone() },
-            None => general.clone(),
-        };
-        Outcome {
-            verdicts: context.recipients.iter().map(|&(index, _)| (index, verdict(index))).collect(),
-            signal: self.signal(response),
-            cause: self.cause(response),
-            provider_message_id: self.id,
+        let mut verdicts = Vec::with_capacity(context.recipients.len());
+        for &(index, _) in &context.recipients {
+            let verdict = match self.recipient_classes.iter().find(|(named, _)| *named == index) {
+                Some(&(_, class)) => Verdict { class, scope: default_scope(class), ..general.clone() },
+                None => general.clone(),
+            };
+            verdicts.push((index, verdict));
         }
+
+        Outcome { verdicts, signal: self.signal(response), cause: self.cause(response), provider_message_id: self.id }
     }
 }
 
-fn usual_scope(class: OutcomeClass) -> OutcomeScope {
+fn default_scope(class: OutcomeClass) -> OutcomeScope {
     match class {
         OutcomeClass::Accepted | OutcomeClass::RecipientRejected => OutcomeScope::Recipient,
         OutcomeClass::MessageRejected => OutcomeScope::Message,
@@ -240,12 +248,16 @@ fn usual_scope(class: OutcomeClass) -> OutcomeScope {
     }
 }
 
-/// The outcome of a response. `own` is the adapter's classification by the provider's error codes, and is ignored if
+/// The outcome of a response. `by_adapter` is the adapter's classification by the provider's error codes, and is ignored if
 /// the response does not come from the provider. Without it, the HTTP status decides.
-pub(super) fn outcome(context: &RequestContext<'_>, response: &ApiResponse, own: Option<Classification>) -> Outcome {
-    let classification = not_the_provider(response).or(own);
+pub(super) fn outcome(
+    context: &RequestContext<'_>,
+    response: &ApiResponse,
+    by_adapter: Option<Classification>,
+) -> Outcome {
+    let classification = not_the_provider(response).or(by_adapter);
     let classification = classification.unwrap_or_else(|| by_status(context.unknown_outcome, response));
-    classification.or_about_our_account(context, response).or_unclear(response).outcome(context, response)
+    classification.detect_account_problem(context, response).soften_unexplained_403(response).outcome(context, response)
 }
 
 /// Recognizes responses that cannot be trusted as the provider's: a redirect, a web page, or an incomplete 2xx.
@@ -338,7 +350,10 @@ mod tests {
         let recipients = [1, 2, 4, 5].map(|n| (RecipientIndex(n), "a@example.com")).to_vec();
         let context =
             RequestContext { recipients, cc: 2, ..RequestContext::example(&["", ""], UnknownOutcome::Resend) };
-        let of = |list| context.of(list).iter().map(|index| index.0).collect::<Vec<_>>();
-        assert_eq!([of(List::To), of(List::Cc), of(List::Bcc)], [vec![1], vec![2], vec![4, 5]]);
+        let recipients_in = |list| context.recipients_in(list).iter().map(|index| index.0).collect::<Vec<_>>();
+        assert_eq!(
+            [recipients_in(List::To), recipients_in(List::Cc), recipients_in(List::Bcc)],
+            [vec![1], vec![2], vec![4, 5]]
+        );
     }
 }

@@ -13,7 +13,9 @@ pub(in crate::provider) fn json(credentials: Option<(HeaderName, HeaderValue)>) 
 
 /// Sets a header, or skips it if the text is empty or invalid in a header. A bad trace header must not delay an email.
 pub(in crate::provider) fn insert_text(headers: &mut HeaderMap, name: &'static str, text: &str) {
-    if let (false, Ok(value)) = (text.is_empty(), HeaderValue::from_bytes(text.as_bytes())) {
+    if !text.is_empty()
+        && let Ok(value) = HeaderValue::from_bytes(text.as_bytes())
+    {
         headers.insert(name, value);
     }
 }
@@ -22,10 +24,10 @@ pub(in crate::provider) fn insert_text(headers: &mut HeaderMap, name: &'static s
 pub(in crate::provider) const OUR_ID: &str = "postrider_id";
 
 /// The longest provider message id that is kept, in characters.
-const LONGEST_ID: usize = 255;
+const MAX_ID_CHARS: usize = 255;
 
 /// The longest label, in characters, at Resend and Amazon SES.
-const LONGEST_LABEL: usize = 256;
+const MAX_LABEL_CHARS: usize = 256;
 
 /// Formats a mailbox as in a header (RFC 5322, section 3.4), but leaves non-ASCII text unencoded:
 /// `"Petrova, Anna" <a@b.example>`. The name is always quoted, so that no character can end it early.
@@ -48,8 +50,7 @@ pub(in crate::provider) fn single_headers(email: &Email) -> Map<String, Value> {
 }
 
 /// Whether any text that a provider writes into a header has a control character. A line break would allow header
-/// injection. The policy already refuses control characters; this is a second check, since more than one message
-/// depends on it.
+/// injection. The policy already refuses control characters; this is a second line of defense.
 pub(in crate::provider) fn has_control_in_a_line(email: &Email) -> bool {
     lines(email).any(|line| line.chars().any(char::is_control))
 }
@@ -65,10 +66,10 @@ pub(super) fn lines(email: &Email) -> impl Iterator<Item = &str> {
     lines.chain(email.tags.iter().map(String::as_str))
 }
 
-/// Replaces all characters except ASCII letters, digits, `_` and `-` with `_`, and truncates to `LONGEST_LABEL`.
+/// Replaces all characters except ASCII letters, digits, `_` and `-` with `_`, and truncates to `MAX_LABEL_CHARS`.
 pub(in crate::provider) fn metadata_value(text: &str) -> String {
-    let plain = |c: char| if c.is_ascii_alphanumeric() || c == '-' { c } else { '_' };
-    text.chars().take(LONGEST_LABEL).map(plain).collect()
+    let chars = text.chars().take(MAX_LABEL_CHARS);
+    chars.map(|c| if c.is_ascii_alphanumeric() || c == '-' { c } else { '_' }).collect()
 }
 
 /// A tag for providers that accept only ASCII.
@@ -78,33 +79,37 @@ pub(in crate::provider) fn ascii_tag(tag: &str) -> String {
 
 /// Names and values of labels: our message id, and the tags.
 pub(in crate::provider) fn labels(message: &Message) -> Vec<(String, String)> {
-    let tags = message.email.tags.iter().zip(1..).map(|(tag, place)| match place {
-        1 => ("tag".to_owned(), metadata_value(tag)),
-        _ => (format!("tag_{place}"), metadata_value(tag)),
-    });
-    std::iter::once((OUR_ID.to_owned(), message.id.to_string())).chain(tags).collect()
+    let mut labels = vec![(OUR_ID.to_owned(), message.id.to_string())];
+    for (index, tag) in message.email.tags.iter().enumerate() {
+        let name = if index == 0 { "tag".to_owned() } else { format!("tag_{}", index + 1) };
+        labels.push((name, metadata_value(tag)));
+    }
+    labels
 }
 
 /// A JSON object without empty fields, since some APIs refuse empty lists.
 pub(in crate::provider) fn object<const N: usize>(fields: [(&str, Value); N]) -> Value {
-    let is_empty = |value: &Value| match value {
+    fields.into_iter().filter(|(_, value)| !is_empty(value)).map(|(name, value)| (name.to_owned(), value)).collect()
+}
+
+fn is_empty(value: &Value) -> bool {
+    match value {
         Value::Null => true,
         Value::Array(items) => items.is_empty(),
         Value::Object(fields) => fields.is_empty(),
         _ => false,
-    };
-    fields.into_iter().filter(|(_, value)| !is_empty(value)).map(|(name, value)| (name.to_owned(), value)).collect()
+    }
 }
 
 /// A provider's message id, from text or a number, without control characters.
 pub(in crate::provider) fn id_of(value: &Value) -> Option<String> {
-    let text: String = text_or_number(value)?.trim().chars().filter(|c| !c.is_control()).take(LONGEST_ID).collect();
+    let text: String = text_or_number(value)?.trim().chars().filter(|c| !c.is_control()).take(MAX_ID_CHARS).collect();
     (!text.is_empty()).then_some(text)
 }
 
 /// Whether a refusal, in lowercase, is about a limit of the provider, such as a length or a number.
-pub(in crate::provider) fn mentions_a_limit(words: &str) -> bool {
-    let of_limits = [
+pub(in crate::provider) fn mentions_a_limit(refusal: &str) -> bool {
+    const LIMIT_PHRASES: &[&str] = &[
         "max",
         "limit",
         "too many",
@@ -118,14 +123,14 @@ pub(in crate::provider) fn mentions_a_limit(words: &str) -> bool {
         "duplicate",
         "unique",
     ];
-    of_limits.iter().any(|word| words.contains(word))
+    LIMIT_PHRASES.iter().any(|word| refusal.contains(word))
 }
 
 /// An error code for logs and metrics; `None` if it could contain an address or a sentence.
 pub(in crate::provider) fn plain_code(value: &Value) -> Option<String> {
     let code = text_or_number(value)?;
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b" ._-".contains(&byte);
-    (!code.is_empty() && code.len() <= 40 && code.bytes().all(plain)).then_some(code)
+    let is_plain = code.bytes().all(|byte| byte.is_ascii_alphanumeric() || b" ._-".contains(&byte));
+    (!code.is_empty() && code.len() <= 40 && is_plain).then_some(code)
 }
 
 fn text_or_number(value: &Value) -> Option<String> {

@@ -76,10 +76,10 @@ pub(super) trait Api: Send + Sync {
     /// The request for [`Provider::check`]: the cheapest one that needs our credentials. It must not send an email.
     fn check_request(&self) -> Request;
 
-    /// What the response to a check means. `usual` is its meaning by the rules of [`outcome`](Self::outcome): an
+    /// What the response to a check means. `default_finding` is its meaning by the rules of [`outcome`](Self::outcome): an
     /// acceptance passes, a refusal of our account and an outage fail, and other errors are inconclusive.
-    fn classify_check(&self, _response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
-        usual
+    fn classify_check(&self, _response: &ApiResponse, default_finding: CheckFinding) -> CheckFinding {
+        default_finding
     }
 
     /// A request that the server answers whenever it is up. It is sent if the server closes the connection on a check.
@@ -105,15 +105,14 @@ pub(super) struct ApiEndpoint {
 }
 
 impl ApiEndpoint {
-    /// A JSON API at the URL in the settings, or else at the default URL `usual`. `credentials` is the header with the
-    /// key.
+    /// A JSON API at the URL in the settings, or else at `default_url`. `credentials` is the header with the key.
     pub(super) fn new(
         settings: &ApiProvider,
-        usual: &str,
+        default_url: &str,
         credentials: Option<(HeaderName, HeaderValue)>,
     ) -> Result<Self, SettingsError> {
         let headers = fields::json(credentials);
-        Ok(Self { url: parse_url(settings.url.as_deref().unwrap_or(usual))?, headers })
+        Ok(Self { url: parse_url(settings.url.as_deref().unwrap_or(default_url))?, headers })
     }
 
     pub(super) fn post(&self, path: &[&str], body: RequestBody) -> Request {
@@ -183,7 +182,8 @@ impl HttpApiProvider {
         options: ClientOptions<'_>,
         api: Box<dyn Api>,
     ) -> Result<Self, SettingsError> {
-        let (client, check_client) = (Client::new(&options)?, Client::without_pool(&options)?);
+        let client = Client::new(&options)?;
+        let check_client = Client::without_pool(&options)?;
         Ok(Self { name, capabilities: api.capabilities(), api, client, check_client })
     }
 
@@ -225,33 +225,34 @@ impl HttpApiProvider {
     async fn post(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<ApiResponse, Outcome> {
         let recipients = &request.recipients;
         let http_request = self.prepare(context, request).map_err(|unsupported| unsupported.outcome(recipients))?;
-        let by_settings = Instant::now() + self.client.timeout;
-        let end = by_settings.min(request.deadline);
-        let late = if end < by_settings { RequestFailure::Deadline } else { RequestFailure::Timeout };
+        let timeout_end = Instant::now() + self.client.timeout;
+        let end = timeout_end.min(request.deadline);
+        let timeout_failure = if end < timeout_end { RequestFailure::Deadline } else { RequestFailure::Timeout };
         if end <= Instant::now() {
-            return Err(late.outcome(recipients, BodyProgress::Nothing));
+            return Err(timeout_failure.outcome(recipients, BodyProgress::Nothing));
         }
         let http_request = match timeout_at(end, self.api.authorize(http_request)).await {
             Ok(authorized) => authorized.map_err(|reason| reason.outcome(recipients))?,
-            Err(_) => return Err(late.outcome(recipients, BodyProgress::Nothing)),
+            Err(_) => return Err(timeout_failure.outcome(recipients, BodyProgress::Nothing)),
         };
         let body_started = http_request.body.body_started();
         self.client.exchange(http_request, end).await.map_err(|failure| match failure {
-            RequestFailure::Timeout => late.outcome(recipients, body_started.progress()),
+            RequestFailure::Timeout => timeout_failure.outcome(recipients, body_started.progress()),
             failure => failure.outcome(recipients, body_started.progress()),
         })
     }
 
     fn prepare(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
-        let (can, email) = (&self.capabilities, &request.message.email);
-        if let Some(missing) = can.missing(email, &request.recipients, OtherRecipients::Refused) {
+        let capabilities = &self.capabilities;
+        let email = &request.message.email;
+        if let Some(missing) = capabilities.missing(email, &request.recipients, OtherRecipients::Refused) {
             return Err(missing.into());
         }
         if fields::has_control_in_a_line(email) {
             return Err(UnsupportedMessage::new("encoding", "contains a control character in a text for a header"));
         }
         let http_request = self.api.request(context, request)?;
-        match can.max_bytes {
+        match capabilities.max_bytes {
             Some(limit) if http_request.size > limit => Err(MissingCapability::Size(limit).into()),
             _ => Ok(http_request),
         }

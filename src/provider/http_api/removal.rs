@@ -38,7 +38,7 @@ impl Removal {
         }
     }
 
-    fn unanswered(failure: RequestFailure) -> Self {
+    fn from_failure(failure: RequestFailure) -> Self {
         let (_, cause) = failure.signal();
         Self::Failed(cause.map_or_else(|| "no answer".to_owned(), |cause| cause.to_string()))
     }
@@ -65,13 +65,15 @@ impl HttpApiProvider {
 
     async fn remove_from_list(&self, request: Request) -> Removal {
         // Use half the send timeout, so that by default the operator gets the results before the command times out.
-        let end = Instant::now() + self.client.timeout / 2;
-        let request = match timeout_at(end, self.api.authorize(request)).await {
+        let deadline = Instant::now() + self.client.timeout / 2;
+        let request = match timeout_at(deadline, self.api.authorize(request)).await {
             Ok(Ok(request)) => request,
             Ok(Err(refusal)) => return Removal::Failed(refusal.cause.to_string()),
-            Err(_) => return Removal::unanswered(RequestFailure::Timeout),
+            Err(_) => return Removal::from_failure(RequestFailure::Timeout),
         };
-        let response = self.client.exchange(request, end).await;
-        response.map_or_else(Removal::unanswered, |response| self.api.classify_removal(&response))
+        match self.client.exchange(request, deadline).await {
+            Ok(response) => self.api.classify_removal(&response),
+            Err(failure) => Removal::from_failure(failure),
+        }
     }
 }

@@ -16,6 +16,7 @@ pub struct RequestContext<'a> {
     pub(in crate::provider) sender: &'a str,
     /// The single-line texts of the email, which a refusal may quote.
     pub(super) lines: Vec<&'a str>,
+    /// How many recipients are in To. They have the lowest indexes, followed by those in Cc.
     pub(super) to: usize,
     pub(super) cc: usize,
 }
@@ -33,8 +34,8 @@ impl<'a> RequestContext<'a> {
     /// Skips an index that the message does not have. It gets no verdict, and so stays open.
     pub(super) fn new(message: &'a Message, recipients: &[RecipientIndex]) -> Self {
         let email = &message.email;
-        let address = |&index| Some((index, email.recipient(index)?.address.as_str()));
-        let mut recipients: Vec<_> = recipients.iter().filter_map(address).collect();
+        let mut recipients: Vec<_> =
+            recipients.iter().filter_map(|&index| Some((index, email.recipient(index)?.address.as_str()))).collect();
         // A retry must send an identical request, so the order is fixed.
         recipients.sort_unstable_by_key(|(index, _)| *index);
         Self {
@@ -59,14 +60,14 @@ impl<'a> RequestContext<'a> {
     }
 
     /// The requested recipients in a list.
-    pub(in crate::provider) fn of(&self, list: List) -> Vec<RecipientIndex> {
-        let each = self.recipients.iter().map(|(index, _)| *index);
-        each.filter(|index| self.list_of(*index) == list).collect()
+    pub(in crate::provider) fn recipients_in(&self, list: List) -> Vec<RecipientIndex> {
+        let indexes = self.recipients.iter().map(|(index, _)| *index);
+        indexes.filter(|index| self.list_of(*index) == list).collect()
     }
 
     /// The mailboxes of the requested recipients in a list.
     pub(in crate::provider) fn mailboxes<'e>(&self, list: List, email: &'e Email) -> Vec<&'e Mailbox> {
-        self.of(list).into_iter().filter_map(|index| email.recipient(index)).collect()
+        self.recipients_in(list).into_iter().filter_map(|index| email.recipient(index)).collect()
     }
 
     /// The idempotency key for a provider without a separate envelope: the message ID, or a derived UUID for each
@@ -79,18 +80,20 @@ impl<'a> RequestContext<'a> {
         }
         let mut hasher = sha256::Hasher::default();
         hasher.update(id);
-        self.recipients.iter().for_each(|(index, _)| hasher.update(index.0.to_be_bytes()));
-        let mut half = [0; 16];
-        half.copy_from_slice(&hasher.finish()[..16]);
-        Uuid::new_v8(half)
+        for (index, _) in &self.recipients {
+            hasher.update(index.0.to_be_bytes());
+        }
+        let mut bytes = [0; 16];
+        bytes.copy_from_slice(&hasher.finish()[..16]);
+        Uuid::new_v8(bytes)
     }
 
     /// The recipients that a refusal of these lists refers to: those that the text names, or else the only one in the
     /// lists.
-    pub(in crate::provider) fn meant(&self, lists: &[List], text: &str) -> Vec<RecipientIndex> {
+    pub(in crate::provider) fn refused_recipients(&self, lists: &[List], text: &str) -> Vec<RecipientIndex> {
         let named = self.named_in(text);
-        let alone: Vec<RecipientIndex> = lists.iter().flat_map(|&list| self.of(list)).collect();
-        if named.is_empty() && alone.len() == 1 { alone } else { named }
+        let in_lists: Vec<RecipientIndex> = lists.iter().flat_map(|&list| self.recipients_in(list)).collect();
+        if named.is_empty() && in_lists.len() == 1 { in_lists } else { named }
     }
 
     /// The recipients whose address is in a text.
@@ -122,15 +125,15 @@ pub(in crate::provider) fn names(text: &str, address: &str) -> bool {
         let before = text[..start].chars().next_back();
         let mut after = text[start + found.len()..].chars();
         // A full stop ends a sentence, unless the domain continues after it.
-        let goes_on = match after.next() {
+        let continues = match after.next() {
             Some('.') => after.next().is_some_and(char::is_alphanumeric),
-            Some(next) => is_of_address(next),
+            Some(next) => is_address_char(next),
             None => false,
         };
-        !before.is_some_and(|c| is_of_address(c) || c == '.') && !goes_on
+        !before.is_some_and(|c| is_address_char(c) || c == '.') && !continues
     })
 }
 
-fn is_of_address(c: char) -> bool {
+fn is_address_char(c: char) -> bool {
     c.is_alphanumeric() || "@!#$%&*+-/=?^_`{|}~".contains(c)
 }

@@ -13,16 +13,17 @@ impl HttpApiProvider {
     pub(super) async fn send_separately(&self, mut request: SendRequest) -> Outcome {
         let mut outcome =
             Outcome { verdicts: Vec::new(), provider_message_id: None, signal: ProviderSignal::Neutral, cause: None };
-        let mut left = std::mem::take(&mut request.recipients).into_iter();
-        while let Some(recipient) = left.next() {
+        let mut remaining = std::mem::take(&mut request.recipients).into_iter();
+        while let Some(recipient) = remaining.next() {
             request.recipients = vec![recipient];
             let part = self.send_together(&request).await;
-            let of_others = part.overall_verdict().and_then(verdict_of_others);
+            let for_remaining = part.overall_verdict().and_then(verdict_for_remaining);
             outcome.verdicts.extend(part.verdicts);
             outcome.provider_message_id = outcome.provider_message_id.or(part.provider_message_id);
-            (outcome.signal, outcome.cause) = (part.signal, part.cause);
-            if let Some(verdict) = of_others {
-                outcome.verdicts.extend(left.by_ref().map(|recipient| (recipient, verdict.clone())));
+            outcome.signal = part.signal;
+            outcome.cause = part.cause;
+            if let Some(verdict) = for_remaining {
+                outcome.verdicts.extend(remaining.by_ref().map(|recipient| (recipient, verdict.clone())));
             }
         }
         outcome
@@ -30,7 +31,7 @@ impl HttpApiProvider {
 }
 
 /// What the verdict of one recipient means for those after it; `None` if they are still to be tried.
-fn verdict_of_others(verdict: &Verdict) -> Option<Verdict> {
+fn verdict_for_remaining(verdict: &Verdict) -> Option<Verdict> {
     match (verdict.class, verdict.scope) {
         (OutcomeClass::OutcomeUnknown, _) => {
             let detail = "not tried, since the outcome for another recipient is unknown";

@@ -35,7 +35,7 @@ const REMEMBERED_TOKENS: usize = 200_000;
 pub(in crate::provider) struct MailgunEvents {
     keys: Vec<hmac::Key>,
     hasher: RandomState,
-    tokens: Mutex<SeenTokens>,
+    tokens: Mutex<RecentTokens>,
 }
 
 impl MailgunEvents {
@@ -48,9 +48,9 @@ impl MailgunEvents {
         let timestamp = signature.timestamp.get().trim_matches('"');
         check_age(request, timestamp.parse().ok())?;
         let signed = format!("{timestamp}{}", signature.token);
-        let given = hex::decode(&signature.signature).map_err(|_| WRONG_SIGNATURE)?;
-        let is_signed = self.keys.iter().any(|key| hmac::verify(key, signed.as_bytes(), &given).is_ok());
-        is_signed.then(|| self.hasher.hash_one(signed)).ok_or(WRONG_SIGNATURE)
+        let tag = hex::decode(&signature.signature).map_err(|_| WRONG_SIGNATURE)?;
+        let is_signed = self.keys.iter().any(|key| hmac::verify(key, signed.as_bytes(), &tag).is_ok());
+        if is_signed { Ok(self.hasher.hash_one(signed)) } else { Err(WRONG_SIGNATURE) }
     }
 }
 
@@ -77,18 +77,21 @@ impl EventSource for MailgunEvents {
 
 /// The hashes of recent tokens, each with the hash of its event.
 #[derive(Default)]
-struct SeenTokens {
+struct RecentTokens {
     current: HashMap<u64, u64>,
     previous: HashMap<u64, u64>,
 }
 
-impl SeenTokens {
+impl RecentTokens {
     /// The event that the token first came with.
     fn first_event(&mut self, token: u64, event: u64) -> u64 {
         if self.current.len() >= REMEMBERED_TOKENS {
             self.previous = std::mem::take(&mut self.current);
         }
-        *self.previous.get(&token).unwrap_or_else(|| self.current.entry(token).or_insert(event))
+        match self.previous.get(&token) {
+            Some(&first) => first,
+            None => *self.current.entry(token).or_insert(event),
+        }
     }
 }
 

@@ -43,7 +43,7 @@ impl Mailgun {
         region: MailgunRegion,
         domain: Option<&str>,
     ) -> Result<Self, SettingsError> {
-        let usual = match region {
+        let default_url = match region {
             MailgunRegion::Us => "https://api.mailgun.net",
             MailgunRegion::Eu => "https://api.eu.mailgun.net",
         };
@@ -53,7 +53,7 @@ impl Mailgun {
         }
         let login = SecretString::from(BASE64_STANDARD.encode(format!("api:{key}")));
         let credentials = authorization_header("Basic", "key", &login)?;
-        let endpoint = ApiEndpoint::new(settings, usual, Some(credentials))?;
+        let endpoint = ApiEndpoint::new(settings, default_url, Some(credentials))?;
         Ok(Self { endpoint, domain: domain.map(str::to_owned) })
     }
 
@@ -84,11 +84,16 @@ impl Api for Mailgun {
         let size = content.len() as u64;
         // The caller learns the ID only after it has submitted the content, so the content cannot contain this
         // boundary.
-        let form = MultipartForm::new(format!("postrider-{}", message.id.as_uuid().simple()));
-        let form = context.recipients.iter().fold(form, |form, (_, address)| form.field("to", address));
-        let form = form.field(&format!("v:{OUR_ID}"), &message.id.to_string());
-        let form = email.tags.iter().fold(form, |form, tag| form.field("o:tag", &fields::ascii_tag(tag)));
-        let form = form.file("message", "message.eml", "message/rfc822", content);
+        let mut form = MultipartForm::new(format!("postrider-{}", message.id.as_uuid().simple()));
+        for (_, address) in &context.recipients {
+            form = form.field("to", address);
+        }
+        form = form.field(&format!("v:{OUR_ID}"), &message.id.to_string());
+        for tag in &email.tags {
+            form = form.field("o:tag", &fields::ascii_tag(tag));
+        }
+        form = form.file("message", "message.eml", "message/rfc822", content);
+
         let domain = self.domain.as_deref().unwrap_or(email.from.address.domain());
         Ok(Request { size, ..self.post(domain, form, "messages.mime") })
     }
@@ -102,23 +107,25 @@ impl Api for Mailgun {
         let json = response.json();
         let message = json.as_ref().and_then(|json| json["message"].as_str());
         let text = String::from_utf8_lossy(response.bytes());
-        let words = message.unwrap_or(&text).to_lowercase();
+        let lowercase = message.unwrap_or(&text).to_lowercase();
         let with_retry_after = |class| Classification::new(class).with_retry_after(requested_delay(response, &text));
         let classification = match response.status {
-            200..300 => return accepted(json.as_ref(), message),
-            400..500 if words.contains("for test purposes only") => {
+            200..300 => return classify_success(json.as_ref(), message),
+            400..500 if lowercase.contains("for test purposes only") => {
                 Classification::misconfigured(HealthCause::ACCOUNT_IN_SANDBOX)
             }
-            400..500 if words.contains("activate your") => Classification::misconfigured(HealthCause::ACCOUNT_BLOCKED),
+            400..500 if lowercase.contains("activate your") => {
+                Classification::misconfigured(HealthCause::ACCOUNT_BLOCKED)
+            }
             // This may be temporary, but the response does not tell.
-            400 | 403 | 404 if words.contains("domain not found") || words.contains("domain is unverified") => {
+            400 | 403 | 404 if lowercase.contains("domain not found") || lowercase.contains("domain is unverified") => {
                 Classification::sender_not_verified()
             }
             // Mailgun limits a recently added domain to a few recipients in each email.
-            400 | 403 if words.contains("large batches") => Classification::only_this_email(),
+            400 | 403 if lowercase.contains("large batches") => Classification::only_this_email(),
             // "Domain shop.example is not allowed to send: …", followed by the reason.
-            400 | 403 if words.contains("not allowed to send") || words.contains("try again after") => {
-                if words.contains("limit") {
+            400 | 403 if lowercase.contains("not allowed to send") || lowercase.contains("try again after") => {
+                if lowercase.contains("limit") {
                     with_retry_after(OutcomeClass::QuotaUsedUp)
                 } else {
                     // The reason may lie in this email, or in one of several domains.
@@ -126,9 +133,9 @@ impl Api for Mailgun {
                 }
             }
             402 | 420 => with_retry_after(OutcomeClass::QuotaUsedUp),
-            429 if words.contains("daily") => with_retry_after(OutcomeClass::QuotaUsedUp),
+            429 if lowercase.contains("daily") => with_retry_after(OutcomeClass::QuotaUsedUp),
             429 => with_retry_after(OutcomeClass::Throttled),
-            400 if message.is_some() => refused(context, &words),
+            400 if message.is_some() => classify_bad_request(context, &lowercase),
             _ if message.is_some() => classify::by_status(context.unknown_outcome, response),
             _ => return None,
         };
@@ -147,24 +154,23 @@ impl Api for Mailgun {
         self.post(domain, MultipartForm::new("postrider-check".to_owned()).field("o:testmode", "yes"), "messages")
     }
 
-    fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
+    fn classify_check(&self, response: &ApiResponse, default_finding: CheckFinding) -> CheckFinding {
         let json = response.json().unwrap_or_default();
-        let is_key_accepted = json["message"].is_string() && usual.result == StepResult::Inconclusive;
+        let is_key_accepted = json["message"].is_string() && default_finding.result == StepResult::Inconclusive;
         let only_domain = json["items"][0]["name"].as_str().filter(|_| json["total_count"] == 1);
         match (&self.domain, response.status) {
             (Some(domain), 400) if is_key_accepted && is_sandbox(domain) => CheckFinding::sandbox(SANDBOX_DOMAIN),
             (Some(_), 400) if is_key_accepted => CheckFinding::passed("the key is accepted"),
             (None, 200) if only_domain.is_some_and(is_sandbox) => CheckFinding::sandbox(SANDBOX_DOMAIN),
             // A domain sending key gets the same response as a wrong key, so an email must still be tried.
-            (None, 401) => CheckFinding { signal: ProviderSignal::Refusing, ..usual }
+            (None, 401) => CheckFinding { signal: ProviderSignal::Refusing, ..default_finding }
                 .with_note("if this is a domain sending key, set domain so that it can be checked"),
-            (None, 403) => {
-                CheckFinding::inconclusive(usual.detail).with_note("set domain so that the key can be checked")
+            (None, 403) => CheckFinding::inconclusive(default_finding.detail)
+                .with_note("set domain so that the key can be checked"),
+            (None, _) if default_finding.signal == ProviderSignal::Misconfigured => {
+                CheckFinding { signal: ProviderSignal::Refusing, ..default_finding }
             }
-            (None, _) if usual.signal == ProviderSignal::Misconfigured => {
-                CheckFinding { signal: ProviderSignal::Refusing, ..usual }
-            }
-            _ => usual,
+            _ => default_finding,
         }
     }
 
@@ -177,7 +183,7 @@ impl Api for Mailgun {
     }
 }
 
-/// Whether this is the domain that each account gets for trials.
+/// Whether this is the domain that each account gets for testing.
 fn is_sandbox(domain: &str) -> bool {
     let domain = domain.to_ascii_lowercase();
     domain.starts_with("sandbox") && domain.ends_with(".mailgun.org")
@@ -188,22 +194,22 @@ fn is_greeting(response: &ApiResponse) -> bool {
     String::from_utf8_lossy(response.bytes()).contains("Mailgun Magnificent API")
 }
 
-fn accepted(json: Option<&serde_json::Value>, message: Option<&str>) -> Option<Classification> {
+fn classify_success(json: Option<&serde_json::Value>, message: Option<&str>) -> Option<Classification> {
     let id = fields::id_of(&json?["id"]);
     match message {
         // There is a message, and it does not say that the email was queued.
-        Some(words) if id.is_none() && !words.starts_with("Queued") => {
-            Some(Classification::new(OutcomeClass::OutcomeUnknown).with_text(None, words))
+        Some(text) if id.is_none() && !text.starts_with("Queued") => {
+            Some(Classification::new(OutcomeClass::OutcomeUnknown).with_text(None, text))
         }
         _ => Some(Classification::accepted(id)),
     }
 }
 
-fn refused(context: &RequestContext<'_>, words: &str) -> Classification {
+fn classify_bad_request(context: &RequestContext<'_>, lowercase: &str) -> Classification {
     // The parameter's name may be in quotes.
-    let parameter = words.split(' ').next().unwrap_or_default().trim_matches('\'');
-    if matches!(parameter, "to" | "cc" | "bcc") && words.contains("not a valid address") {
-        return Classification::of_recipients(context, context.named_in(words));
+    let parameter = lowercase.split(' ').next().unwrap_or_default().trim_matches('\'');
+    if matches!(parameter, "to" | "cc" | "bcc") && lowercase.contains("not a valid address") {
+        return Classification::of_recipients(context, context.named_in(lowercase));
     }
     // A limit of Mailgun, such as 16 kB for options, variables and headers together, or an unknown reason.
     Classification::new(OutcomeClass::Declined)
@@ -221,8 +227,10 @@ fn requested_delay(response: &ApiResponse, text: &str) -> Option<Duration> {
 /// The time until the date in a text: `Tue, 01 Dec 2026 12:00:00 UTC`.
 fn delay_until_date(response: &ApiResponse, text: &str) -> Option<Duration> {
     const LENGTH: usize = "Tue, 01 Dec 2026 12:00:00 UTC".len();
-    let date = |(comma, _): (usize, &str)| text.get(comma.checked_sub(3)?..comma - 3 + LENGTH);
-    let dates = text.match_indices(", ").filter_map(date);
+    let dates = text.match_indices(", ").filter_map(|(comma, _)| {
+        let start = comma.checked_sub("Tue".len())?;
+        text.get(start..start + LENGTH)
+    });
     let mut times = dates.filter_map(|date| httpdate::parse_http_date(&date.replace("UTC", "GMT")).ok());
     times.next()?.duration_since(response.given_at()).ok()
 }

@@ -25,8 +25,7 @@ use crate::{
     },
 };
 
-/// File extensions that Postmark refuses.
-const FORBIDDEN: &[&str] = &[
+const REFUSED_EXTENSIONS: &[&str] = &[
     "vbs", "exe", "bin", "bat", "chm", "com", "cpl", "crt", "hlp", "hta", "inf", "ins", "isp", "jse", "lnk", "mdb",
     "msc", "msi", "msp", "mst", "pcd", "pif", "reg", "scr", "sct", "shs", "vba", "vbe", "wsf", "wsh", "wsl",
 ];
@@ -55,7 +54,7 @@ impl Api for Postmark {
             max_recipients: Some(50),
             separate_envelope: false,
             empty_files: false,
-            attachments: AttachmentNames::AllBut(FORBIDDEN),
+            attachments: AttachmentNames::AllBut(REFUSED_EXTENSIONS),
             smtputf8: false,
             ..Capabilities::unlimited()
         }
@@ -65,7 +64,6 @@ impl Api for Postmark {
         let (message, email) = (&request.message, &request.message.email);
         let mut contents = JsonAttachments::new();
         let attachments: Vec<Value> = email.attachments.iter().map(|each| file(each, &mut contents)).collect();
-        let non_empty = |text: String| Some(text).filter(|text| !text.is_empty());
         let json = fields::object([
             ("From", fields::mailbox(&email.from).into()),
             ("To", fields::mailboxes(context.mailboxes(List::To, email)).into()),
@@ -75,7 +73,7 @@ impl Api for Postmark {
             ("Subject", email.subject.as_str().into()),
             ("TextBody", email.text.as_deref().into()),
             ("HtmlBody", email.html.as_deref().into()),
-            ("Headers", headers_of(message)),
+            ("Headers", custom_headers(message)),
             // Postmark accepts only one tag.
             ("Tag", email.tags.first().map(String::as_str).into()),
             ("Metadata", json!({OUR_ID: message.id.to_string()})),
@@ -90,9 +88,9 @@ impl Api for Postmark {
         let json = response.json()?;
         let message = json["Message"].as_str().unwrap_or_default();
         let code = json["ErrorCode"].as_u64();
-        let accepted = (200..300).contains(&response.status);
+        let is_success = (200..300).contains(&response.status);
         let classification = match code {
-            None | Some(0) if accepted => {
+            None | Some(0) if is_success => {
                 // "Message OK, but will not deliver to these inactive addresses: …"
                 let inactive = if message.contains("inactive") { context.named_in(message) } else { Vec::new() };
                 Classification::accepted(fields::id_of(&json["MessageID"]))
@@ -111,11 +109,11 @@ impl Api for Postmark {
 
     /// A sandbox server even reports its emails as delivered
     /// (<https://postmarkapp.com/developer/user-guide/sandbox-mode>).
-    fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
+    fn classify_check(&self, response: &ApiResponse, default_finding: CheckFinding) -> CheckFinding {
         if response.json().is_some_and(|server| server["DeliveryType"] == "Sandbox") {
             return CheckFinding::sandbox("the server is a sandbox, which accepts every email and delivers none");
         }
-        usual
+        default_finding
     }
 
     fn removal(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
@@ -136,11 +134,20 @@ impl Api for Postmark {
 }
 
 /// The custom headers and the Message-ID, with the header that makes Postmark keep it.
-fn headers_of(message: &Message) -> Value {
-    let header = |name: &str, value: String| json!({"Name": name, "Value": value});
-    let own = [header("Message-ID", mime::message_id_header(message)), header("X-PM-KeepID", "true".to_owned())];
-    let callers = message.email.headers.iter().map(|each| header(&each.name, mime::header_value(each)));
-    callers.chain(own).collect()
+fn custom_headers(message: &Message) -> Value {
+    let mut headers: Vec<Value> =
+        message.email.headers.iter().map(|custom| header(&custom.name, mime::header_value(custom))).collect();
+    headers.push(header("Message-ID", mime::message_id_header(message)));
+    headers.push(header("X-PM-KeepID", "true".to_owned()));
+    headers.into()
+}
+
+fn header(name: &str, value: String) -> Value {
+    json!({"Name": name, "Value": value})
+}
+
+fn non_empty(text: String) -> Option<String> {
+    if text.is_empty() { None } else { Some(text) }
 }
 
 fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Value {
@@ -158,7 +165,7 @@ fn by_code(context: &RequestContext<'_>, response: &ApiResponse, code: u64, mess
         412 | 413 => Classification::misconfigured(HealthCause::ACCOUNT_BLOCKED),
         1235 | 1236 => Classification::misconfigured(HealthCause::new("message stream unknown or not for sending")),
         100 => Classification::new(OutcomeClass::Unavailable),
-        300 => invalid(context, message),
+        300 => classify_invalid_field(context, message),
         400 | 401 => Classification::sender_not_verified(),
         405 => Classification::new(OutcomeClass::QuotaUsedUp),
         406 => Classification::of_recipients(context, context.named_in(message)),
@@ -170,11 +177,15 @@ fn by_code(context: &RequestContext<'_>, response: &ApiResponse, code: u64, mess
 }
 
 /// Code 300: only the text says which field is invalid.
-fn invalid(context: &RequestContext<'_>, message: &str) -> Classification {
-    let words = message.to_lowercase();
-    let mentions = |field: &str| words.contains(&format!("'{field}'"));
-    if mentions("from") {
+fn classify_invalid_field(context: &RequestContext<'_>, message: &str) -> Classification {
+    let lowercase = message.to_lowercase();
+    if mentions_field(&lowercase, "from") {
         return Classification::sender_not_verified();
     }
-    Classification::of_lists(context, &words, mentions).unwrap_or_else(|| Classification::new(OutcomeClass::Declined))
+    Classification::of_lists(context, &lowercase, |list| mentions_field(&lowercase, list))
+        .unwrap_or_else(|| Classification::new(OutcomeClass::Declined))
+}
+
+fn mentions_field(text: &str, field: &str) -> bool {
+    text.contains(&format!("'{field}'"))
 }

@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::HAS_COPIES;
+use super::HAS_CC_OR_BCC;
 use crate::{
     config::ProviderEvents,
     delivery::BounceReason,
@@ -89,8 +89,13 @@ impl ResendEvent {
             _ if bounce.reply().is_some() => CauseSource::of(kind),
             _ => CauseSource::Never,
         };
-        let has_copies = self.data.tag(HAS_COPIES).is_some();
-        let is_certain = matches!(&self.data.to[..], [only] if !(has_copies && bounce.may_be_about_another(only)));
+        let has_cc_or_bcc = self.data.tag(HAS_CC_OR_BCC).is_some();
+        let is_recipient_certain = match &self.data.to[..] {
+            [only] => !(has_cc_or_bcc && bounce.may_be_about_another(only)),
+            _ => false,
+        };
+        let detail = bounce.reply().or(bounce.message.as_deref()).or(self.data.failed["reason"].as_str());
+        let detail = detail.map(str::to_owned);
         Some(RawEvent {
             kind,
             cause,
@@ -98,12 +103,8 @@ impl ResendEvent {
             message_id: self.data.tag(OUR_ID).map(str::to_owned),
             provider_message_id: self.data.email_id,
             at: self.created_at.as_deref().and_then(rfc3339),
-            recipient: self.data.to.pop().filter(|_| is_certain),
-            detail: bounce
-                .reply()
-                .or(bounce.message.as_deref())
-                .or(self.data.failed["reason"].as_str())
-                .map(str::to_owned),
+            recipient: self.data.to.pop().filter(|_| is_recipient_certain),
+            detail,
             code: Some(bounce.sub_type),
         })
     }

@@ -23,14 +23,14 @@ use crate::{
 };
 
 /// How long Resend remembers an idempotency key (<https://resend.com/docs/dashboard/emails/idempotency-keys>).
-const IDEMPOTENCY: Duration = Duration::from_secs(24 * 60 * 60);
+const IDEMPOTENCY_WINDOW: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// Tags an email that has Cc or Bcc recipients. An event of such an email may be about another recipient than the one
 /// that it names, so it gets an extra check.
-const HAS_COPIES: &str = "postrider_copies";
+const HAS_CC_OR_BCC: &str = "postrider_copies";
 
 /// File extensions of texts, with their media types.
-const TEXTS: [(&str, &str); 4] =
+const TEXT_TYPES: [(&str, &str); 4] =
     [("csv", "text/csv"), ("ics", "text/calendar"), ("txt", "text/plain"), ("vcf", "text/vcard")];
 
 pub(super) struct Resend(ApiEndpoint);
@@ -56,7 +56,7 @@ impl Api for Resend {
             without_to: false,
             without_subject: false,
             smtputf8: false,
-            idempotency: Some(IDEMPOTENCY),
+            idempotency: Some(IDEMPOTENCY_WINDOW),
             ..Capabilities::unlimited()
         }
     }
@@ -65,9 +65,11 @@ impl Api for Resend {
         let (message, email) = (&request.message, &request.message.email);
         let mut contents = JsonAttachments::new();
         let attachments: Vec<Value> = email.attachments.iter().map(|each| file(each, &mut contents)).collect();
-        let tag = |(name, value)| json!({"name": name, "value": value});
-        let has_copies = !email.cc.is_empty() || !email.bcc.is_empty();
-        let copies = has_copies.then(|| (HAS_COPIES.to_owned(), "true".to_owned()));
+        let mut labels = fields::labels(message);
+        if !email.cc.is_empty() || !email.bcc.is_empty() {
+            labels.push((HAS_CC_OR_BCC.to_owned(), "true".to_owned()));
+        }
+
         let json = fields::object([
             ("from", fields::mailbox(&email.from).into()),
             ("to", mailboxes(context.mailboxes(List::To, email))),
@@ -79,7 +81,7 @@ impl Api for Resend {
             ("text", email.text.as_deref().unwrap_or_default().into()),
             ("html", email.html.as_deref().into()),
             ("headers", fields::single_headers(email).into()),
-            ("tags", fields::labels(message).into_iter().chain(copies).map(tag).collect()),
+            ("tags", labels.into_iter().map(|(name, value)| json!({"name": name, "value": value})).collect()),
             ("attachments", attachments.into()),
         ]);
         let mut http_request = self.0.post(&["emails"], contents.put_into(&json)?);
@@ -90,17 +92,20 @@ impl Api for Resend {
     /// Classifies a response by the name of Resend's error, whatever its status.
     fn classify(&self, context: &RequestContext<'_>, response: &ApiResponse) -> Option<Classification> {
         let json = response.json()?;
-        let (name, message) = (json["name"].as_str(), json["message"].as_str().unwrap_or_default());
+        let name = json["name"].as_str();
+        let message = json["message"].as_str().unwrap_or_default();
         // The key is for another domain. This error has no name.
         if response.status == 403 && message.contains("not authorized to send emails from") {
             return Some(Classification::sender_not_verified().with_text(fields::plain_code(&json["name"]), message));
         }
         let Some(name) = name.filter(|_| json["id"].is_null()) else {
-            let accepted = (200..300).contains(&response.status);
-            return accepted.then(|| Classification::accepted(fields::id_of(&json["id"])));
+            if !(200..300).contains(&response.status) {
+                return None;
+            }
+            return Some(Classification::accepted(fields::id_of(&json["id"])));
         };
         let classification = match name {
-            _ if mentions_the_key(&json) => Classification::misconfigured(HealthCause::CREDENTIALS_REFUSED),
+            _ if is_about_api_key(&json) => Classification::misconfigured(HealthCause::CREDENTIALS_REFUSED),
             "invalid_from_address" => Classification::sender_not_verified(),
             "daily_quota_exceeded" | "monthly_quota_exceeded" => Classification::new(OutcomeClass::QuotaUsedUp),
             "rate_limit_exceeded" => Classification::new(OutcomeClass::Throttled),
@@ -108,7 +113,7 @@ impl Api for Resend {
             // tell whether it has the message.
             "concurrent_idempotent_requests" | "invalid_idempotent_request" => Classification::known_key(),
             "invalid_attachment" => Classification::new(OutcomeClass::Declined),
-            _ => invalid(context, response, &message.to_lowercase()),
+            _ => classify_general_error(context, response, &message.to_lowercase()),
         };
         Some(classification.with_text(fields::plain_code(&json["name"]), message))
     }
@@ -118,12 +123,12 @@ impl Api for Resend {
         self.0.get(&["domains"])
     }
 
-    fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
+    fn classify_check(&self, response: &ApiResponse, default_finding: CheckFinding) -> CheckFinding {
         match response.json() {
             Some(json) if response.status == 401 && json["name"] == "restricted_api_key" => {
                 CheckFinding::passed("the key is valid, and may only send")
             }
-            _ => usual,
+            _ => default_finding,
         }
     }
 
@@ -141,12 +146,12 @@ fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Value {
     // extension by itself. So we send the type only if there is no extension, or for a text file, whose charset and
     // method are parameters of the type.
     let extension = attachment.filename.rsplit_once('.').map(|(_, extension)| extension.to_ascii_lowercase());
-    let essence = attachment.content_type.split(';').next().unwrap_or_default().trim_end();
-    let is_declared = match extension.as_deref() {
+    let media_type = attachment.content_type.split(';').next().unwrap_or_default().trim_end();
+    let sends_type = match extension.as_deref() {
         None | Some("") => true,
-        Some(extension) => TEXTS.contains(&(extension, essence)),
+        Some(extension) => TEXT_TYPES.contains(&(extension, media_type)),
     };
-    let content_type = is_declared.then_some(attachment.content_type.as_str());
+    let content_type = sends_type.then_some(attachment.content_type.as_str());
     fields::object([
         ("filename", attachment.filename.as_str().into()),
         ("content", contents.hold(&attachment.content).into()),
@@ -155,7 +160,7 @@ fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Value {
     ])
 }
 
-fn mentions_the_key(json: &Value) -> bool {
+fn is_about_api_key(json: &Value) -> bool {
     let names = ["missing_api_key", "restricted_api_key", "invalid_api_key"];
     let message = json["message"].as_str().unwrap_or_default().to_lowercase();
     // A deleted key is reported as `validation_error`.
@@ -163,16 +168,21 @@ fn mentions_the_key(json: &Value) -> bool {
 }
 
 /// Classifies an error with a general name by its status and its text.
-fn invalid(context: &RequestContext<'_>, response: &ApiResponse, words: &str) -> Classification {
-    let mentions = |field: &str| ['`', '\'', '"'].iter().any(|quote| words.contains(&format!("{quote}{field}{quote}")));
-    let by_status = || classify::by_status(context.unknown_outcome, response);
+fn classify_general_error(context: &RequestContext<'_>, response: &ApiResponse, lowercase: &str) -> Classification {
     match response.status {
-        // From Resend's domain for trials, an account can send only to its owner.
-        403 if words.contains("testing emails") || (words.contains("domain") && words.contains("not verified")) => {
+        // From Resend's test domain, an account can send only to its owner.
+        403 if lowercase.contains("testing emails")
+            || (lowercase.contains("domain") && lowercase.contains("not verified")) =>
+        {
             Classification::sender_not_verified()
         }
-        400 | 422 => Classification::of_lists(context, words, mentions).unwrap_or_else(by_status),
+        400 | 422 => Classification::of_lists(context, lowercase, |list| mentions_field(lowercase, list))
+            .unwrap_or_else(|| classify::by_status(context.unknown_outcome, response)),
         200..300 => classify::server_error(context.unknown_outcome),
-        _ => by_status(),
+        _ => classify::by_status(context.unknown_outcome, response),
     }
+}
+
+fn mentions_field(text: &str, field: &str) -> bool {
+    ['`', '\'', '"'].iter().any(|quote| text.contains(&format!("{quote}{field}{quote}")))
 }

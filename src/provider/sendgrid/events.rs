@@ -20,20 +20,21 @@ pub(in crate::provider) struct SendgridEvents(Vec<UnparsedPublicKey<Vec<u8>>>);
 
 impl SendgridEvents {
     pub(in crate::provider) fn new(settings: &ProviderEvents) -> Self {
-        let key = |point| UnparsedPublicKey::new(&ECDSA_P256_SHA256_ASN1, point);
-        Self(settings.public_points().into_iter().map(key).collect())
+        let points = settings.public_points().into_iter();
+        Self(points.map(|point| UnparsedPublicKey::new(&ECDSA_P256_SHA256_ASN1, point)).collect())
     }
 
     fn verify(&self, request: &EventRequest<'_>) -> Result<(), EventRefusal> {
         let signature = request.header("x-twilio-email-event-webhook-signature");
-        let Some((signature, timestamp)) = signature.zip(request.header("x-twilio-email-event-webhook-timestamp"))
-        else {
+        let timestamp = request.header("x-twilio-email-event-webhook-timestamp");
+        let (Some(signature), Some(timestamp)) = (signature, timestamp) else {
             return Err(EventRefusal::Unauthenticated("signature: missing, turn on the signed event webhook"));
         };
         check_age(request, timestamp.parse().ok())?;
         let signature = STANDARD.decode(signature).map_err(|_| WRONG_SIGNATURE)?;
         let signed = [timestamp.as_bytes(), request.body].concat();
-        self.0.iter().find_map(|key| key.verify(&signed, &signature).ok()).ok_or(WRONG_SIGNATURE)
+        let is_signed = self.0.iter().any(|key| key.verify(&signed, &signature).is_ok());
+        if is_signed { Ok(()) } else { Err(WRONG_SIGNATURE) }
     }
 }
 
@@ -68,14 +69,14 @@ struct SendgridEvent {
 impl SendgridEvent {
     fn convert(self) -> Option<RawEvent> {
         // A bounce that SendGrid gets by email has neither our custom argument nor SendGrid's ID.
-        let is_late = self.event == "bounce" && self.sg_message_id.as_deref().is_none_or(str::is_empty);
-        let in_header = self.smtp_id.as_deref().filter(|_| is_late).and_then(our_id);
+        let is_async_bounce = self.event == "bounce" && self.sg_message_id.as_deref().is_none_or(str::is_empty);
+        let id_in_header = self.smtp_id.as_deref().filter(|_| is_async_bounce).and_then(our_id);
         let kind = self.kind()?;
         Some(RawEvent {
             kind,
             cause: if self.is_suspension() { CauseSource::Stated(EventCause::Account) } else { CauseSource::of(kind) },
             deduplication_key: self.sg_event_id.unwrap_or_else(|| self.timestamp.unwrap_or_default().to_string()),
-            message_id: self.postrider_id.or(in_header.map(|id| id.to_string())),
+            message_id: self.postrider_id.or(id_in_header.map(|id| id.to_string())),
             // `sg_message_id` begins with the X-Message-Id of the send response.
             provider_message_id: self.sg_message_id.and_then(|id| id.split('.').next().map(str::to_owned)),
             at: self.timestamp.and_then(unix_time),

@@ -27,12 +27,12 @@ pub(super) struct Sendgrid(ApiEndpoint);
 
 impl Sendgrid {
     pub(super) fn new(settings: &ApiProvider, region: SendgridRegion) -> Result<Self, SettingsError> {
-        let usual = match region {
+        let default_url = match region {
             SendgridRegion::Global => "https://api.sendgrid.com",
             SendgridRegion::Eu => "https://api.eu.sendgrid.com",
         };
         let credentials = authorization_header("Bearer", "key", api_key(settings)?)?;
-        Ok(Self(ApiEndpoint::new(settings, usual, Some(credentials))?))
+        Ok(Self(ApiEndpoint::new(settings, default_url, Some(credentials))?))
     }
 }
 
@@ -65,14 +65,19 @@ impl Api for Sendgrid {
         let mut headers = fields::single_headers(email);
         headers.insert("Message-ID".to_owned(), mime::message_id_header(message).into());
         // SendGrid requires text before HTML.
-        let bodies = [("text/plain", &email.text), ("text/html", &email.html)];
-        let body = |(kind, text): (&str, &Option<String>)| Some(json!({"type": kind, "value": text.as_ref()?}));
+        let mut bodies = Vec::new();
+        for (media_type, body) in [("text/plain", &email.text), ("text/html", &email.html)] {
+            if let Some(body) = body {
+                bodies.push(json!({"type": media_type, "value": body}));
+            }
+        }
+
         let json = fields::object([
             ("personalizations", json!([personalization])),
             ("from", mailbox(&email.from)),
-            ("reply_to_list", mailboxes(each_once(&email.reply_to))),
+            ("reply_to_list", mailboxes(deduplicate(&email.reply_to))),
             ("subject", email.subject.as_str().into()),
-            ("content", bodies.into_iter().filter_map(body).collect()),
+            ("content", bodies.into()),
             ("headers", headers.into()),
             ("categories", categories(&email.tags)),
             ("attachments", attachments?.into()),
@@ -84,7 +89,7 @@ impl Api for Sendgrid {
     fn classify(&self, context: &RequestContext<'_>, response: &ApiResponse) -> Option<Classification> {
         let errors = errors(response);
         let message = errors.first().map(|error| error.message.as_str()).unwrap_or_default();
-        let words = message.to_lowercase();
+        let lowercase = message.to_lowercase();
         let classification = match response.status {
             200..300 if errors.is_empty() => {
                 let id = response.header("x-message-id").and_then(|id| fields::id_of(&id.into()));
@@ -96,10 +101,10 @@ impl Api for Sendgrid {
                 Classification::new(OutcomeClass::Throttled).with_retry_after(delay)
             }
             _ if errors.is_empty() => return None,
-            400 | 403 if words.contains("sender identity") => Classification::sender_not_verified(),
-            400 => refused(context, &errors),
+            400 | 403 if lowercase.contains("sender identity") => Classification::sender_not_verified(),
+            400 => classify_bad_request(context, &errors),
             // SendGrid blocks an account for some minutes after many bad requests.
-            403 if words.contains("temporar") => Classification::new(OutcomeClass::Unavailable),
+            403 if lowercase.contains("temporar") => Classification::new(OutcomeClass::Unavailable),
             _ => classify::by_status(context.unknown_outcome, response),
         };
         Some(classification.with_text(errors.first().and_then(|error| error.code.clone()), message))
@@ -110,17 +115,19 @@ impl Api for Sendgrid {
         self.0.get(&["v3", "scopes"])
     }
 
-    fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
+    fn classify_check(&self, response: &ApiResponse, default_finding: CheckFinding) -> CheckFinding {
         let json = response.json().unwrap_or_default();
         let lacks_permission = errors(response).iter().any(|error| error.message.starts_with("access forbidden"));
         match json["scopes"].as_array() {
             _ if response.status == 403 && lacks_permission => {
-                CheckFinding::inconclusive(usual.detail).with_note("the key may not read its permissions")
+                CheckFinding::inconclusive(default_finding.detail).with_note("the key may not read its permissions")
             }
-            _ if usual.result != StepResult::Passed => usual,
-            Some(scopes) if scopes.iter().any(|scope| scope == "mail.send") => usual.with_note("the key may send"),
+            _ if default_finding.result != StepResult::Passed => default_finding,
+            Some(scopes) if scopes.iter().any(|scope| scope == "mail.send") => {
+                default_finding.with_note("the key may send")
+            }
             Some(_) => CheckFinding::misconfigured(HealthCause::new("key may not send")),
-            None => CheckFinding::inconclusive(usual.detail).with_note("the response lists no permissions"),
+            None => CheckFinding::inconclusive(default_finding.detail).with_note("the response lists no permissions"),
         }
     }
 
@@ -146,15 +153,15 @@ fn mailboxes<'a>(list: impl IntoIterator<Item = &'a Mailbox>) -> Value {
 }
 
 /// The mailboxes without duplicate addresses, which SendGrid refuses.
-fn each_once(list: &[Mailbox]) -> impl Iterator<Item = &Mailbox> {
-    let mut seen = HashSet::new();
-    list.iter().filter(move |mailbox| seen.insert(mailbox.address.key()))
+fn deduplicate(list: &[Mailbox]) -> impl Iterator<Item = &Mailbox> {
+    let mut unique = HashSet::new();
+    list.iter().filter(move |mailbox| unique.insert(mailbox.address.key()))
 }
 
 /// The tags in ASCII and without duplicates, as SendGrid requires.
 fn categories(tags: &[String]) -> Value {
-    let mut seen = HashSet::new();
-    tags.iter().map(|tag| fields::ascii_tag(tag)).filter(|tag| seen.insert(tag.clone())).collect()
+    let mut unique = HashSet::new();
+    tags.iter().map(|tag| fields::ascii_tag(tag)).filter(|tag| unique.insert(tag.clone())).collect()
 }
 
 fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Result<Value, UnsupportedMessage> {
@@ -200,45 +207,60 @@ struct SendGridError {
 
 fn errors(response: &ApiResponse) -> Vec<SendGridError> {
     let json = response.json().unwrap_or_default();
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let error = |error: &Value| SendGridError {
-        message: text(&error["message"]),
-        field: text(&error["field"]),
+    let errors = json["errors"].as_array().into_iter().flatten();
+    errors.filter(|error| error.is_object()).map(read_error).collect()
+}
+
+fn read_error(error: &Value) -> SendGridError {
+    SendGridError {
+        message: error["message"].as_str().unwrap_or_default().to_owned(),
+        field: error["field"].as_str().unwrap_or_default().to_owned(),
         code: fields::plain_code(&error["field"]),
-    };
-    json["errors"].as_array().into_iter().flatten().filter(|error| error.is_object()).map(error).collect()
+    }
 }
 
 /// Rejects the named recipients if all errors are about recipients. Other providers may accept the message if there are
 /// other errors.
-fn refused(context: &RequestContext<'_>, errors: &[SendGridError]) -> Classification {
-    let about: Vec<_> = errors.iter().map(|error| recipients(context, error)).collect();
-    let named = about.iter().flatten().flatten().copied().collect();
-    match about.iter().all(Option::is_some) {
-        true => Classification::of_recipients(context, named),
-        false => Classification::new(OutcomeClass::Declined).except(named, OutcomeClass::RecipientRejected),
+fn classify_bad_request(context: &RequestContext<'_>, errors: &[SendGridError]) -> Classification {
+    let mut named = Vec::new();
+    let mut has_other_errors = false;
+    for error in errors {
+        match recipients(context, error) {
+            Some(indexes) => named.extend(indexes),
+            None => has_other_errors = true,
+        }
+    }
+
+    if has_other_errors {
+        Classification::new(OutcomeClass::Declined).except(named, OutcomeClass::RecipientRejected)
+    } else {
+        Classification::of_recipients(context, named)
     }
 }
 
 /// The recipients that an error is about, by its field (`personalizations.0.to.1.email`) or its text; `None` if it is
 /// about something else.
 fn recipients(context: &RequestContext<'_>, error: &SendGridError) -> Option<Vec<RecipientIndex>> {
-    let mut steps = error.field.split('.');
-    if steps.next() != Some("personalizations") || fields::mentions_a_limit(&error.message.to_lowercase()) {
+    let mut segments = error.field.split('.');
+    if segments.next() != Some("personalizations") || fields::mentions_a_limit(&error.message.to_lowercase()) {
         return None;
     }
-    let mut steps = steps.skip_while(|step| step.bytes().all(|byte| byte.is_ascii_digit()));
-    let list = match steps.next()? {
+    let mut segments = segments.skip_while(|segment| segment.bytes().all(|byte| byte.is_ascii_digit()));
+    let list = match segments.next()? {
         "to" => List::To,
         "cc" => List::Cc,
         "bcc" => List::Bcc,
         _ => return None,
     };
-    let position = steps.next().and_then(|step| step.parse().ok());
+    let position: Option<usize> = segments.next().and_then(|segment| segment.parse().ok());
     // An invalid name, for example, is no reason to reject the recipient.
-    if steps.next().is_some_and(|step| step != "email") {
+    if segments.next().is_some_and(|segment| segment != "email") {
         return None;
     }
-    let by_position = position.and_then(|position: usize| context.of(list).get(position).copied());
-    Some(by_position.map_or_else(|| context.named_in(&error.message), |index| vec![index]))
+    if let Some(position) = position
+        && let Some(&index) = context.recipients_in(list).get(position)
+    {
+        return Some(vec![index]);
+    }
+    Some(context.named_in(&error.message))
 }

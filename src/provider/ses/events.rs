@@ -113,7 +113,7 @@ impl SesEvent {
             _ if event_type == "Reject" => mail.destination.into_iter().map(for_address).collect(),
             // SES lists all recipients at the domain that the complaint came from.
             Reported::Complained if details.affected.len() != 1 => vec![event],
-            _ => details.affected.into_iter().filter_map(|recipient| recipient.complete(event.clone())).collect(),
+            _ => details.affected.into_iter().filter_map(|recipient| recipient.into_event(event.clone())).collect(),
         }
     }
 
@@ -140,14 +140,15 @@ impl AffectedRecipient {
         [&self.action, &self.status, &self.diagnostic_code].into_iter().flatten().any(|text| !text.is_empty())
     }
 
-    fn complete(self, event: RawEvent) -> Option<RawEvent> {
+    fn into_event(self, event: RawEvent) -> Option<RawEvent> {
         // A bounce may list recipients for whom delivery has not failed.
         let kind = match self.action.map(|action| action.to_ascii_lowercase()).as_deref() {
             Some("delayed") => Reported::Delayed,
             Some("delivered" | "relayed" | "expanded") => return None,
             _ => event.kind,
         };
-        let (recipient, code) = (Some(self.email_address), self.status.or(event.code));
+        let recipient = Some(self.email_address);
+        let code = self.status.or(event.code);
         Some(RawEvent { kind, recipient, code, detail: self.diagnostic_code, ..event })
     }
 }

@@ -38,7 +38,7 @@ use crate::{
 };
 
 /// Error types for unknown or unauthorized credentials.
-const CREDENTIALS: [&str; 14] = [
+const CREDENTIAL_ERRORS: [&str; 14] = [
     "AccessDenied",
     "AccessDeniedException",
     "ExpiredToken",
@@ -165,7 +165,6 @@ impl Ses {
 
     /// Adds the signature (AWS Signature Version 4). It is valid for 15 minutes, so each request gets its own.
     fn sign(&self, mut request: Request, keys: &Credentials) -> Result<Request, CredentialError> {
-        let unsigned = || CredentialError::refused("the request cannot be signed");
         let identity = keys.clone().into();
         let params: SigningParams<'_> = v4::SigningParams::builder()
             .identity(&identity)
@@ -174,22 +173,26 @@ impl Ses {
             .time(SystemTime::now())
             .settings(SigningSettings::default())
             .build()
-            .map_err(|_| unsigned())?
+            .map_err(|_| signing_error())?
             .into();
         let content_type = [("content-type", "application/json")];
         let body = SignableBody::Precomputed(request.body.sha256());
         let signed =
             SignableRequest::new(request.method.as_str(), request.url.as_str(), content_type.into_iter(), body)
                 .and_then(|signable| sign(signable, &params))
-                .map_err(|_| unsigned())?;
+                .map_err(|_| signing_error())?;
         for (name, value) in signed.into_parts().0.headers() {
-            let name = HeaderName::try_from(name).map_err(|_| unsigned())?;
-            let mut value = HeaderValue::try_from(value).map_err(|_| unsigned())?;
+            let name = HeaderName::try_from(name).map_err(|_| signing_error())?;
+            let mut value = HeaderValue::try_from(value).map_err(|_| signing_error())?;
             value.set_sensitive(true);
             request.headers.insert(name, value);
         }
         Ok(request)
     }
+}
+
+fn signing_error() -> CredentialError {
+    CredentialError::refused("the request cannot be signed")
 }
 
 impl Api for Ses {
@@ -211,11 +214,11 @@ impl Api for Ses {
         let content = request.mime.get_or_render(message)?;
         let size = content.len() as u64;
         let mut contents = JsonAttachments::new();
-        let tag = |(name, value)| json!({"Name": name, "Value": value});
+        let tags = fields::labels(message).into_iter().map(|(name, value)| json!({"Name": name, "Value": value}));
         let json = fields::object([
             ("Destination", destination(context)),
             ("Content", json!({"Raw": {"Data": contents.hold(&content)}})),
-            ("EmailTags", fields::labels(message).into_iter().map(tag).collect()),
+            ("EmailTags", tags.collect()),
             ("ConfigurationSetName", self.configuration_set.as_deref().into()),
         ]);
         let body = contents.put_into(&json)?;
@@ -230,8 +233,10 @@ impl Api for Ses {
     fn classify(&self, context: &RequestContext<'_>, response: &ApiResponse) -> Option<Classification> {
         let json = response.json().unwrap_or_default();
         let Some(kind) = error_type(response) else {
-            let accepted = (200..300).contains(&response.status) && json.is_object();
-            return accepted.then(|| Classification::accepted(fields::id_of(&json["MessageId"])));
+            if !(200..300).contains(&response.status) || !json.is_object() {
+                return None;
+            }
+            return Some(Classification::accepted(fields::id_of(&json["MessageId"])));
         };
         let message = json["message"].as_str().or(json["Message"].as_str()).unwrap_or_default();
         let classification = by_type(context, response, &kind, &message.to_lowercase());
@@ -247,15 +252,17 @@ impl Api for Ses {
         self.endpoint.get(&["v2", "email", "account"])
     }
 
-    fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
+    fn classify_check(&self, response: &ApiResponse, default_finding: CheckFinding) -> CheckFinding {
         match (error_type(response), response.json()) {
             // AWS checks the signature before the policy. Whether the policy allows sending stays unknown.
             (Some(kind), _) if kind.starts_with("AccessDenied") => CheckFinding {
                 backoff: Some(BACKOFF_AFTER_DENIAL),
                 ..CheckFinding::inconclusive("the key is valid, but may not read the account (ses:GetAccount)")
             },
-            (None, Some(account)) if usual.result == StepResult::Passed => account_problem(&account).unwrap_or(usual),
-            _ => usual,
+            (None, Some(account)) if default_finding.result == StepResult::Passed => {
+                account_problem(&account).unwrap_or(default_finding)
+            }
+            _ => default_finding,
         }
     }
 
@@ -267,15 +274,16 @@ impl Api for Ses {
 /// Builds the envelope. The MIME already has the headers, but each recipient stays in its own list, so that SES can
 /// never reveal a Bcc recipient.
 fn destination(context: &RequestContext<'_>) -> Value {
-    let list = |list| -> Value {
-        let of_list: Vec<RecipientIndex> = context.of(list);
-        context.recipients.iter().filter(|(index, _)| of_list.contains(index)).map(|(_, address)| *address).collect()
-    };
     fields::object([
-        ("ToAddresses", list(List::To)),
-        ("CcAddresses", list(List::Cc)),
-        ("BccAddresses", list(List::Bcc)),
+        ("ToAddresses", addresses_in(context, List::To)),
+        ("CcAddresses", addresses_in(context, List::Cc)),
+        ("BccAddresses", addresses_in(context, List::Bcc)),
     ])
+}
+
+fn addresses_in(context: &RequestContext<'_>, list: List) -> Value {
+    let indexes: Vec<RecipientIndex> = context.recipients_in(list);
+    context.recipients.iter().filter(|(index, _)| indexes.contains(index)).map(|(_, address)| *address).collect()
 }
 
 /// The type of an error, from a header or the body, without its namespace and URL.
@@ -286,13 +294,13 @@ fn error_type(response: &ApiResponse) -> Option<String> {
     Some(name.rsplit('#').next().unwrap_or_default().trim().to_owned())
 }
 
-fn by_type(context: &RequestContext<'_>, response: &ApiResponse, kind: &str, words: &str) -> Classification {
-    if let Some(classification) = by_identity(context, words) {
+fn by_type(context: &RequestContext<'_>, response: &ApiResponse, kind: &str, lowercase: &str) -> Classification {
+    if let Some(classification) = by_identity(context, lowercase) {
         return classification;
     }
     match kind {
-        _ if words.contains("daily message quota") => Classification::new(OutcomeClass::QuotaUsedUp),
-        _ if words.contains("maximum sending rate") => Classification::new(OutcomeClass::Throttled),
+        _ if lowercase.contains("daily message quota") => Classification::new(OutcomeClass::QuotaUsedUp),
+        _ if lowercase.contains("maximum sending rate") => Classification::new(OutcomeClass::Throttled),
         "TooManyRequestsException" | "Throttling" | "ThrottlingException" => {
             Classification::new(OutcomeClass::Throttled)
         }
@@ -300,14 +308,16 @@ fn by_type(context: &RequestContext<'_>, response: &ApiResponse, kind: &str, wor
         "AccountSuspendedException" | "SendingPausedException" => {
             Classification::misconfigured(HealthCause::ACCOUNT_BLOCKED)
         }
-        kind if CREDENTIALS.contains(&kind) => Classification::misconfigured(HealthCause::CREDENTIALS_REFUSED),
+        kind if CREDENTIAL_ERRORS.contains(&kind) => Classification::misconfigured(HealthCause::CREDENTIALS_REFUSED),
         "MailFromDomainNotVerifiedException" => Classification::sender_not_verified(),
-        "MessageRejected" if words.contains("identities failed the check") || words.contains("not verified") => {
+        "MessageRejected"
+            if lowercase.contains("identities failed the check") || lowercase.contains("not verified") =>
+        {
             Classification::sender_not_verified()
         }
         // Every other provider would find the virus too.
-        "MessageRejected" if words.contains("virus") => Classification::new(OutcomeClass::MessageRejected),
-        "BadRequestException" => bad_request(context, words),
+        "MessageRejected" if lowercase.contains("virus") => Classification::new(OutcomeClass::MessageRejected),
+        "BadRequestException" => bad_request(context, lowercase),
         // The configuration set or the URL of the API does not exist.
         "NotFoundException" => Classification::new(OutcomeClass::Misconfigured).about(OutcomeScope::Provider),
         // An accepted message has no error type.
@@ -317,9 +327,9 @@ fn by_type(context: &RequestContext<'_>, response: &ApiResponse, kind: &str, wor
     }
 }
 
-fn by_identity(context: &RequestContext<'_>, words: &str) -> Option<Classification> {
+fn by_identity(context: &RequestContext<'_>, lowercase: &str) -> Option<Classification> {
     let recipients = context.recipients.iter().map(|(_, address)| *address);
-    Some(match RefusedIdentity::find(words, &[context.sender], recipients)? {
+    Some(match RefusedIdentity::find(lowercase, &[context.sender], recipients)? {
         RefusedIdentity::Sender => Classification::sender_not_verified(),
         RefusedIdentity::UnverifiedRecipient => Classification::misconfigured(HealthCause::ACCOUNT_IN_SANDBOX),
         RefusedIdentity::Other => Classification::only_this_email(),
@@ -339,14 +349,16 @@ fn account_problem(account: &Value) -> Option<CheckFinding> {
     let max = account["SendQuota"]["Max24HourSend"].as_f64()?;
     let sent = account["SendQuota"]["SentLast24Hours"].as_f64()?;
     // -1 stands for no limit.
-    (max >= 0.0 && sent >= max)
-        .then(|| CheckFinding::quota_used_up(format!("{sent} of {max} emails were sent in 24 hours")))
+    if max >= 0.0 && sent >= max {
+        return Some(CheckFinding::quota_used_up(format!("{sent} of {max} emails were sent in 24 hours")));
+    }
+    None
 }
 
-fn bad_request(context: &RequestContext<'_>, words: &str) -> Classification {
+fn bad_request(context: &RequestContext<'_>, lowercase: &str) -> Classification {
     // JavaMail checks addresses at SES and reports "Domain starts with dot" or "Local address contains control or
     // whitespace".
-    let of_address = [
+    const ADDRESS_ERRORS: &[&str] = &[
         "illegal address",
         "invalid address",
         "missing final '@domain'",
@@ -354,11 +366,12 @@ fn bad_request(context: &RequestContext<'_>, words: &str) -> Classification {
         "domain starts",
         "domain contains",
     ];
-    let named = context.named_in(words);
+    let named = context.named_in(lowercase);
     // The invalid address may be the sender's or a `reply_to`.
-    let is_somebody_elses = named.is_empty() && words.replace("'@domain'", "").contains('@');
-    match of_address.iter().any(|part| words.contains(part)) && !is_somebody_elses {
-        true => Classification::of_recipients(context, named),
-        false => Classification::new(OutcomeClass::Declined),
+    let is_about_other_address = named.is_empty() && lowercase.replace("'@domain'", "").contains('@');
+    if ADDRESS_ERRORS.iter().any(|phrase| lowercase.contains(phrase)) && !is_about_other_address {
+        Classification::of_recipients(context, named)
+    } else {
+        Classification::new(OutcomeClass::Declined)
     }
 }

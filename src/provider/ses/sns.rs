@@ -71,10 +71,14 @@ pub(super) struct SnsMessage {
 
 impl SnsEndpoint {
     pub(super) fn new(account: &ApiProvider, settings: &ProviderEvents) -> Result<Self, SettingsError> {
-        let origin = |(topic, url): (&String, String)| Url::parse(&url).map(|url| (topic.clone(), url.origin()));
-        let topics: Result<_, _> = settings.topic_urls().map(origin).collect();
+        let mut topics = HashMap::new();
+        for (topic, url) in settings.topic_urls() {
+            let url = Url::parse(&url).map_err(|reason| SettingsError::new("events.sns_url", reason))?;
+            topics.insert(topic.clone(), url.origin());
+        }
+
         Ok(Self {
-            topics: topics.map_err(|reason| SettingsError::new("events.sns_url", reason))?,
+            topics,
             client: Client::new(&account.into())?,
             certificates: Mutex::default(),
             downloading: tokio::sync::Mutex::default(),
@@ -90,6 +94,7 @@ impl SnsEndpoint {
         let url = url_at(origin, &message.signing_cert_url).filter(is_certificate_url);
         let url = url.ok_or(Unauthenticated("SigningCertURL: not a certificate of SNS in the topic's region"))?;
         message.verify(&self.certificate(url).await?).ok_or(WRONG_SIGNATURE)?;
+
         if message.r#type == "SubscriptionConfirmation" {
             let url = message.subscribe_url.as_deref().and_then(|url| url_at(origin, url));
             let url = url.ok_or(Unauthenticated("SubscribeURL: not at SNS in the topic's region"))?;
@@ -111,12 +116,11 @@ impl SnsEndpoint {
     }
 
     async fn certificate(&self, url: Url) -> Result<CertificateDer<'static>, EventRefusal> {
-        let cached = || self.certificates.lock().iter().find(|(known, _)| *known == url).map(|(_, der)| der.clone());
-        if let Some(certificate) = cached() {
+        if let Some(certificate) = self.cached_certificate(&url) {
             return Ok(certificate);
         }
         let _downloading = self.downloading.lock().await;
-        if let Some(certificate) = cached() {
+        if let Some(certificate) = self.cached_certificate(&url) {
             return Ok(certificate);
         }
         let certificate = self.get(url.clone()).await.and_then(|pem| CertificateDer::from_pem_slice(pem.bytes()).ok());
@@ -125,6 +129,12 @@ impl SnsEndpoint {
         certificates.push_front((url, certificate.clone()));
         certificates.truncate(CACHED_CERTIFICATES);
         Ok(certificate)
+    }
+
+    fn cached_certificate(&self, url: &Url) -> Option<CertificateDer<'static>> {
+        let certificates = self.certificates.lock();
+        let (_, certificate) = certificates.iter().find(|(cached_url, _)| cached_url == url)?;
+        Some(certificate.clone())
     }
 
     async fn get(&self, url: Url) -> Option<ApiResponse> {
@@ -141,8 +151,8 @@ fn url_at(origin: &Origin, text: &str) -> Option<Url> {
 /// the caller chose.
 fn is_certificate_url(url: &Url) -> bool {
     let name = url.path().strip_prefix("/SimpleNotificationService-").and_then(|name| name.strip_suffix(".pem"));
-    let is_plain = |name: &str| name.bytes().all(|byte| byte.is_ascii_alphanumeric());
-    name.is_some_and(is_plain) && url.query().is_none() && url.fragment().is_none()
+    let is_plain = name.is_some_and(|name| name.bytes().all(|byte| byte.is_ascii_alphanumeric()));
+    is_plain && url.query().is_none() && url.fragment().is_none()
 }
 
 impl SnsMessage {
@@ -169,7 +179,13 @@ impl SnsMessage {
             ("TopicArn", Some(&self.topic_arn)),
             ("Type", Some(&self.r#type)),
         ];
-        fields.into_iter().filter_map(|(name, value)| Some([name, "\n", value?, "\n"])).flatten().collect()
+        let mut text = String::new();
+        for (name, value) in fields {
+            if let Some(value) = value {
+                text.extend([name, "\n", value.as_str(), "\n"]);
+            }
+        }
+        text
     }
 }
 

@@ -18,19 +18,19 @@ use crate::{
 impl SmtpProvider {
     pub(super) async fn check_server(&self) -> Check {
         let SmtpTimeouts { connect, command, data } = self.timeouts;
-        let limits = StageTimeouts { connect, command, data, deadline: Instant::now() + CHECK_TIMEOUT };
+        let timeouts = StageTimeouts { connect, command, data, deadline: Instant::now() + CHECK_TIMEOUT };
         let done = self.pool.done();
         let running = self.pool.count_check();
-        let mut opened = self.server.open_for_check(&limits).await;
-        if opened.as_ref().is_err_and(may_be_connection_limit) && self.pool.wait_for_leaving(limits.deadline).await {
-            opened = self.server.open_for_check(&limits).await;
+        let mut opened = self.server.open_for_check(&timeouts).await;
+        if opened.as_ref().is_err_and(may_be_connection_limit) && self.pool.wait_for_leaving(timeouts.deadline).await {
+            opened = self.server.open_for_check(&timeouts).await;
         }
         let (step, finding) = match opened {
             Ok(mut session) => {
                 running.record_accepted();
                 let finding = match self.server.username() {
                     Some(username) => CheckFinding::passed(format!("logged in as {username}")),
-                    None => without_login(&mut session, &limits).await,
+                    None => check_without_login(&mut session, &timeouts).await,
                 };
                 session.quit().await;
                 ("login", finding)
@@ -38,14 +38,15 @@ impl SmtpProvider {
             Err(failure) => {
                 // Let the sends that wait for this check continue immediately.
                 drop(running);
-                let is_one_too_many = may_be_connection_limit(&failure)
+                let is_connection_limit = may_be_connection_limit(&failure)
                     && (self.pool.has_idle()
-                        || self.pool.other_checks_work(done, limits.deadline).await
-                        || self.pool.other_connections_work(done, limits.until(Stage::Connect)).await);
-                let (step, finding) = by_failure(&failure);
-                match is_one_too_many {
-                    true => (step, CheckFinding::inconclusive(finding.detail).with_note("other connections are open")),
-                    false => (step, finding),
+                        || self.pool.other_checks_work(done, timeouts.deadline).await
+                        || self.pool.other_connections_work(done, timeouts.until(Stage::Connect)).await);
+                let (step, finding) = classify_failure(&failure);
+                if is_connection_limit {
+                    (step, CheckFinding::inconclusive(finding.detail).with_note("other connections are open"))
+                } else {
+                    (step, finding)
                 }
             }
         };
@@ -57,11 +58,11 @@ impl SmtpProvider {
 ///
 /// A server that requires a login or STARTTLS answers MAIL with 530 (RFC 4954, section 6; RFC 3207, section 4). Some
 /// refuse only the recipient, so any other reply proves nothing.
-async fn without_login(session: &mut Session, limits: &StageTimeouts) -> CheckFinding {
+async fn check_without_login(session: &mut Session, timeouts: &StageTimeouts) -> CheckFinding {
     if !session.extensions.may_require_more() {
         return CheckFinding::passed("none is set, and the server offers none");
     }
-    match session.execute(Stage::Mail, "MAIL FROM:<>\r\n", limits).await {
+    match session.execute(Stage::Mail, "MAIL FROM:<>\r\n", timeouts).await {
         Err(failure) if matches!(&failure.cause, Cause::Reply(reply) if reply.code == 530) => {
             let cause = HealthCause::new("server requires a login or TLS");
             // The server may treat the sender of an email differently, so an email must still be tried.
@@ -72,7 +73,7 @@ async fn without_login(session: &mut Session, limits: &StageTimeouts) -> CheckFi
 }
 
 /// The step at which a session could not be opened, and what that means.
-fn by_failure(failure: &SmtpFailure) -> (&'static str, CheckFinding) {
+fn classify_failure(failure: &SmtpFailure) -> (&'static str, CheckFinding) {
     let step = match (&failure.cause, failure.stage) {
         (Cause::Local(LocalRefusal::NoToken(reason)), _) => {
             return ("token", CheckFinding::without_credentials(reason));
@@ -85,18 +86,18 @@ fn by_failure(failure: &SmtpFailure) -> (&'static str, CheckFinding) {
         (_, Stage::Tls) => "TLS",
         _ => "login",
     };
-    let meaning = classify(failure);
+    let classified = classify(failure);
     let detail = match failure.cause {
-        Cause::Reply(_) => reply_line(&meaning.verdict),
-        Cause::Lost(_) | Cause::Local(_) => meaning.verdict.detail.clone(),
+        Cause::Reply(_) => reply_line(&classified.verdict),
+        Cause::Lost(_) | Cause::Local(_) => classified.verdict.detail.clone(),
     };
-    if meaning.verdict.class == OutcomeClass::Throttled {
-        return (step, CheckFinding { signal: meaning.signal, ..CheckFinding::inconclusive(detail) });
+    if classified.verdict.class == OutcomeClass::Throttled {
+        return (step, CheckFinding { signal: classified.signal, ..CheckFinding::inconclusive(detail) });
     }
     let code = match failure.cause {
         Cause::Lost(ConnectionLoss::Connect(kind)) => kind.to_string(),
-        _ => meaning.verdict.code,
+        _ => classified.verdict.code,
     };
-    let cause = meaning.cause.or_else(|| HealthCause::of_code(&code));
-    (step, CheckFinding::failed(detail, meaning.signal, cause))
+    let cause = classified.cause.or_else(|| HealthCause::of_code(&code));
+    (step, CheckFinding::failed(detail, classified.signal, cause))
 }

@@ -72,8 +72,8 @@ const UNKNOWN: Classification = (OutcomeClass::OutcomeUnknown, OutcomeScope::Con
 
 /// The meaning of a positive reply to the final dot.
 pub(super) fn accepted(reply: &Reply) -> ClassifiedReply {
-    let meaning = (OutcomeClass::Accepted, OutcomeScope::Recipient, ProviderSignal::Healthy);
-    ClassifiedReply::new(meaning, &reply.code_text(), &reply.text())
+    let classification = (OutcomeClass::Accepted, OutcomeScope::Recipient, ProviderSignal::Healthy);
+    ClassifiedReply::new(classification, &reply.code_text(), &reply.text())
 }
 
 pub(super) fn classify(failure: &SmtpFailure) -> ClassifiedReply {
@@ -89,9 +89,10 @@ pub(super) fn classify(failure: &SmtpFailure) -> ClassifiedReply {
 
 fn refused(stage: Stage, reply: &Reply) -> ClassifiedReply {
     let reason = RefusalReason::of(reply);
-    let meaning = refusal(stage, reply, reason);
-    let general = ClassifiedReply::new(meaning, &reply.code_text(), &reply.text());
-    let is_spam = meaning == DECLINED && (reason == Some(RefusalReason::Content) || reply.enhanced == Some((7, 1)));
+    let classification = refusal(stage, reply, reason);
+    let general = ClassifiedReply::new(classification, &reply.code_text(), &reply.text());
+    let is_spam =
+        classification == DECLINED && (reason == Some(RefusalReason::Content) || reply.enhanced == Some((7, 1)));
     ClassifiedReply {
         verdict: if is_spam { general.verdict.about_content() } else { general.verdict },
         cause: reason.map(RefusalReason::cause),
@@ -106,8 +107,7 @@ pub(super) fn may_be_connection_limit(failure: &SmtpFailure) -> bool {
         Cause::Reply(reply) => match classify(failure).signal {
             ProviderSignal::ConnectionLimit { .. } | ProviderSignal::Failing { .. } => true,
             ProviderSignal::Misconfigured => {
-                let names_no_reason = || matches!(RefusalReason::of(reply), None | Some(RefusalReason::Outage));
-                failure.stage <= Stage::Hello && names_no_reason()
+                failure.stage <= Stage::Hello && matches!(RefusalReason::of(reply), None | Some(RefusalReason::Outage))
             }
             _ => false,
         },
@@ -130,9 +130,14 @@ pub(super) fn connection_limit_reached(failure: &SmtpFailure, others: usize) -> 
 
 /// Whether a refused RCPT only means that the envelope is full (RFC 5321, sections 4.5.3.1.8 and 4.5.3.1.10).
 pub(super) fn is_envelope_full(reply: &Reply) -> bool {
-    let is_quota = || matches!(RefusalReason::of(reply), Some(RefusalReason::Quota | RefusalReason::Rate));
-    let says_so = reply.enhanced == Some((5, 3)) || (own_words(reply).contains("too many recipients") && !is_quota());
-    matches!(reply.code, 452 | 552) && says_so
+    if !matches!(reply.code, 452 | 552) {
+        return false;
+    }
+    if reply.enhanced == Some((5, 3)) {
+        return true;
+    }
+    own_words(reply).contains("too many recipients")
+        && !matches!(RefusalReason::of(reply), Some(RefusalReason::Quota | RefusalReason::Rate))
 }
 
 /// The priority of a signal. If several envelopes or recipients give different signals, the highest wins.
@@ -161,9 +166,8 @@ fn lost(stage: Stage, loss: ConnectionLoss) -> Classification {
 }
 
 fn refused_locally(refusal: &LocalRefusal) -> ClassifiedReply {
-    let neutral = |(class, scope, _): Classification| (class, scope, ProviderSignal::Neutral);
     let (unconvertible, blocked);
-    let (meaning, code, detail) = match refusal {
+    let (classification, code, detail) = match refusal {
         LocalRefusal::NoStartTls => (ACCOUNT, "tls", "the server does not offer STARTTLS, which is required"),
         LocalRefusal::BadTls { why, .. } => (ACCOUNT, "tls", why.as_str()),
         LocalRefusal::PlaintextAfterStartTls => {
@@ -206,7 +210,12 @@ fn refused_locally(refusal: &LocalRefusal) -> ClassifiedReply {
         LocalRefusal::NoToken(reason) => Some(reason.cause.clone()),
         _ => None,
     };
-    ClassifiedReply { cause, ..ClassifiedReply::new(meaning, code, detail) }
+    ClassifiedReply { cause, ..ClassifiedReply::new(classification, code, detail) }
+}
+
+/// The same class and scope, without an effect on the provider's health.
+fn neutral((class, scope, _): Classification) -> Classification {
+    (class, scope, ProviderSignal::Neutral)
 }
 
 fn refusal(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> Classification {
@@ -216,10 +225,13 @@ fn refusal(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> Classi
         (Some(RefusalReason::Connections), _) => CONNECTION_LIMIT,
         (Some(RefusalReason::Rate), _) => THROTTLED,
         (Some(RefusalReason::Quota), _) => QUOTA,
-        (_, Stage::Connect | Stage::Banner | Stage::Hello | Stage::Tls | Stage::Auth) => match reply.is_temporary() {
-            true => UNAVAILABLE,
-            false => ACCOUNT,
-        },
+        (_, Stage::Connect | Stage::Banner | Stage::Hello | Stage::Tls | Stage::Auth) => {
+            if reply.is_temporary() {
+                UNAVAILABLE
+            } else {
+                ACCOUNT
+            }
+        }
         (Some(RefusalReason::Sender), _) => SENDER_DOMAIN,
         (Some(RefusalReason::Account(_)), _) => ACCOUNT,
         (Some(RefusalReason::Access(_)), _) => REFUSING,

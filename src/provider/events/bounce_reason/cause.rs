@@ -71,7 +71,6 @@ const BLOCK_WORDS: &str = "block blocked blocklist blocklisted blacklist blackli
     reputation deferred throttled ratelimited";
 const BLOCK_PHRASES: &[&str] = &["rate limit", "rate-limit", "black list"];
 
-/// The cause that the reply of a receiving server shows.
 pub(in crate::provider::events) fn cause_of_reply(
     status: SmtpStatus,
     reply: &str,
@@ -100,7 +99,8 @@ pub(in crate::provider::events) fn cause_of_reply(
     // An address before the status code is that of the receiving server.
     let names_server = has_word(text, SERVER_WORDS) || text.contains("client host") || has_ip(quoted_reply(reply));
     let names_block = has_word(text, BLOCK_WORDS) || has_any(text, BLOCK_PHRASES);
-    (lacks_reverse_dns || names_server && names_block).then_some(EventCause::Ip)
+    let blames_ip = lacks_reverse_dns || (names_server && names_block);
+    blames_ip.then_some(EventCause::Ip)
 }
 
 /// Maps an enhanced status code to a cause. Details up to 26 are from RFC 7372, the others from Exchange Online.
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_that_would_follow_the_email_has_no_cause() {
+    fn a_refusal_that_any_provider_would_get_has_no_cause() {
         let replies = [
             "",
             "550 5.7.1 Access denied",

@@ -3,13 +3,16 @@
 use std::net::Ipv4Addr;
 
 use super::{
-    has_any, is_among,
+    has_any, is_among, is_in_any,
     phrases::{ABSENT_WORDS, DOMAIN_WORDS, FILLERS, GENERAL_WORDS, NAMES_WITH_A_REASON, NEXT_TO_A_NAME},
 };
 use crate::{
     message::EmailAddress,
     provider::events::reply_text::{addresses, words},
 };
+
+/// Words that precede a mailbox name. "part" is the end of "local part".
+const MAILBOX_NOUNS: &str = "user mailbox recipient account part";
 
 /// Whose address or domain a reply names.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -26,8 +29,11 @@ impl NamedAddress {
         let Some(recipient) = recipient.map(EmailAddress::key) else { return Self::Unknown };
         let (mailbox, domain) = mailbox_and_domain(&recipient);
         let Some(named) = addresses(reply).next() else {
-            let is_another = |name: &str| name != domain && without_tag(name) != mailbox;
-            return if bare_name(&reply.to_lowercase()).is_some_and(is_another) { Self::Other } else { Self::Unknown };
+            let reply = reply.to_lowercase();
+            return match bare_name(&reply) {
+                Some(name) if name != domain && without_tag(name) != mailbox => Self::Other,
+                _ => Self::Unknown,
+            };
         };
         let (named, host) = mailbox_and_domain(&named);
         // Servers rewrite an address to that of an internal host.
@@ -39,27 +45,44 @@ impl NamedAddress {
 /// Finds a mailbox name without a domain in a lowercase reply. Servers name the members of an alias this way:
 /// `bob... user unknown`, `<bob>`, `"bob"`, `user bob not found` or `unknown user bob`.
 fn bare_name(reply: &str) -> Option<&str> {
-    const NOUNS: &str = "user mailbox recipient account part";
-    let is_name = |word: &&str| {
-        word.starts_with(char::is_alphabetic)
-            && word.chars().all(|c| c.is_alphanumeric() || "._-+".contains(c))
-            && !is_host(word)
-            && ![GENERAL_WORDS, ABSENT_WORDS, FILLERS].iter().any(|list| is_among(word, list))
-    };
-    let marked = reply.split_whitespace().filter_map(|word| {
-        let word = word.trim_end_matches([':', ',', ';']);
-        let enclosed = |start, end| word.strip_prefix(start)?.split_once(end).map(|(name, _)| name);
-        word.strip_suffix("...").or_else(|| enclosed('<', '>')).or_else(|| enclosed('"', '"'))
-    });
-    let all: Vec<&str> = words(reply).collect();
-    let before_verb = all.windows(3).filter_map(|three| {
-        (is_among(three[0], NOUNS) && is_among(three[2], "unknown not does doesn't is was")).then_some(three[1])
-    });
-    let is_missing = |before: &str, noun: &str| is_among(before, "unknown such invalid local") && is_among(noun, NOUNS);
-    let last = all.last_chunk().filter(|[before, noun, _]| is_missing(before, noun)).map(|[_, _, name]| *name);
+    let marked = reply.split_whitespace().filter_map(marked_name);
+    let reply_words: Vec<&str> = words(reply).collect();
+    let before_verb = reply_words.windows(3).filter_map(name_before_verb);
+    marked.chain(before_verb).chain(name_at_end(&reply_words)).find(|word| can_be_mailbox_name(word))
+}
+
+/// The name in `bob...`, `<bob>` or `"bob"`.
+fn marked_name(token: &str) -> Option<&str> {
+    let token = token.trim_end_matches([':', ',', ';']);
+    token.strip_suffix("...").or_else(|| enclosed(token, '<', '>')).or_else(|| enclosed(token, '"', '"'))
+}
+
+fn enclosed(token: &str, open: char, close: char) -> Option<&str> {
+    let (inner, _) = token.strip_prefix(open)?.split_once(close)?;
+    Some(inner)
+}
+
+/// The name in three words such as `user bob unknown`.
+fn name_before_verb<'a>(window: &[&'a str]) -> Option<&'a str> {
+    let &[noun, name, verb] = window else { return None };
+    let is_match = is_among(noun, MAILBOX_NOUNS) && is_among(verb, "unknown not does doesn't is was");
+    is_match.then_some(name)
+}
+
+/// The name in a reply that ends like `unknown user bob`.
+fn name_at_end<'a>(reply_words: &[&'a str]) -> Option<&'a str> {
+    let &[.., adjective, noun, name] = reply_words else { return None };
+    let is_match = is_among(adjective, "unknown such invalid local") && is_among(noun, MAILBOX_NOUNS);
     // Gmail ends a reply with the ID of the session.
-    let last = last.filter(|word| word.bytes().filter(u8::is_ascii_digit).count() <= 4);
-    marked.chain(before_verb).chain(last).find(is_name)
+    let is_session_id = name.bytes().filter(u8::is_ascii_digit).count() > 4;
+    (is_match && !is_session_id).then_some(name)
+}
+
+fn can_be_mailbox_name(word: &str) -> bool {
+    word.starts_with(char::is_alphabetic)
+        && word.chars().all(|c| c.is_alphanumeric() || "._-+".contains(c))
+        && !is_host(word)
+        && !is_in_any(word, &[GENERAL_WORDS, ABSENT_WORDS, FILLERS])
 }
 
 /// The domain of an address, in lowercase.
@@ -79,34 +102,40 @@ pub(super) fn names_another_domain(text: &str, domain: &str) -> bool {
     let pieces = text.split_whitespace().filter(|word| !word.contains("://")).flat_map(words);
     // "lookup of mailrelay", "name=mailrelay", "host/domain".
     let pieces = pieces.flat_map(|word| if word.contains('@') { vec![word] } else { word.split(['=', '/']).collect() });
-    let all: Vec<&str> = pieces.filter(|word| !["", "of", "for"].contains(word)).collect();
-    let is_ordinary = |word: &str| {
-        word.len() < 3 && word.chars().all(char::is_alphabetic)
-            || !word.contains(char::is_alphabetic)
-            || word.contains('@')
-            || has_any(word, NAMES_WITH_A_REASON)
-            || [NEXT_TO_A_NAME, DOMAIN_WORDS, GENERAL_WORDS, "does"].iter().any(|list| is_among(word, list))
-    };
-    let is_name = |at: usize| {
-        let neighbors = &all[at.saturating_sub(1)..all.len().min(at + 2)];
-        let is_in_place = neighbors.iter().any(|word| is_among(word, NEXT_TO_A_NAME));
-        has_form_of_host(all[at]) || all[at].parse::<Ipv4Addr>().is_ok() || is_in_place && !is_ordinary(all[at])
-    };
-    (0..all.len()).any(|at| all[at] != domain && is_name(at))
+    let tokens: Vec<&str> = pieces.filter(|word| !["", "of", "for"].contains(word)).collect();
+    (0..tokens.len()).any(|index| tokens[index] != domain && is_host_at(&tokens, index))
+}
+
+/// Whether the token at `index` names a host, judged by its form or by the words next to it.
+fn is_host_at(tokens: &[&str], index: usize) -> bool {
+    let token = tokens[index];
+    let neighbors = &tokens[index.saturating_sub(1)..tokens.len().min(index + 2)];
+    let has_host_context = neighbors.iter().any(|word| is_among(word, NEXT_TO_A_NAME));
+    has_form_of_host(token) || token.parse::<Ipv4Addr>().is_ok() || (has_host_context && !is_ordinary_word(token))
+}
+
+fn is_ordinary_word(word: &str) -> bool {
+    let is_short = word.len() < 3 && word.chars().all(char::is_alphabetic);
+    is_short
+        || !word.contains(char::is_alphabetic)
+        || word.contains('@')
+        || has_any(word, NAMES_WITH_A_REASON)
+        || is_in_any(word, &[NEXT_TO_A_NAME, DOMAIN_WORDS, GENERAL_WORDS, "does"])
 }
 
 /// Whether a word is certainly a host name. A word with a single dot must end in a common or two-letter top-level
 /// domain, since it could also be two sentences with no space between them.
 pub(super) fn is_host(word: &str) -> bool {
-    const ENDINGS: &str = "com net org edu gov info biz local example";
-    let is_usual = |(name, ending): (&str, &str)| ending.len() == 2 || name.contains('.') || is_among(ending, ENDINGS);
-    word.rsplit_once('.').is_some_and(is_usual) && has_form_of_host(word)
+    const COMMON_TLDS: &str = "com net org edu gov info biz local example";
+    let Some((name, tld)) = word.rsplit_once('.') else { return false };
+    let is_certain = tld.len() == 2 || name.contains('.') || is_among(tld, COMMON_TLDS);
+    is_certain && has_form_of_host(word)
 }
 
 fn has_form_of_host(word: &str) -> bool {
-    let Some((name, ending)) = word.rsplit_once('.') else { return false };
-    let is_ending = ending.len() > 1 && ending.chars().all(char::is_alphabetic) || ending.starts_with("xn--");
-    is_ending && name.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c)) && !has_any(word, NAMES_WITH_A_REASON)
+    let Some((name, tld)) = word.rsplit_once('.') else { return false };
+    let is_tld = (tld.len() > 1 && tld.chars().all(char::is_alphabetic)) || tld.starts_with("xn--");
+    is_tld && name.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c)) && !has_any(word, NAMES_WITH_A_REASON)
 }
 
 /// The local part without a "+tag", and the domain.

@@ -232,7 +232,7 @@ pub(super) const FILLERS: &str = "is was does ist name id account address mailbo
     destination recipient user";
 
 /// After one of these, a phrase is about something else: "invalid mailbox format".
-pub(super) const OTHER_THINGS: &str = "error format database table list lookup type family count";
+pub(super) const OTHER_SUBJECTS: &str = "error format database table list lookup type family count";
 
 /// A host name without a dot, such as "mailrelay", is recognized by one of these words next to it.
 pub(super) const NEXT_TO_A_NAME: &str = "host hostname domain server name named lookup found exist unknown nxdomain mx";

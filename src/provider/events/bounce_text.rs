@@ -13,7 +13,7 @@ use super::{
 };
 use crate::provider::smtp::refusal_reason::has;
 
-/// A notice with one of these is a warning: the server keeps trying.
+/// A text with one of these is a warning: the server keeps trying.
 const DELAY: [&str; 11] = [
     "not yet been delivered",
     "not been delivered yet",
@@ -28,7 +28,7 @@ const DELAY: [&str; 11] = [
     "will keep trying",
 ];
 
-/// A notice with one of these, or with a reply, reports a failure.
+/// A text with one of these, or with a reply, reports a failure.
 const FAILURE: [&str; 17] = [
     "failed recipient",
     "failed address",
@@ -65,9 +65,9 @@ pub(super) struct BounceText<'a> {
     has_transcript: bool,
 }
 
-/// What a notice says about a recipient.
+/// What a bounce says about a recipient.
 pub(super) struct Explanation {
-    /// The reply of the receiving server, or else the notice's own words.
+    /// The reply of the receiving server, or else the text of the bounce itself.
     pub(super) text: String,
     /// Whether the text is a reply, or gives a known reason.
     pub(super) is_clear: bool,
@@ -86,13 +86,13 @@ struct Line<'a> {
 }
 
 impl<'a> BounceText<'a> {
-    /// `own` has our addresses, which are not taken for recipients.
-    pub(super) fn new(text: &'a str, own: &HashSet<String>) -> Self {
+    /// `sender_addresses` has our addresses, which are not taken for recipients.
+    pub(super) fn new(text: &'a str, sender_addresses: &HashSet<String>) -> Self {
         let lines: Vec<&str> = text.lines().map(str::trim_end).collect();
         let paragraphs = lines
             .split(|line| line.is_empty())
             .filter(|lines| !is_footer(lines))
-            .map(|lines| read_paragraph(lines, own));
+            .map(|lines| read_paragraph(lines, sender_addresses));
         Self {
             paragraphs: paragraphs.filter(|lines| !lines.is_empty()).collect(),
             has_transcript: text.contains("<<<"),
@@ -100,14 +100,14 @@ impl<'a> BounceText<'a> {
     }
 
     pub(super) fn is_delay(&self) -> bool {
-        self.says(&DELAY)
+        self.mentions(&DELAY)
     }
 
     pub(super) fn is_failure(&self) -> bool {
-        self.says(&FAILURE) || self.explain_whole().is_clear
+        self.mentions(&FAILURE) || self.explain_whole().is_clear
     }
 
-    /// The addresses that the notice is about. One in a reply counts only if there is no other.
+    /// The addresses that the bounce is about. One in a reply counts only if there is no other.
     pub(super) fn recipients(&self) -> HashSet<String> {
         let has_unquoted = self.lines().any(|line| line.address.is_some() && !line.is_quoted);
         let lines = self.lines().filter(|line| line.is_quoted != has_unquoted);
@@ -120,34 +120,38 @@ impl<'a> BounceText<'a> {
         }
         let mut sections = self.sections(recipients);
         let shared_step = RefusedStep::find(&sections.remove(&None).unwrap_or_default());
-        let explain = |recipient: &String| {
+        let mut explanations = HashMap::new();
+        for recipient in recipients {
             let section = sections.get(&Some(recipient.as_str())).map_or("", String::as_str);
-            (recipient.clone(), self.explanation(section, section, shared_step))
-        };
-        recipients.iter().map(explain).collect()
+            explanations.insert(recipient.clone(), self.explanation(section, section, shared_step));
+        }
+        explanations
     }
 
     pub(super) fn explain_whole(&self) -> Explanation {
         self.explain_only(None)
     }
 
-    /// Explains a notice that is about a single recipient. The reason usually follows the recipient's address.
+    /// Explains a bounce that is about a single recipient. The reason usually follows the recipient's address.
     fn explain_only(&self, recipient: Option<&String>) -> Explanation {
-        let names_it =
-            |lines: &Vec<Line<'_>>| recipient.is_some() && lines.iter().any(|line| line.address.as_ref() == recipient);
-        let first = self.paragraphs.iter().position(names_it).unwrap_or_default();
-        self.explanation(&joined(&self.paragraphs), &joined(&self.paragraphs[first..]), None)
+        let first_mention = self
+            .paragraphs
+            .iter()
+            .position(|lines| recipient.is_some() && lines.iter().any(|line| line.address.as_ref() == recipient));
+        let first = first_mention.unwrap_or_default();
+        self.explanation(&join_paragraphs(&self.paragraphs), &join_paragraphs(&self.paragraphs[first..]), None)
     }
 
     /// Prefers a server reply in `section`. Without one, looks for a known reason in `nearest`, then in all of
     /// `section`.
     fn explanation(&self, section: &str, nearest: &str, shared_step: Option<RefusedStep>) -> Explanation {
-        let short = |text: &str| beginning(&in_one_line(text)).to_owned();
-        let in_words = || [nearest, section].into_iter().map(short).find(|text| gives_reason(text));
-        let clear = self.reply(section).map(|reply| short(&reply)).or_else(in_words);
+        let clear = match self.reply(section) {
+            Some(reply) => Some(excerpt(&reply)),
+            None => [nearest, section].into_iter().map(excerpt).find(|text| gives_reason(text)),
+        };
         Explanation {
             is_clear: clear.is_some(),
-            text: clear.unwrap_or_else(|| short(nearest)),
+            text: clear.unwrap_or_else(|| excerpt(nearest)),
             refuses_sender: RefusedStep::find(section).or(shared_step) == Some(RefusedStep::Sender),
             forwarded_by: forwarded_by(section),
         }
@@ -155,10 +159,7 @@ impl<'a> BounceText<'a> {
 
     /// Extracts the server's reply: from the first line with a status code to the end of its paragraph.
     fn reply(&self, section: &str) -> Option<String> {
-        let is_status_field = |line: &str| line.strip_prefix("Status:").is_some_and(ends_with_code);
-        let begins_reply =
-            |line: &str| code_position(line).is_some() && !self.is_summary(line) && !is_status_field(line);
-        let mut lines = section.lines().skip_while(|line| !begins_reply(line));
+        let mut lines = section.lines().skip_while(|line| !self.begins_reply(line));
         let mut reply = vec![lines.next()?];
         let mut follows_gap = false;
         for line in lines.take_while(|line| !self.is_summary(line) && !line.starts_with(">>>")) {
@@ -172,28 +173,37 @@ impl<'a> BounceText<'a> {
         Some(reply.join("\n"))
     }
 
+    fn begins_reply(&self, line: &str) -> bool {
+        let is_status_field = line.strip_prefix("Status:").is_some_and(ends_with_code);
+        code_position(line).is_some() && !self.is_summary(line) && !is_status_field
+    }
+
     /// Whether this is the line that Sendmail adds after a reply. It says "User unknown" for any 550.
     fn is_summary(&self, line: &str) -> bool {
         self.has_transcript && code_position(line) == Some(0) && line.contains("...")
     }
 
-    /// Splits the notice by recipient. The key `None` has the text that belongs to no single recipient.
+    /// Splits the text by recipient. The key `None` has the text that belongs to no single recipient.
     fn sections(&self, recipients: &HashSet<String>) -> HashMap<Option<&str>, String> {
         let mut sections: HashMap<Option<&str>, String> = HashMap::new();
         let mut owner = None;
         for lines in &self.paragraphs {
-            let named: HashSet<&str> = lines.iter().filter_map(|line| line.about(recipients)).collect();
+            let named: HashSet<&str> = lines.iter().filter_map(|line| line.recipient_among(recipients)).collect();
             if !named.is_empty() {
-                owner = named.iter().next().copied().filter(|_| named.len() == 1);
+                owner = if named.len() == 1 { named.iter().next().copied() } else { None };
             }
             for line in lines {
-                owner = line.about(recipients).or(owner);
+                owner = line.recipient_among(recipients).or(owner);
                 sections.entry(owner).or_default().extend([line.text, "\n"]);
-                owner = owner.filter(|_| !self.is_summary(line.text));
+                if self.is_summary(line.text) {
+                    owner = None;
+                }
             }
             sections.entry(owner).or_default().push('\n');
             // What follows a list may be about any of its addresses.
-            owner = owner.filter(|_| named.len() < 2);
+            if named.len() > 1 {
+                owner = None;
+            }
         }
         sections
     }
@@ -202,16 +212,21 @@ impl<'a> BounceText<'a> {
         self.paragraphs.iter().flatten()
     }
 
-    fn says(&self, phrases: &[&str]) -> bool {
-        let text = in_one_line(beginning(&joined(&self.paragraphs))).to_lowercase();
+    fn mentions(&self, phrases: &[&str]) -> bool {
+        let text = in_one_line(beginning(&join_paragraphs(&self.paragraphs))).to_lowercase();
         phrases.iter().any(|phrase| has(&text, phrase))
     }
 }
 
 impl Line<'_> {
-    fn about(&self, recipients: &HashSet<String>) -> Option<&str> {
+    fn recipient_among(&self, recipients: &HashSet<String>) -> Option<&str> {
         self.address.as_deref().filter(|address| recipients.contains(*address))
     }
+}
+
+/// The beginning of the text, in one line.
+fn excerpt(text: &str) -> String {
+    beginning(&in_one_line(text)).to_owned()
 }
 
 fn is_footer(lines: &[&str]) -> bool {
@@ -219,21 +234,27 @@ fn is_footer(lines: &[&str]) -> bool {
     FOOTERS.iter().any(|words| text.contains(words)) && !text.contains('@') && code_position(&text).is_none()
 }
 
-fn read_paragraph<'a>(texts: &[&'a str], own: &HashSet<String>) -> Vec<Line<'a>> {
+fn read_paragraph<'a>(texts: &[&'a str], sender_addresses: &HashSet<String>) -> Vec<Line<'a>> {
     let mut lines: Vec<Line<'a>> = Vec::new();
     // The indentation of the last line with an address, and whether a reply has begun since.
-    let (mut margin, mut is_in_reply) = (usize::MAX, false);
+    let (mut indent, mut is_in_reply) = (usize::MAX, false);
     for text in without_repeated_headers(texts) {
-        let (code, before) = (code_position(text), lines.last().map_or("", |line| line.text));
-        let continues = is_in_reply && (indentation(text) > margin || ends_with_code(before))
-            || gives_advice(before) && !before.ends_with('.') && !is_in_reply;
+        let code = code_position(text);
+        let previous = lines.last().map_or("", |line| line.text);
+        // An address in the continuation of a reply or of advice is not a recipient.
+        let is_continuation = if is_in_reply {
+            indentation(text) > indent || ends_with_code(previous)
+        } else {
+            gives_advice(previous) && !previous.ends_with('.')
+        };
+
         let lowercase = text.to_ascii_lowercase();
-        let before_forwarding = FORWARDING.iter().filter_map(|words| lowercase.find(words)).min().unwrap_or(text.len());
-        let address = addresses(&text[..before_forwarding]).next();
-        let address =
-            address.filter(|address| !continues && !own.contains(address) && !lowercase.contains("mail from:"));
+        let forwarding_at = FORWARDING.iter().filter_map(|phrase| lowercase.find(phrase)).min().unwrap_or(text.len());
+        let address = addresses(&text[..forwarding_at]).next().filter(|address| {
+            !is_continuation && !sender_addresses.contains(address) && !lowercase.contains("mail from:")
+        });
         if address.is_some() {
-            (margin, is_in_reply) = (indentation(text), false);
+            (indent, is_in_reply) = (indentation(text), false);
         }
         is_in_reply |= code.is_some();
         lines.push(Line { text, address, is_quoted: code.is_some_and(|at| !text[..at].contains('@')) });
@@ -246,12 +267,17 @@ fn without_repeated_headers<'a>(lines: &[&'a str]) -> impl Iterator<Item = &'a s
     let mut header: Option<(&str, usize)> = None;
     lines.iter().copied().filter(move |line| {
         let text = line.trim_start().to_ascii_lowercase();
-        let begins = text.contains("subject") || REPEATED_HEADERS.iter().any(|name| text.starts_with(name));
-        let continued = header.filter(|(last, margin)| last.ends_with([',', ';']) || indentation(line) > *margin);
-        let margin = if begins { Some(indentation(line)) } else { continued.map(|(_, margin)| margin) };
+        let begins_header = text.contains("subject") || REPEATED_HEADERS.iter().any(|name| text.starts_with(name));
         // A server reply may contain the word "subject" too.
         let is_reply = code_position(line).is_some() && !text.contains("subject:");
-        header = margin.filter(|_| !is_reply).map(|margin| (*line, margin));
+        header = match header {
+            _ if is_reply => None,
+            _ if begins_header => Some((*line, indentation(line))),
+            Some((previous, indent)) if previous.ends_with([',', ';']) || indentation(line) > indent => {
+                Some((*line, indent))
+            }
+            _ => None,
+        };
         header.is_none()
     })
 }
@@ -273,6 +299,6 @@ fn indentation(line: &str) -> usize {
     line.len() - line.trim_start().len()
 }
 
-fn joined(paragraphs: &[Vec<Line<'_>>]) -> String {
+fn join_paragraphs(paragraphs: &[Vec<Line<'_>>]) -> String {
     paragraphs.iter().flat_map(|lines| lines.iter().flat_map(|line| [line.text, "\n"]).chain(["\n"])).collect()
 }
