@@ -172,7 +172,7 @@ pub(super) struct PlanBuilder<'a> {
     pub(super) planned: usize,
     /// How many more the `BULK` lanes may get.
     bulk_left: usize,
-    chain_capacity: BTreeMap<&'a str, usize>,
+    remaining_capacity: BTreeMap<&'a str, usize>,
     shares: BTreeMap<LaneId, usize>,
     /// The lanes that got messages, ordered by when each got its first.
     pub(super) order: Vec<LaneId>,
@@ -180,8 +180,15 @@ pub(super) struct PlanBuilder<'a> {
 
 impl<'a> PlanBuilder<'a> {
     pub(super) fn new(messages: usize, max_bulk: usize, capacities: &'a BTreeMap<String, ReadyChain>) -> Self {
-        let chain_capacity = capacities.iter().map(|(chain, capacity)| (chain.as_str(), capacity.free)).collect();
-        Self { messages, planned: 0, bulk_left: max_bulk, chain_capacity, shares: BTreeMap::new(), order: Vec::new() }
+        let remaining_capacity = capacities.iter().map(|(chain, capacity)| (chain.as_str(), capacity.free)).collect();
+        Self {
+            messages,
+            planned: 0,
+            bulk_left: max_bulk,
+            remaining_capacity,
+            shares: BTreeMap::new(),
+            order: Vec::new(),
+        }
     }
 
     pub(super) fn has_more(&self) -> bool {
@@ -190,7 +197,7 @@ impl<'a> PlanBuilder<'a> {
 
     /// Whether the lane's chain has capacity left.
     pub(super) fn has_capacity(&self, lane: &Lane) -> bool {
-        self.chain_capacity.get(lane.chain.as_str()).is_some_and(|free| *free > 0)
+        self.remaining_capacity.get(lane.chain.as_str()).is_some_and(|free| *free > 0)
     }
 
     /// Whether a lane that got no messages may be read if the planned lanes have too few.
@@ -204,7 +211,7 @@ impl<'a> PlanBuilder<'a> {
 
     /// Adds a message to a lane. Returns false if all are distributed, or the lane's chain or priority gets no more.
     pub(super) fn add(&mut self, lane: &Lane) -> bool {
-        let Some(free) = self.chain_capacity.get_mut(lane.chain.as_str()).filter(|free| **free > 0) else {
+        let Some(free) = self.remaining_capacity.get_mut(lane.chain.as_str()).filter(|free| **free > 0) else {
             return false;
         };
         if self.planned == self.messages {

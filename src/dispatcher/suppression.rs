@@ -67,7 +67,10 @@ impl Sender {
             match self.suppressions.suppressed(message).await {
                 Ok(suppressed) => suppressed,
                 Err(error) => {
-                    tracing::warn!(message_id = %message.id, %error, "suppression list not read; the message is released");
+                    tracing::warn!(
+                        message_id = %message.id, %error,
+                        "suppression list not read; the message is released"
+                    );
                     return None;
                 }
             }
@@ -146,7 +149,6 @@ fn unknown_addresses(message: &Message, round: &Round) -> Vec<SuppressionEntry> 
                     ..SuppressionEntry::new(&recipient.address, SuppressionReason::Bounce, attempt.started_at)
                 });
             }
-        }
         }
     }
     entries
