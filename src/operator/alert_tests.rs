@@ -34,7 +34,8 @@ impl Operator {
         let tests = tokio::spawn(async move {
             let target = target::described("test notice".to_owned());
             let entry = operator.begin_audit(&actor, AuditAction::TestAlerts, target).await?;
-            let tests = join_all(sender.channels().into_iter().map(|channel| test(sender.clone(), channel))).await;
+            let channel_tests = sender.channels().into_iter().map(|channel| test_channel(sender.clone(), channel));
+            let tests = join_all(channel_tests).await;
             entry.close(Ok::<_, Error>(tests), |tests: &Vec<ChannelTest>| describe(tests)).await
         });
         tests.await.map_err(|_| Error::panicked())?
@@ -42,13 +43,13 @@ impl Operator {
 }
 
 /// Tests one channel. After the time limit, the send continues in the background and may try further providers.
-async fn test(sender: NoticeSender, channel: Channel) -> ChannelTest {
-    let test = timeout(CHANNEL_TIMEOUT, tokio::spawn(async move { sender.test(channel).await })).await;
-    test.ok().and_then(Result::ok).unwrap_or_else(|| ChannelTest {
-        channel,
-        has_failed: true,
-        detail: format!("no result within {} s; the notice may still arrive", CHANNEL_TIMEOUT.as_secs()),
-    })
+async fn test_channel(sender: NoticeSender, channel: Channel) -> ChannelTest {
+    let task = tokio::spawn(async move { sender.test(channel).await });
+    if let Ok(Ok(test)) = timeout(CHANNEL_TIMEOUT, task).await {
+        return test;
+    }
+    let detail = format!("no result within {} s; the notice may still arrive", CHANNEL_TIMEOUT.as_secs());
+    ChannelTest { channel, has_failed: true, detail }
 }
 
 fn describe(tests: &[ChannelTest]) -> String {

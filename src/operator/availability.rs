@@ -60,6 +60,34 @@ impl Availability {
 }
 
 impl ProviderView {
+    fn new(
+        provider: ProviderSummary,
+        mode_since: Option<OffsetDateTime>,
+        unavailable_since: Option<OffsetDateTime>,
+    ) -> Self {
+        let is_probing = provider.circuit == CircuitState::HalfOpen || unavailable_since.is_some();
+        let problem_origin = provider.assessment.problem.as_ref().map(|problem| problem.source);
+        let has_failed_test = matches!(problem_origin, Some(ProblemOrigin::Check | ProblemOrigin::TestEmail));
+        let is_demoted = provider.demotions.iter().any(|demotion| demotion.scope.is_all());
+
+        let (state, since) = match provider.mode {
+            ProviderMode::Off => (Availability::Off, mode_since),
+            ProviderMode::Drain => (Availability::Draining, mode_since),
+            _ if provider.unavailable_until.is_some() => (Availability::Unavailable, unavailable_since),
+            _ if has_failed_test => (Availability::Failing, unavailable_since),
+            _ if is_demoted => (Availability::Demoted, None),
+            _ if is_probing => (Availability::Probing, unavailable_since),
+            _ if !provider.reason.is_empty() => (Availability::PartlyAvailable, None),
+            _ => match provider.assessment.condition {
+                Condition::Failing => (Availability::Failing, None),
+                _ if !provider.demotions.is_empty() => (Availability::PartlyDemoted, None),
+                Condition::Working => (Availability::Available, None),
+                Condition::Unknown => (Availability::Untested, None),
+            },
+        };
+        Self { provider, state, since }
+    }
+
     /// The provider's current problem, unless that problem is a demotion.
     pub fn problem(&self) -> Option<&ProviderProblem> {
         self.provider.assessment.problem.as_ref().filter(|problem| problem.source != ProblemOrigin::Demotion)
@@ -71,34 +99,15 @@ impl Operator {
     pub(crate) async fn provider_views(&self) -> Result<Vec<ProviderView>, Error> {
         let providers = self.providers().await?;
         let times = self.store.cluster.provider_times().await?;
-        let view = |provider: ProviderSummary| {
+        let mut views = Vec::new();
+        for provider in providers {
             let times = times.get(&provider.name).copied().unwrap_or_default();
-            let is_probing = provider.circuit == CircuitState::HalfOpen || times.unavailable_since.is_some();
-            let problem = provider.assessment.problem.as_ref();
-            let has_failed_test = problem
-                .is_some_and(|problem| matches!(problem.source, ProblemOrigin::Check | ProblemOrigin::TestEmail));
-            let is_demoted = provider.demotions.iter().any(|demotion| demotion.scope.is_all());
-            let (state, since) = match provider.mode {
-                ProviderMode::Off => (Availability::Off, times.mode_since),
-                ProviderMode::Drain => (Availability::Draining, times.mode_since),
-                _ if provider.unavailable_until.is_some() => (Availability::Unavailable, times.unavailable_since),
-                _ if has_failed_test => (Availability::Failing, times.unavailable_since),
-                _ if is_demoted => (Availability::Demoted, None),
-                _ if is_probing => (Availability::Probing, times.unavailable_since),
-                _ if !provider.reason.is_empty() => (Availability::PartlyAvailable, None),
-                _ => match provider.assessment.condition {
-                    Condition::Failing => (Availability::Failing, None),
-                    _ if !provider.demotions.is_empty() => (Availability::PartlyDemoted, None),
-                    Condition::Working => (Availability::Available, None),
-                    Condition::Unknown => (Availability::Untested, None),
-                },
-            };
-            ProviderView { provider, state, since }
-        };
-        let mut views: Vec<ProviderView> = providers.into_iter().map(view).collect();
+            views.push(ProviderView::new(provider, times.mode_since, times.unavailable_since));
+        }
+
         let settings = self.settings();
-        let in_chains = || settings.chains.values().flat_map(config::Chain::providers);
-        views.sort_by_key(|view| in_chains().take_while(|name| *name != view.provider.name).count());
+        let chain_order: Vec<&str> = settings.chains.values().flat_map(config::Chain::providers).collect();
+        views.sort_by_key(|view| chain_order.iter().position(|name| *name == view.provider.name).unwrap_or(usize::MAX));
         Ok(views)
     }
 }

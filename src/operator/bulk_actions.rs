@@ -18,7 +18,7 @@ use crate::{
 const LOG_TARGET: &str = "postrider::api::bulk_actions";
 
 /// How many of a filter's messages are handled in one batch.
-const BATCH: usize = 1_000;
+const BATCH_SIZE: usize = 1_000;
 
 /// A request to retry or to cancel.
 pub(crate) struct BulkRequest {
@@ -26,7 +26,7 @@ pub(crate) struct BulkRequest {
     pub dry_run: bool,
     /// Whether to retry messages whose outcome is unknown. Canceling ignores it.
     pub include_outcome_unknown: bool,
-    /// The most messages to change. It is needed because more messages can start to match the filter during the action.
+    /// The maximum number of messages to change. More messages can start to match the filter during the action.
     pub limit: Option<u64>,
 }
 
@@ -87,17 +87,15 @@ impl Operator {
         if erasure == ErasureMode::DryRun {
             return self.erase_page(address, from, limit, erasure).await;
         }
-        let words = if from.is_none() { "messages of one address" } else { "messages of one address, continued" };
-        let entry = self.begin_audit(actor, AuditAction::EraseMessages, target::described(words)).await?;
+        let description = if from.is_none() { "messages of one address" } else { "messages of one address, continued" };
+        let entry = self.begin_audit(actor, AuditAction::EraseMessages, target::described(description)).await?;
         let erased = self.erase_page(address, from, limit, erasure).await;
         // An erasure in a large outbox has thousands of pages, and most of them find nothing.
         if from.is_some() && erased.as_ref().is_ok_and(|page| page.count + page.still_on_their_way == 0) {
             entry.discard().await;
             return erased;
         }
-        entry
-            .close(erased, |page| counts(&[(page.count, "erased"), (page.still_on_their_way, "still to be sent")]))
-            .await
+        entry.close(erased, ErasedPage::describe).await
     }
 
     async fn erase_page(
@@ -148,15 +146,19 @@ impl Operator {
             target.description += ", including unknown outcomes";
         }
         let entry = self.begin_audit(actor, AuditAction::RetryMessages, target).await?;
-        entry.close(self.retry_selected(selected, retry).await, |done| format!("{} retried", done.messages)).await
+        let retried = self.retry_selected(selected, retry).await;
+        entry.close(retried, |counts| format!("{} retried", counts.messages)).await
     }
 
     /// The messages that a request names by ID and that cannot be retried, each with the cause.
     pub(crate) async fn not_retryable(&self, request: &BulkRequest) -> Result<Vec<NotRetryable>, Error> {
         let Selection::Ids(ids) = &request.selection else { return Ok(Vec::new()) };
-        let (found, mut skipped) = (self.statuses.find_all(ids, None).await?, Vec::new());
-        let (include_outcome_unknown, longest_wait) = (request.include_outcome_unknown, self.longest_wait);
+        let found = self.statuses.find_all(ids, None).await?;
+        let include_outcome_unknown = request.include_outcome_unknown;
+        let longest_wait = self.longest_wait;
         let dry_run = RetryOptions { include_outcome_unknown, longest_wait, dry_run: true, limit: None };
+
+        let mut skipped = Vec::new();
         for id in ids {
             let message = found.get(id).cloned().transpose()?;
             let reason = match message.as_ref().map(|message| (message.id, message.status)) {
@@ -183,14 +185,16 @@ impl Operator {
         let mut count = 0;
         // The SQL statement applies the limit, not the batch size: a batch may hold messages that cannot be retried.
         while limit != Some(count)
-            && let Some(ids) = self.next_batch(&mut selected, BATCH).await?
+            && let Some(ids) = self.next_batch(&mut selected, BATCH_SIZE).await?
         {
             let limit = limit.map(|limit| limit - count);
             let lanes = self.store.outbox.retry(&ids, RetryOptions { limit, ..retry }).await?;
             count += lanes.iter().map(|(_, count)| count).sum::<u64>();
             if !dry_run {
                 let now = self.store.outbox.clock().now();
-                lanes.iter().for_each(|(lane, _)| self.notifier.accepted(*lane, now));
+                for (lane, _) in &lanes {
+                    self.notifier.accepted(*lane, now);
+                }
             }
         }
         if !dry_run {
@@ -202,8 +206,6 @@ impl Operator {
     /// Cancels messages. A dry run only counts them.
     pub(crate) async fn cancel(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
         let BulkRequest { selection, dry_run, limit, .. } = request;
-        let is_cancelable =
-            |status: delivery::Status| !status.is_finished() && status != delivery::Status::FailedOutcomeUnknown;
         let (selected, target) = self.select(selection, is_cancelable).await?;
         if dry_run && let Some(filter) = selected.countable_filter() {
             let counts = self.store.outbox.count_matching(filter).await?;
@@ -218,13 +220,10 @@ impl Operator {
         }
         let entry = self.begin_audit(actor, AuditAction::CancelMessages, target).await?;
         let canceled = self.cancel_selected(selected, dry_run, limit).await;
-        let canceled = canceled
-            .inspect(|done| tracing::info!(target: LOG_TARGET, count = done.messages, "messages were canceled"));
-        entry
-            .close(canceled, |done| {
-                counts(&[(done.messages, "canceled"), (done.may_have_been_sent, "may have been sent")])
-            })
-            .await
+        if let Ok(total) = &canceled {
+            tracing::info!(target: LOG_TARGET, count = total.messages, "messages were canceled");
+        }
+        entry.close(canceled, describe_canceled).await
     }
 
     async fn cancel_selected(
@@ -233,18 +232,18 @@ impl Operator {
         dry_run: bool,
         limit: Option<u64>,
     ) -> Result<BulkCounts, Error> {
-        let (outbox, mut done) = (&self.store.outbox, BulkCounts::default());
-        let batch_size = |done: u64| limit.map_or(BATCH, |limit| limit.saturating_sub(done).min(BATCH as u64) as usize);
-        while let size @ 1.. = batch_size(done.messages)
+        let outbox = &self.store.outbox;
+        let mut total = BulkCounts::default();
+        while let size @ 1.. = batch_size(limit, total.messages)
             && let Some(ids) = self.next_batch(&mut selected, size).await?
         {
             let canceled = if dry_run { outbox.count_cancelable(&ids).await } else { outbox.cancel_many(&ids).await };
             for status in canceled? {
-                done.messages += 1;
-                done.may_have_been_sent += u64::from(status != delivery::Status::Canceled);
+                total.messages += 1;
+                total.may_have_been_sent += u64::from(status != delivery::Status::Canceled);
             }
         }
-        Ok(done)
+        Ok(total)
     }
 
     /// Resolves aliases, and describes the selection for the audit log.
@@ -284,6 +283,12 @@ impl Operator {
     }
 }
 
+impl ErasedPage {
+    fn describe(&self) -> String {
+        counts(&[(self.count, "erased"), (self.still_on_their_way, "still to be sent")])
+    }
+}
+
 impl SelectedMessages {
     /// Returns the filter if one SQL statement can count its messages. Other selections are counted in batches.
     fn countable_filter(&self) -> Option<&Filter> {
@@ -295,10 +300,29 @@ impl SelectedMessages {
 
     /// The messages that match a filter and have a status for which `is_eligible` holds.
     fn matching(mut filter: Box<Filter>, is_eligible: fn(delivery::Status) -> bool) -> Self {
-        let is_wanted = |status: &delivery::Status| {
-            is_eligible(*status) && (filter.statuses.is_empty() || filter.statuses.contains(status))
-        };
-        filter.statuses = delivery::Status::ALL.into_iter().filter(is_wanted).collect();
+        let mut statuses = Vec::new();
+        for status in delivery::Status::ALL {
+            if is_eligible(status) && (filter.statuses.is_empty() || filter.statuses.contains(&status)) {
+                statuses.push(status);
+            }
+        }
+        filter.statuses = statuses;
         if filter.statuses.is_empty() { Self::Nothing } else { Self::Matching { filter, from: None } }
     }
+}
+
+fn is_cancelable(status: delivery::Status) -> bool {
+    !status.is_finished() && status != delivery::Status::FailedOutcomeUnknown
+}
+
+/// The size of the next batch; 0 once `changed` messages have reached the limit.
+fn batch_size(limit: Option<u64>, changed: u64) -> usize {
+    match limit {
+        Some(limit) => limit.saturating_sub(changed).min(BATCH_SIZE as u64) as usize,
+        None => BATCH_SIZE,
+    }
+}
+
+fn describe_canceled(total: &BulkCounts) -> String {
+    counts(&[(total.messages, "canceled"), (total.may_have_been_sent, "may have been sent")])
 }

@@ -84,18 +84,20 @@ impl Operator {
     /// The effect on each chain that has this provider.
     pub(crate) fn chain_effects(
         &self,
-        all: &[ProviderView],
+        views: &[ProviderView],
         name: &str,
         traffic: TrafficEffect<'_>,
     ) -> Vec<ChainEffect> {
-        let (settings, mut effects) = (self.settings(), Vec::new());
-        for (chain, positions) in chains(&settings, all) {
+        let settings = self.settings();
+        let mut effects = Vec::new();
+        for (chain, positions) in chains(&settings, views) {
             if !positions.iter().any(|members| members.contains(&name)) {
                 continue;
             }
-            let is_bypassed = matches!(traffic, TrafficEffect::Unchanged) && is_behind_available(&positions, all, name);
+            let is_bypassed =
+                matches!(traffic, TrafficEffect::Unchanged) && is_behind_available(&positions, views, name);
             let traffic = if is_bypassed { TrafficEffect::Stopped } else { traffic };
-            let alternative = best_alternative(&positions, all, name, traffic);
+            let alternative = best_alternative(&positions, views, name, traffic);
             effects.push(ChainEffect {
                 chain: chain.to_owned(),
                 fallback: alternative.as_ref().map_or(Fallback::None, |alternative| alternative.fallback),
@@ -108,16 +110,19 @@ impl Operator {
 
 /// Returns the chains in the settings. If this process has none, it uses the chains that the dispatchers have stored.
 /// Their order is not stored, so all providers then share one position.
-fn chains<'a>(settings: &'a Settings, all: &'a [ProviderView]) -> BTreeMap<&'a str, Positions<'a>> {
+fn chains<'a>(settings: &'a Settings, views: &'a [ProviderView]) -> BTreeMap<&'a str, Positions<'a>> {
     let mut chains: BTreeMap<&str, Positions<'_>> = BTreeMap::new();
     for (name, chain) in &settings.chains {
         let positions = chain.positions().iter().map(|position| position.weighted());
         let positions = positions.map(|members| members.iter().map(|(member, _)| member.as_str()).collect());
         chains.insert(name.as_str(), positions.collect());
     }
-    for view in all.iter().filter(|_| settings.chains.is_empty()) {
-        for chain in &view.provider.chains {
-            chains.entry(chain.as_str()).or_insert_with(|| vec![Vec::new()])[0].push(view.provider.name.as_str());
+    if settings.chains.is_empty() {
+        for view in views {
+            for chain in &view.provider.chains {
+                let positions = chains.entry(chain.as_str()).or_insert_with(|| vec![Vec::new()]);
+                positions[0].push(view.provider.name.as_str());
+            }
         }
     }
     chains
@@ -143,7 +148,7 @@ fn describe(name: &str, traffic: TrafficEffect<'_>, alternative: Option<&Alterna
 
 fn best_alternative(
     chain: &Positions<'_>,
-    all: &[ProviderView],
+    views: &[ProviderView],
     name: &str,
     traffic: TrafficEffect<'_>,
 ) -> Option<Alternative> {
@@ -152,31 +157,35 @@ fn best_alternative(
         .flatten()
         .copied()
         .filter(|member| *member != name)
-        .filter_map(|member| view_of(all, member))
+        .filter_map(|member| find_view(views, member))
         .collect();
-    ALTERNATIVES.into_iter().find_map(|(state, fallback, caveat)| {
+
+    for (state, fallback, caveat) in ALTERNATIVES {
         let in_state = others.iter().filter(|view| state_for(view, traffic) == state);
         let names: Vec<&str> = in_state.map(|view| view.provider.name.as_str()).collect();
-        (!names.is_empty()).then(|| Alternative { state, fallback, names: names.join(", "), caveat })
-    })
+        if !names.is_empty() {
+            return Some(Alternative { state, fallback, names: names.join(", "), caveat });
+        }
+    }
+    None
 }
 
 /// The state of a fallback provider for the affected emails: `Demoted` if it is demoted for them too.
 fn state_for(view: &ProviderView, traffic: TrafficEffect<'_>) -> Availability {
-    let is_asked = view.state.takes_messages() || view.state == Availability::Probing;
+    let is_tried = view.state.takes_messages() || view.state == Availability::Probing;
     let is_demoted = view.provider.demotions.iter().any(|demotion| match traffic {
         TrafficEffect::Demoted(scope) => demotion.scope.includes(scope),
         _ => demotion.scope.is_all(),
     });
-    if is_asked && is_demoted { Availability::Demoted } else { view.state }
+    if is_tried && is_demoted { Availability::Demoted } else { view.state }
 }
 
 /// Whether an available provider comes earlier in the chain, and so is offered every email first.
-fn is_behind_available(chain: &Positions<'_>, all: &[ProviderView], name: &str) -> bool {
+fn is_behind_available(chain: &Positions<'_>, views: &[ProviderView], name: &str) -> bool {
     let earlier = chain.iter().take_while(|members| !members.contains(&name));
-    earlier.flatten().any(|member| view_of(all, member).is_some_and(|view| view.state == Availability::Available))
+    earlier.flatten().any(|member| find_view(views, member).is_some_and(|view| view.state == Availability::Available))
 }
 
-fn view_of<'a>(all: &'a [ProviderView], name: &str) -> Option<&'a ProviderView> {
-    all.iter().find(|view| view.provider.name == name)
+fn find_view<'a>(views: &'a [ProviderView], name: &str) -> Option<&'a ProviderView> {
+    views.iter().find(|view| view.provider.name == name)
 }

@@ -46,7 +46,8 @@ impl DeliveryFigure {
 impl Operator {
     /// Reads the delivery statistics of the last 7 days. The cost does not depend on the number of events.
     pub(crate) async fn deliveries(&self) -> Result<Deliveries, Error> {
-        let (statistics, settings) = (self.store.statistics.deliveries().await?, self.settings());
+        let statistics = self.store.statistics.deliveries().await?;
+        let settings = self.settings();
         let figures = figures(&statistics.providers, |name| settings.providers.get(name));
         let is_in_settings =
             settings.providers.is_empty() || settings.providers.values().any(|provider| provider.events.is_some());
@@ -66,7 +67,8 @@ fn figures<'a>(
     for (name, &DeliveryCounts { sent, delivered, bounced, complained }) in providers {
         let settings = settings_of(name);
         let reports_deliveries = delivered > 0 || settings.is_some_and(config::Provider::reports_deliveries);
-        let reports_any = delivered + bounced + complained > 0 || settings.is_some_and(|known| known.events.is_some());
+        let has_event_settings = settings.is_some_and(|provider| provider.events.is_some());
+        let reports_any = delivered + bounced + complained > 0 || has_event_settings;
         // Events also arrive for emails that were sent before the period, or by a version that did not count them.
         let recipients = sent.max(delivered + bounced).max(complained);
         let counts = [(delivered, reports_deliveries), (bounced, reports_any), (complained, reports_any)];

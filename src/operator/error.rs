@@ -43,7 +43,7 @@ impl Error {
     }
 
     /// Converts the error with which intake has refused a copy for `client`.
-    pub(super) fn of_refused_copy(error: intake::Error, client: &ClientId) -> Self {
+    pub(super) fn from_refused_copy(error: intake::Error, client: &ClientId) -> Self {
         let client = client.clone();
         Self::Resend(match error {
             intake::Error::Invalid(violations) => ResendRefusal::Policy(client, violations),

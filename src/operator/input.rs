@@ -9,8 +9,9 @@ use crate::{
 
 /// Parses the text conditions of a suppression filter.
 pub(crate) fn suppression_filter(address: &str, domain: &str, client: &str) -> Result<SuppressionFilter, Error> {
+    let address = if address.is_empty() { None } else { Some(self::address("filter.address", address)?) };
     Ok(SuppressionFilter {
-        address: (!address.is_empty()).then(|| self::address("filter.address", address)).transpose()?,
+        address,
         domain: self::domain("filter.domain", domain)?,
         client: self::client("filter.client", client)?,
         ..SuppressionFilter::default()
@@ -18,10 +19,10 @@ pub(crate) fn suppression_filter(address: &str, domain: &str, client: &str) -> R
 }
 
 pub(crate) fn import_id(field: &str, text: &str) -> Result<Option<String>, Error> {
-    match text.len() <= 64 && text.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
-        true => Ok((!text.is_empty()).then(|| text.to_owned())),
-        false => Err(Error::invalid(field, "is not up to 64 letters and digits")),
+    if text.len() > 64 || !text.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+        return Err(Error::invalid(field, "is not up to 64 letters and digits"));
     }
+    Ok((!text.is_empty()).then(|| text.to_owned()))
 }
 
 pub(crate) fn address(field: &str, text: &str) -> Result<EmailAddress, Error> {
@@ -30,8 +31,10 @@ pub(crate) fn address(field: &str, text: &str) -> Result<EmailAddress, Error> {
 
 /// Converts a domain to the form that it has in addresses.
 pub(crate) fn domain(field: &str, text: &str) -> Result<Option<String>, Error> {
+    if text.is_empty() {
+        return Ok(None);
+    }
     match EmailAddress::parse(&format!("a@{}", text.trim_start_matches('@'))) {
-        _ if text.is_empty() => Ok(None),
         Ok(address) => Ok(Some(address.domain().to_owned())),
         Err(_) => Err(Error::invalid(field, "is not a domain name")),
     }

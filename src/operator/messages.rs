@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// The maximum length of a search term in bytes. No value in a message is longer.
-const WORD_LIMIT: usize = 1_000;
+const MAX_TERM_BYTES: usize = 1_000;
 
 /// The bytes of memory to reserve for each byte of content. The content, its MIME form and a response with both take
 /// five times the content's size. JSON and MIME escaping can take more, so the manual allows for three times the
@@ -65,13 +65,17 @@ impl Operator {
 
     /// How a message was accepted, with the idempotency key that its client chose.
     pub(crate) async fn acceptance(&self, message: &MessageStatus) -> Result<Acceptance, Error> {
-        let found = self.store.outbox.acceptance(message.id).await?;
-        let mut found = found.ok_or_else(|| self.statuses.not_found(message.id, OWNER))?;
+        let acceptance = self.store.outbox.acceptance(message.id).await?;
+        let mut acceptance = acceptance.ok_or_else(|| self.statuses.not_found(message.id, OWNER))?;
+
         // Return only keys that the client chose. Postrider generates the key of a copy, and may derive the key of a
         // MIME email. A derived key is a hash of the email, so it could confirm guesses of a sensitive body.
-        let is_derived = |key: &str| found.is_submitted && key.starts_with(DERIVED_KEY_PREFIX);
-        found.idempotency_key.take_if(|key| message.copy_of.is_some() || is_derived(key));
-        Ok(found)
+        let has_derived_prefix =
+            acceptance.idempotency_key.as_ref().is_some_and(|key| key.starts_with(DERIVED_KEY_PREFIX));
+        if message.copy_of.is_some() || (acceptance.is_submitted && has_derived_prefix) {
+            acceptance.idempotency_key = None;
+        }
+        Ok(acceptance)
     }
 
     /// Returns a message with its content, unless that was erased, and records the read in the audit log. For a
@@ -81,19 +85,19 @@ impl Operator {
         actor: &Actor,
         id: MessageId,
     ) -> Result<(MessageStatus, Option<MessageContent>), Error> {
-        let found = self.message(id).await?;
-        let memory = self.reserve_content(&[found.id]).await?;
-        let contents = self.store.outbox.contents(&[found.id]).await?;
+        let status = self.message(id).await?;
+        let memory = self.reserve_content(&[status.id]).await?;
+        let contents = self.store.outbox.contents(&[status.id]).await?;
         let (_, message) = contents.into_iter().next().ok_or_else(|| self.statuses.not_found(id, OWNER))?;
         let content = match message {
-            Err(StoreError::Erased) => return Ok((found, None)),
+            Err(StoreError::Erased) => return Ok((status, None)),
             Ok(message) if message.sensitive => {
-                return Ok((found, Some(MessageContent { message, mime: Bytes::new(), memory })));
+                return Ok((status, Some(MessageContent { message, mime: Bytes::new(), memory })));
             }
             message => render(message?, memory).await?,
         };
-        self.record_view(actor, found.id).await;
-        Ok((found, Some(content)))
+        self.record_view(actor, status.id).await;
+        Ok((status, Some(content)))
     }
 
     /// Waits until there is memory to read the content of these messages.
@@ -104,27 +108,27 @@ impl Operator {
 }
 
 impl FilterText {
-    /// Parses the conditions into a filter. Invalid ones are added to `violations`, with `at` as their field prefix.
-    pub fn read(self, at: &str, violations: &mut Violations) -> Filter {
+    /// Parses the conditions into a filter. Invalid ones are added to `violations`, with `prefix` as their field prefix.
+    pub fn read(self, prefix: &str, violations: &mut Violations) -> Filter {
         if !self.client.is_empty() && !is_client_name(&self.client) {
-            violations.add(format!("{at}.client"), "is not the name of a client");
+            violations.add(format!("{prefix}.client"), "is not the name of a client");
         }
         let recipient = non_empty(self.recipient).map(|recipient| EmailAddress::parse(&recipient));
         if let Some(Err(error)) = &recipient {
-            violations.add(format!("{at}.recipient"), error.to_string());
+            violations.add(format!("{prefix}.recipient"), error.to_string());
         }
         let recipient_domain = input::domain("recipient_domain", &self.recipient_domain).unwrap_or_else(|_| {
-            violations.add(format!("{at}.recipient_domain"), "is not a domain name");
+            violations.add(format!("{prefix}.recipient_domain"), "is not a domain name");
             None
         });
-        for (name, word) in [
+        for (name, term) in [
             ("provider", &self.provider),
             ("tag", &self.tag),
             ("correlation_id", &self.correlation_id),
             ("document_type", &self.document_type),
         ] {
-            if word.len() > WORD_LIMIT || word.contains('\0') {
-                violations.add(format!("{at}.{name}"), "is too long, or contains a null character");
+            if term.len() > MAX_TERM_BYTES || term.contains('\0') {
+                violations.add(format!("{prefix}.{name}"), "is too long, or contains a null character");
             }
         }
         Filter {

@@ -55,8 +55,7 @@ pub(crate) use resend::{
 pub(crate) use suppressed_recipients::SuppressedOnRetry;
 pub(crate) use suppressions::{AddressRemoval, EntryRemoval, ImportRequest, RemovedAddress};
 
-/// The page size if the request names none.
-const PAGE: usize = 50;
+const DEFAULT_PAGE_SIZE: usize = 50;
 
 /// The maximum page size. Even with the largest entries, a page stays below the 4 MB that gRPC clients accept.
 pub(crate) const PAGE_LIMIT: usize = 1_000;
@@ -141,10 +140,11 @@ impl<T> ListPage<T> {
     fn new(mut entries: Vec<T>, limit: usize, token: fn(&T) -> String) -> Self {
         let has_more = entries.len() > limit;
         entries.truncate(limit);
-        Self { next_token: entries.last().filter(|_| has_more).map(token), entries }
+        let next_token = if has_more { entries.last().map(token) } else { None };
+        Self { entries, next_token }
     }
 }
 
 fn page_limit(page_size: Option<usize>) -> usize {
-    page_size.unwrap_or(PAGE).min(PAGE_LIMIT)
+    page_size.unwrap_or(DEFAULT_PAGE_SIZE).min(PAGE_LIMIT)
 }

@@ -27,13 +27,12 @@ impl Operator {
         mode: ProviderMode,
     ) -> Result<ProviderSummary, Error> {
         let name = ProviderName::new(provider);
-        let unknown = || Error::invalid("provider", "is not a provider of any process");
         let states = self.store.cluster.provider_states().await?;
-        let before = states.into_iter().find(|state| state.provider == name).ok_or_else(unknown)?;
+        let before = states.into_iter().find(|state| state.provider == name).ok_or_else(unknown_provider)?;
         let target = target::described(format!("provider {provider}: {}", mode.as_str()));
         let entry = self.begin_audit(actor, AuditAction::SetProviderMode, target).await?;
-        let set = async {
-            let state = self.store.cluster.set_provider_mode(&name, mode).await?.ok_or_else(unknown)?;
+        let update = async {
+            let state = self.store.cluster.set_provider_mode(&name, mode).await?.ok_or_else(unknown_provider)?;
             if mode == ProviderMode::On {
                 self.store.checks.clear_failures(&name).await?;
             }
@@ -45,24 +44,25 @@ impl Operator {
             (ProviderMode::On, ProviderMode::On) => "was on; recorded problems cleared".to_owned(),
             (before, mode) => format!("{}, was {}", mode.as_str(), before.as_str()),
         };
-        let state = entry.close(set.await, |_| result).await?;
-        self.summaries(&[state]).await?.pop().ok_or_else(unknown)
+        let state = entry.close(update.await, |_| result).await?;
+        self.summaries(&[state]).await?.pop().ok_or_else(unknown_provider)
     }
 
     /// Sets the mode for all processes. The chain must be known.
     pub(crate) async fn set_lane_mode(&self, actor: &Actor, lane: LaneName, mode: LaneMode) -> Result<(), Error> {
-        let (LaneName { chain, priority, client }, outbox) = (lane, &self.store.outbox);
-        let paused = mode == LaneMode::Paused;
-        let (verb, done) = if paused { ("pause", "paused") } else { ("resume", "resumed") };
-        let unknown = || Error::invalid("chain", "is not the chain of any message or process");
+        let LaneName { chain, priority, client } = lane;
+        let outbox = &self.store.outbox;
         if chain.contains('\0') || !outbox.knows_chain(&chain).await? {
-            return Err(unknown());
+            return Err(unknown_chain());
         }
-        let words = format!("chain {chain}, priority {}, client {client}: {verb}", priority.as_str());
-        let entry = self.begin_audit(actor, AuditAction::SetLaneMode, target::described(words)).await?;
-        let set = async {
+
+        let paused = mode == LaneMode::Paused;
+        let (verb, result) = if paused { ("pause", "paused") } else { ("resume", "resumed") };
+        let description = format!("chain {chain}, priority {}, client {client}: {verb}", priority.as_str());
+        let entry = self.begin_audit(actor, AuditAction::SetLaneMode, target::described(description)).await?;
+        let update = async {
             if !outbox.set_lane_mode(&chain, priority, &client, mode).await? {
-                return Err(unknown());
+                return Err(unknown_chain());
             }
             tracing::info!(
                 target: LOG_TARGET,
@@ -75,6 +75,14 @@ impl Operator {
             self.notifier.lanes_changed();
             Ok(())
         };
-        entry.close(set.await, |()| done.to_owned()).await
+        entry.close(update.await, |()| result.to_owned()).await
     }
+}
+
+fn unknown_provider() -> Error {
+    Error::invalid("provider", "is not a provider of any process")
+}
+
+fn unknown_chain() -> Error {
+    Error::invalid("chain", "is not the chain of any message or process")
 }

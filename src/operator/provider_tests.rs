@@ -33,13 +33,13 @@ impl Operator {
     ) -> Result<Vec<ProviderTest>, Error> {
         let email = self.read_test_addresses(from, to)?;
         let names = self.providers_to_test(provider).await?;
-        let which = if provider.is_empty() { "all providers".to_owned() } else { format!("provider {provider}") };
+        let providers = if provider.is_empty() { "all providers".to_owned() } else { format!("provider {provider}") };
         let target = match &email {
             Some(_) => AuditTarget {
                 address: Some(input::address("to", to)?),
-                ..target::described(format!("{which}: check and test email"))
+                ..target::described(format!("{providers}: check and test email"))
             },
-            None => target::described(format!("{which}: check")),
+            None => target::described(format!("{providers}: check")),
         };
         let (operator, actor) = (self.clone(), actor.clone());
         // In a task of its own, so that a caller who stops waiting does not abort a test email midway.
@@ -52,11 +52,10 @@ impl Operator {
     }
 
     fn read_test_addresses(&self, from: &str, to: &str) -> Result<Option<TestAddresses>, Error> {
-        let missing = |field| Error::Invalid(Violations::one(field, "is missing: a test email needs both addresses"));
         let addresses = match (from, to) {
             ("", "") => return Ok(None),
-            ("", _) => return Err(missing("from")),
-            (_, "") => return Err(missing("to")),
+            ("", _) => return Err(missing_address("from")),
+            (_, "") => return Err(missing_address("to")),
             _ => TestAddresses { from: from.to_owned(), to: to.to_owned() },
         };
         test_message(&self.settings(), "", &addresses, self.store.outbox.clock().now()).map_err(Error::Invalid)?;
@@ -65,12 +64,19 @@ impl Operator {
 
     async fn providers_to_test(&self, provider: &str) -> Result<Vec<String>, Error> {
         let names = self.store.cluster.providers_in_use().await?;
-        match provider {
-            _ if names.is_empty() => Err(Error::invalid("provider", "no running process has the role dispatch")),
-            "" => Ok(names),
-            _ if names.iter().any(|name| name == provider) => Ok(vec![provider.to_owned()]),
-            _ => Err(Error::invalid("provider", format!("is not one of the providers in use: {}", names.join(", ")))),
+        if names.is_empty() {
+            return Err(Error::invalid("provider", "no running process has the role dispatch"));
         }
+        if provider.is_empty() {
+            return Ok(names);
+        }
+        if !names.iter().any(|name| name == provider) {
+            return Err(Error::invalid(
+                "provider",
+                format!("is not one of the providers in use: {}", names.join(", ")),
+            ));
+        }
+        Ok(vec![provider.to_owned()])
     }
 
     async fn test_provider(&self, provider: String, email: Option<&TestAddresses>) -> Result<ProviderTest, Error> {
@@ -85,6 +91,10 @@ impl Operator {
         let steps = answer.unwrap_or_else(|| vec![CheckStep::new("request", StepResult::Failed, detail)]);
         Ok(ProviderTest { provider, steps })
     }
+}
+
+fn missing_address(field: &str) -> Error {
+    Error::Invalid(Violations::one(field, "is missing: a test email needs both addresses"))
 }
 
 fn describe(tests: &[ProviderTest]) -> String {

@@ -50,12 +50,18 @@ impl Operator {
     /// The condition of each chain in the settings. If this process has no chains, it uses those that the dispatchers
     /// have stored.
     pub(crate) fn chains<'a>(&self, providers: impl IntoIterator<Item = &'a ProviderSummary>) -> Vec<ChainCondition> {
-        let (settings, providers) = (self.settings(), providers.into_iter().collect::<Vec<_>>());
+        let settings = self.settings();
+        let providers: Vec<_> = providers.into_iter().collect();
         let mut chains: BTreeMap<&str, Vec<&str>> =
             settings.chains.iter().map(|(name, chain)| (name.as_str(), chain.providers().collect())).collect();
-        for provider in providers.iter().filter(|_| settings.chains.is_empty()) {
-            provider.chains.iter().for_each(|chain| chains.entry(chain).or_default().push(&provider.name));
+        if settings.chains.is_empty() {
+            for provider in &providers {
+                for chain in &provider.chains {
+                    chains.entry(chain).or_default().push(&provider.name);
+                }
+            }
         }
+
         let state = |name: &str| {
             let provider = providers.iter().find(|provider| provider.name == name)?;
             Some((provider.mode, provider.assessment.condition))
@@ -104,30 +110,46 @@ impl ProviderSummary {
     }
 }
 
+/// All reasons why the provider is not used.
 fn reasons(state: &ProviderStatus, now: OffsetDateTime) -> Vec<String> {
-    let ProviderStatus { provider, known, .. } = state;
-    let until = |reason: UnavailableReason, until: OffsetDateTime| {
-        let (words, cause) = (reason.of(provider), known.causes.get(&reason));
-        match until > now {
-            true => with_cause(format!("{words} until {}", rfc3339::rounded_up(until)), cause),
-            false => format!("{}, and is tried again", with_cause(words, cause)),
-        }
-    };
-    let by_operator = state.mode.unavailable_reason().map(|reason| reason.of(provider));
-    let open = known
-        .circuit
-        .filter(|opened| opened.until > now)
-        .map(|opened| until(UnavailableReason::CircuitOpen, opened.until));
-    let cooldown = known
-        .cooldown
-        .iter()
-        .filter(|cooldown| cooldown.until > now)
-        .map(|cooldown| until(cooldown.reason.clone(), cooldown.until));
-    let misconfigured = known.misconfigured_until.map(|at| until(UnavailableReason::Misconfigured, at));
-    let domains = known.domains.iter();
-    let domains =
-        domains.map(|(domain, at)| until(UnavailableReason::MisconfiguredForSenderDomain(domain.clone()), *at));
-    by_operator.into_iter().chain(open).chain(cooldown).chain(misconfigured).chain(domains).collect()
+    let health = &state.known;
+    let mut reasons = Vec::new();
+    if let Some(reason) = state.mode.unavailable_reason() {
+        reasons.push(reason.of(&state.provider));
+    }
+    if let Some(circuit) = health.circuit
+        && circuit.until > now
+    {
+        reasons.push(describe_reason(state, UnavailableReason::CircuitOpen, circuit.until, now));
+    }
+    if let Some(cooldown) = &health.cooldown
+        && cooldown.until > now
+    {
+        reasons.push(describe_reason(state, cooldown.reason.clone(), cooldown.until, now));
+    }
+    if let Some(until) = health.misconfigured_until {
+        reasons.push(describe_reason(state, UnavailableReason::Misconfigured, until, now));
+    }
+    for (domain, until) in &health.domains {
+        let reason = UnavailableReason::MisconfiguredForSenderDomain(domain.clone());
+        reasons.push(describe_reason(state, reason, *until, now));
+    }
+    reasons
+}
+
+fn describe_reason(
+    state: &ProviderStatus,
+    reason: UnavailableReason,
+    until: OffsetDateTime,
+    now: OffsetDateTime,
+) -> String {
+    let text = reason.of(&state.provider);
+    let cause = state.known.causes.get(&reason);
+    if until > now {
+        with_cause(format!("{text} until {}", rfc3339::rounded_up(until)), cause)
+    } else {
+        format!("{}, and is tried again", with_cause(text, cause))
+    }
 }
 
 #[cfg(test)]
@@ -156,10 +178,10 @@ mod tests {
 
     #[test]
     fn an_available_provider_has_no_reason() {
-        let shown =
+        let summary =
             ProviderSummary::new(&state(ProviderMode::On, ProviderHealth::default()), ProviderRecord::default(), NOW);
-        assert_eq!((shown.mode, shown.circuit), (ProviderMode::On, CircuitState::Closed));
-        assert_eq!((shown.unavailable_until, shown.reason.as_str()), (None, ""));
+        assert_eq!((summary.mode, summary.circuit), (ProviderMode::On, CircuitState::Closed));
+        assert_eq!((summary.unavailable_until, summary.reason.as_str()), (None, ""));
     }
 
     #[test]
@@ -182,10 +204,10 @@ mod tests {
                 "{mode:?}"
             );
         }
-        let shown = ProviderSummary::new(&state(ProviderMode::Off, known), ProviderRecord::default(), NOW);
-        assert_eq!((shown.mode, shown.circuit), (ProviderMode::Off, CircuitState::Open));
+        let summary = ProviderSummary::new(&state(ProviderMode::Off, known), ProviderRecord::default(), NOW);
+        assert_eq!((summary.mode, summary.circuit), (ProviderMode::Off, CircuitState::Open));
         assert_eq!(
-            shown.reason,
+            summary.reason,
             "provider primary is turned off by an operator; \
              circuit of provider primary is open until 2026-12-01T12:00:01Z (slow answers); \
              quota of provider primary is used up until 2026-12-01T13:00:00Z; \
@@ -201,9 +223,9 @@ mod tests {
             cooldown: Some(Cooldown { reason: UnavailableReason::Throttled, until: NOW }),
             ..ProviderHealth::default()
         };
-        let shown = ProviderSummary::new(&state(ProviderMode::Drain, known), ProviderRecord::default(), NOW);
-        assert_eq!(shown.circuit, CircuitState::HalfOpen);
-        assert_eq!(shown.reason, "provider primary is being drained for an operator");
-        assert_eq!(shown.unavailable_until, None);
+        let summary = ProviderSummary::new(&state(ProviderMode::Drain, known), ProviderRecord::default(), NOW);
+        assert_eq!(summary.circuit, CircuitState::HalfOpen);
+        assert_eq!(summary.reason, "provider primary is being drained for an operator");
+        assert_eq!(summary.unavailable_until, None);
     }
 }

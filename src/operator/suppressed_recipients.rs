@@ -24,22 +24,33 @@ impl Operator {
         // As in `retry.sql`: if no recipient is open, the rejected ones are tried again.
         let has_open = all.iter().any(|recipient| recipient.state == RecipientState::Open);
         let retried = if has_open { RecipientState::Open } else { RecipientState::Rejected };
-        let addresses: Vec<EmailAddress> =
-            all.iter().filter(|each| each.state == retried).map(|each| each.address.clone()).collect();
+        let addresses: Vec<EmailAddress> = all
+            .iter()
+            .filter(|recipient| recipient.state == retried)
+            .map(|recipient| recipient.address.clone())
+            .collect();
         if !message.status.is_failed() || addresses.is_empty() {
             return Ok(SuppressedOnRetry::default());
         }
+
         let entries = self.suppressions_of(&message.client, &addresses).await?;
-        // If a recipient was suppressed before, the message does not ignore the list. That saves reading its content.
-        if entries.is_empty() || (!all.iter().any(Recipient::is_suppressed) && self.ignores_list(message).await?) {
+        if entries.is_empty() {
             return Ok(SuppressedOnRetry::default());
         }
-        let with_entries = addresses.iter().filter_map(|address| {
+        // If a recipient was suppressed before, the message does not ignore the list. That saves reading its content.
+        let was_suppressed = all.iter().any(Recipient::is_suppressed);
+        if !was_suppressed && self.store.outbox.ignores_suppression(message.id).await? {
+            return Ok(SuppressedOnRetry::default());
+        }
+
+        let mut recipients = Vec::new();
+        for address in &addresses {
             let key = address.key();
-            let own: Vec<_> = entries.iter().filter(|entry| entry.address == key).cloned().collect();
-            (!own.is_empty()).then(|| (address.clone(), own))
-        });
-        let recipients: Vec<_> = with_entries.collect();
+            let address_entries: Vec<_> = entries.iter().filter(|entry| entry.address == key).cloned().collect();
+            if !address_entries.is_empty() {
+                recipients.push((address.clone(), address_entries));
+            }
+        }
         Ok(SuppressedOnRetry { has_others: recipients.len() < addresses.len(), recipients })
     }
 
@@ -63,25 +74,22 @@ impl Operator {
         address: &EmailAddress,
         local_only: bool,
     ) -> Result<RemovedAddress, Error> {
-        let of_address = SuppressionFilter { address: Some(address.clone()), ..Default::default() };
-        let entries = self.store.suppressions.list(&of_address, &SuppressionCursor::default(), PAGE_LIMIT).await?;
-        let (applying, others): (Vec<_>, Vec<_>) =
+        let address_filter = SuppressionFilter { address: Some(address.clone()), ..Default::default() };
+        let entries = self.store.suppressions.list(&address_filter, &SuppressionCursor::default(), PAGE_LIMIT).await?;
+        let (applicable, others): (Vec<_>, Vec<_>) =
             entries.into_iter().partition(|entry| entry.client.as_ref().is_none_or(|owner| owner == client));
         if others.is_empty() {
             let request = AddressRemoval { address: address.clone(), client: None, local_only, sender_domain: None };
             return self.remove_suppression(actor, request).await;
         }
         let mut count = 0;
-        for SuppressionEntry { client, .. } in applying {
+        for SuppressionEntry { client, .. } in applicable {
             let only_for_all_clients = client.is_none();
-            let filter = SuppressionFilter { client, ..of_address.clone() };
+            let filter = SuppressionFilter { client, ..address_filter.clone() };
             let request = EntryRemoval { filter, only_for_all_clients, dry_run: false };
-            count += self.remove_suppressions(actor, request, "").await?.0;
+            let (removed, _) = self.remove_suppressions(actor, request, "").await?;
+            count += removed;
         }
         Ok(RemovedAddress { count, has_other_entries: true, providers: Vec::new() })
-    }
-
-    async fn ignores_list(&self, message: &MessageStatus) -> Result<bool, Error> {
-        Ok(self.store.outbox.ignores_suppression(message.id).await?)
     }
 }

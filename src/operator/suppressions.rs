@@ -22,7 +22,7 @@ use crate::{
 const LOG_TARGET: &str = "postrider::api::suppressions";
 
 /// The maximum size of a CSV file in one call. It limits the memory that the parsed entries take.
-const FILE_LIMIT: usize = 4 * 1024 * 1024;
+const MAX_FILE_BYTES: usize = 4 * 1024 * 1024;
 
 /// A request to remove one address.
 pub(crate) struct AddressRemoval {
@@ -141,12 +141,14 @@ impl Operator {
             tracing::info!(target: LOG_TARGET, removed, "an operator removed an address from the suppression list");
             // The lists of providers apply to all clients, so they keep an address that still has an entry here.
             let filter = SuppressionFilter { address: Some(address.clone()), ..Default::default() };
-            let left = self.store.suppressions.list(&filter, &SuppressionCursor::default(), 1).await?;
-            let providers = match local_only || !left.is_empty() {
-                true => Vec::new(),
-                false => self.provider_lists.get().remove(&address, sender_domain.as_deref()).await,
+            let remaining = self.store.suppressions.list(&filter, &SuppressionCursor::default(), 1).await?;
+            let has_other_entries = !remaining.is_empty();
+            let providers = if local_only || has_other_entries {
+                Vec::new()
+            } else {
+                self.provider_lists.get().remove(&address, sender_domain.as_deref()).await
             };
-            Ok::<_, Error>(RemovedAddress { count: removed, has_other_entries: !left.is_empty(), providers })
+            Ok::<_, Error>(RemovedAddress { count: removed, has_other_entries, providers })
         };
         audit.close(remove.await, RemovedAddress::describe).await
     }
@@ -164,11 +166,16 @@ impl Operator {
         }
         // With a client, remove only its own entries. An entry for all clients also protects clients that the request
         // does not name.
-        filter.owner = match (filter.client.take(), only_for_all_clients) {
-            (Some(_), true) => return Err(Error::invalid("only_for_all_clients", "contradicts filter.client")),
-            (Some(client), false) => Some(client.to_string()),
-            (None, is_set) => is_set.then(String::new),
+        filter.owner = match filter.client.take() {
+            Some(_) if only_for_all_clients => {
+                return Err(Error::invalid("only_for_all_clients", "contradicts filter.client"));
+            }
+            Some(client) => Some(client.to_string()),
+            // An empty owner selects the entries for all clients.
+            None if only_for_all_clients => Some(String::new()),
+            None => None,
         };
+
         let page = self.list_suppressions(&filter, token, Some(PAGE_LIMIT)).await?;
         if dry_run {
             return Ok((page.entries.len() as u64, page));
@@ -186,21 +193,27 @@ impl Operator {
         actor: &Actor,
         request: ImportRequest,
     ) -> Result<ImportResult, Error> {
-        let (csv, options, now) = (request.csv, request.options, self.store.outbox.clock().now());
-        if csv.len() > FILE_LIMIT {
-            let cause = format!("is larger than {FILE_LIMIT} bytes; divide it, or use `postrider suppressions import`");
+        let (csv, options) = (request.csv, request.options);
+        let now = self.store.outbox.clock().now();
+        if csv.len() > MAX_FILE_BYTES {
+            let cause =
+                format!("is larger than {MAX_FILE_BYTES} bytes; divide it, or use `postrider suppressions import`");
             return Err(Error::invalid("csv", cause));
         }
         let import_id = input::import_id("import_id", &request.import_id)?.unwrap_or_else(|| import_id(&csv));
         let for_client = options.client.as_ref().map(|client| format!(", for client {client}")).unwrap_or_default();
+
         let read = tokio::task::spawn_blocking(move || <Import>::read(&csv, options, now)).await;
         let file = read.map_err(|_| Error::panicked())?.map_err(|cause| Error::invalid("csv", cause))?;
         let (entries, skipped, invalid) = (&file.entries, file.skipped, file.invalid);
         if invalid > 0 && !request.skip_invalid {
             let mut violations = Violations::default();
-            file.problems.into_iter().for_each(|problem| violations.add("csv", problem));
+            for problem in file.problems {
+                violations.add("csv", problem);
+            }
             return Err(Error::Invalid(violations));
         }
+
         let mut added = 0;
         if !request.dry_run {
             let addresses = counted(entries.len() as u64, "address", "addresses");
@@ -244,15 +257,23 @@ impl RemovedAddress {
 }
 
 fn write_token(last: &SuppressionEntry) -> String {
-    URL_SAFE_NO_PAD.encode(format!("{}/{}", last.client.as_ref().map_or("", ClientId::as_str), last.address))
+    let client = last.client.as_ref().map_or("", ClientId::as_str);
+    URL_SAFE_NO_PAD.encode(format!("{client}/{}", last.address))
 }
 
 fn read_token(token: &str) -> Result<SuppressionCursor, Error> {
     if token.is_empty() {
         return Ok(SuppressionCursor::default());
     }
-    let text = URL_SAFE_NO_PAD.decode(token).ok().and_then(|bytes| String::from_utf8(bytes).ok());
-    let key = text.as_deref().filter(|text| !text.contains('\0')).and_then(|text| text.split_once('/'));
-    let (client, address) = key.ok_or_else(|| Error::invalid("page_token", "is not a token from an earlier answer"))?;
-    Ok(SuppressionCursor { address: address.to_owned(), client: client.to_owned() })
+    decode_token(token).ok_or_else(|| Error::invalid("page_token", "is not a token from an earlier answer"))
+}
+
+fn decode_token(token: &str) -> Option<SuppressionCursor> {
+    let bytes = URL_SAFE_NO_PAD.decode(token).ok()?;
+    let text = String::from_utf8(bytes).ok()?;
+    if text.contains('\0') {
+        return None;
+    }
+    let (client, address) = text.split_once('/')?;
+    Some(SuppressionCursor { address: address.to_owned(), client: client.to_owned() })
 }

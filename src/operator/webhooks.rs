@@ -48,7 +48,11 @@ fn read_token(token: &str) -> Result<(&str, i64), Error> {
     if token.is_empty() {
         return Ok(("", 0));
     }
-    let parts = token.split_once('/').filter(|(client, _)| is_client_name(client));
-    let after = parts.and_then(|(client, position)| Some((client, position.parse().ok()?)));
-    after.ok_or_else(|| Error::invalid("page_token", "is not a next_page_token of this call"))
+    if let Some((client, position)) = token.split_once('/')
+        && is_client_name(client)
+        && let Ok(position) = position.parse()
+    {
+        return Ok((client, position));
+    }
+    Err(Error::invalid("page_token", "is not a next_page_token of this call"))
 }

@@ -38,7 +38,8 @@ impl Operator {
         target: AuditTarget,
     ) -> Result<OpenAuditEntry<'_>, Error> {
         let log = &self.store.audit;
-        Ok(OpenAuditEntry { log, key: log.add_audit_entry(actor, action, &target, None).await? })
+        let key = log.add_audit_entry(actor, action, &target, None).await?;
+        Ok(OpenAuditEntry { log, key })
     }
 
     /// Records that the actor has viewed the content of a message.
@@ -63,8 +64,11 @@ impl OpenAuditEntry<'_> {
         describe: impl FnOnce(&T) -> String,
     ) -> Result<T, Error> {
         let result: Result<T, Error> = result.map_err(Into::into);
-        let words = result.as_ref().map_or_else(|error| format!("failed: {error}"), describe);
-        warn_if_not_recorded(self.log.set_audit_result(self.key, &words).await);
+        let description = match &result {
+            Ok(value) => describe(value),
+            Err(error) => format!("failed: {error}"),
+        };
+        warn_if_not_recorded(self.log.set_audit_result(self.key, &description).await);
         result
     }
 
@@ -81,8 +85,13 @@ impl OpenAuditEntry<'_> {
 
 /// A result such as "3 canceled, 1 may have been sent". Counts of zero are left out, except the first.
 pub(super) fn counts(counts: &[(u64, &str)]) -> String {
-    let shown = counts.iter().enumerate().filter(|(index, (count, _))| *index == 0 || *count > 0);
-    shown.map(|(_, (count, words))| format!("{count} {words}")).collect::<Vec<_>>().join(", ")
+    let mut parts = Vec::new();
+    for (index, (count, label)) in counts.iter().enumerate() {
+        if index == 0 || *count > 0 {
+            parts.push(format!("{count} {label}"));
+        }
+    }
+    parts.join(", ")
 }
 
 async fn record_read<T>(actor: &Actor, action: AuditAction, write: impl Future<Output = Result<T, StoreError>>) {
@@ -95,8 +104,8 @@ async fn record_read<T>(actor: &Actor, action: AuditAction, write: impl Future<O
     tracing::warn!(target: LOG_TARGET, client, action, error, "a reading call was not recorded in the audit log");
 }
 
-fn warn_if_not_recorded(written: Result<(), StoreError>) {
-    if let Err(error) = written {
+fn warn_if_not_recorded(result: Result<(), StoreError>) {
+    if let Err(error) = result {
         tracing::warn!(target: LOG_TARGET, %error, "the result of a call was not recorded in the audit log");
     }
 }

@@ -16,7 +16,6 @@ pub(in crate::operator) fn described(description: impl Into<String>) -> AuditTar
     AuditTarget { description: description.into(), ..AuditTarget::default() }
 }
 
-/// Messages that are named by id.
 pub(in crate::operator) fn ids(ids: &[MessageId]) -> AuditTarget {
     AuditTarget { messages: ids.to_vec(), ..described(counted(ids.len() as u64, "message", "messages")) }
 }
@@ -97,23 +96,28 @@ pub(in crate::operator) fn suppression(address: &EmailAddress, client: Option<&C
     AuditTarget { address: Some(address.clone()), ..described(format!("an address, for {clients}")) }
 }
 
-/// The conditions of a filter. Each method does nothing for one that is not set.
+/// Builds the description of a filter. Each method does nothing for a condition that is not set.
 #[derive(Default)]
 struct Conditions {
     parts: Vec<String>,
     address: Option<EmailAddress>,
+    /// The values of the private conditions, which the description leaves out.
     terms: Vec<String>,
 }
 
 impl Conditions {
     fn public(mut self, name: &str, value: Option<impl Display>) -> Self {
-        self.parts.extend(value.map(|value| format!("{name} {value}")));
+        if let Some(value) = value {
+            self.parts.push(format!("{name} {value}"));
+        }
         self
     }
 
     fn private(mut self, name: &str, value: Option<&str>) -> Self {
-        self.terms.extend(value.map(|value| format!("{name} {value}")));
-        self.parts.extend(value.map(|_| format!("one {name}")));
+        if let Some(value) = value {
+            self.terms.push(format!("{name} {value}"));
+            self.parts.push(format!("one {name}"));
+        }
         self
     }
 
@@ -123,7 +127,9 @@ impl Conditions {
     }
 
     fn address(mut self, name: &str, address: Option<EmailAddress>) -> Self {
-        self.parts.extend(address.as_ref().map(|_| format!("one {name}")));
+        if address.is_some() {
+            self.parts.push(format!("one {name}"));
+        }
         Self { address, ..self }
     }
 
@@ -131,11 +137,9 @@ impl Conditions {
         self.public(name, time.and_then(|time| rfc3339::exact(time).ok()))
     }
 
-    fn into_target(self, things: &str) -> AuditTarget {
-        let description = match self.parts.is_empty() {
-            true => format!("all {things}"),
-            false => format!("{things}: {}", self.parts.join(", ")),
-        };
+    fn into_target(self, noun: &str) -> AuditTarget {
+        let description =
+            if self.parts.is_empty() { format!("all {noun}") } else { format!("{noun}: {}", self.parts.join(", ")) };
         let terms = (!self.terms.is_empty()).then(|| self.terms.join(", "));
         AuditTarget { description, address: self.address, terms, messages: Vec::new() }
     }

@@ -50,10 +50,10 @@ pub(super) fn find(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
 pub(super) fn merge_delayed_lanes(problems: &mut [Problem], lanes: &mut Vec<Problem>) {
     for stopped in problems.iter_mut().filter(|problem| problem.code == ProblemCode::NothingSent) {
         let chain = &stopped.subject.chain;
-        let is_effect = |lane: &mut Problem| {
+        let delayed_lanes = lanes.extract_if(.., |lane| {
             lane.code == ProblemCode::LaneDelayed && (chain.is_none() || *chain == lane.subject.chain)
-        };
-        let waiting: u64 = lanes.extract_if(.., is_effect).filter_map(|lane| lane.messages).map(|of| of.count).sum();
+        });
+        let waiting: u64 = delayed_lanes.filter_map(|lane| lane.messages).map(|messages| messages.count).sum();
         if waiting > 0 {
             stopped.detail += &format!(" {} waiting in delayed lanes.", wording::count(waiting, "message"));
         }
@@ -69,7 +69,7 @@ fn members<'a>(chain: &'a ChainCondition, snapshot: &Snapshot) -> Vec<Member<'a>
         let view = snapshot.providers.iter().find(|view| view.provider.name == *name);
         members.push(Member {
             name,
-            state: view.map_or(SendingState::Sends, SendingState::of),
+            state: view.map_or(SendingState::Sends, SendingState::from_view),
             since: view.and_then(|view| view.since),
         });
     }
@@ -81,16 +81,18 @@ fn problems_of(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
         let members: Vec<&Member<'_>> = chains.iter().flat_map(|(_, members)| members).collect();
         return vec![nothing_sent("No email is being sent: no provider works".to_owned(), &members)];
     }
-    let (mut problems, mut reported) = (Vec::new(), BTreeSet::new());
+
+    let mut problems = Vec::new();
+    let mut reported = BTreeSet::new();
     for (chain, members) in chains {
-        let (sending, missing): (Vec<_>, Vec<_>) =
+        let (sending, not_sending): (Vec<_>, Vec<_>) =
             members.iter().partition(|member| member.state == SendingState::Sends);
         let lacks_second = members.len() >= 2 && sending.len() < 2;
         let problem = if is_stopped(members) {
-            nothing_sent(format!("Chain {chain} sends no email: none of its providers works"), &missing)
-        } else if lacks_second && reported.insert((names(&sending), names(&missing))) {
+            nothing_sent(format!("Chain {chain} sends no email: none of its providers works"), &not_sending)
+        } else if lacks_second && reported.insert((names(&sending), names(&not_sending))) {
             // Of several chains with the same providers, only the first is reported.
-            no_second_provider(chain, &missing)
+            no_second_provider(chain, &not_sending)
         } else {
             continue;
         };
@@ -104,19 +106,19 @@ fn is_stopped(members: &[Member<'_>]) -> bool {
     members.iter().all(|member| member.state == SendingState::Stopped)
 }
 
-fn nothing_sent(summary: String, missing: &[&Member<'_>]) -> Problem {
+fn nothing_sent(summary: String, not_sending: &[&Member<'_>]) -> Problem {
     Problem {
-        since: missing.iter().filter_map(|member| member.since).max(),
-        detail: format!("Off or not working: {}. Emails are accepted, and wait.", names(missing)),
+        since: not_sending.iter().filter_map(|member| member.since).max(),
+        detail: format!("Off or not working: {}. Emails are accepted, and wait.", names(not_sending)),
         ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, NEXT_STEP)
     }
 }
 
-fn no_second_provider(chain: &str, missing: &[&Member<'_>]) -> Problem {
+fn no_second_provider(chain: &str, not_sending: &[&Member<'_>]) -> Problem {
     let summary = format!("Chain {chain} has no working second provider");
     Problem {
-        since: missing.iter().filter_map(|member| member.since).max(),
-        detail: format!("Off or not working: {}. If one more fails, emails have to wait.", names(missing)),
+        since: not_sending.iter().filter_map(|member| member.since).max(),
+        detail: format!("Off or not working: {}. If one more fails, emails have to wait.", names(not_sending)),
         ..Problem::new(ProblemCode::NoSecondProvider, Severity::Warning, summary, NEXT_STEP)
     }
 }
@@ -127,7 +129,7 @@ fn names(members: &[&Member<'_>]) -> String {
 }
 
 impl SendingState {
-    fn of(view: &ProviderView) -> Self {
+    fn from_view(view: &ProviderView) -> Self {
         Self::new(view.state, view.problem().map(|problem| problem.source))
     }
 
@@ -207,12 +209,12 @@ mod tests {
             messages: Some(AffectedMessages { count: 2, ..AffectedMessages::default() }),
             ..Problem::new(code, Severity::Warning, "It waits", "Look.")
         };
-        let kept = [lane(ProblemCode::LaneDelayed, "a"), lane(ProblemCode::LanePaused, "b")];
+        let unmerged = [lane(ProblemCode::LaneDelayed, "a"), lane(ProblemCode::LanePaused, "b")];
         let mut lanes = vec![lane(ProblemCode::LaneDelayed, "b"); 2];
-        lanes.extend(kept.clone());
+        lanes.extend(unmerged.clone());
         let mut found = problems(&["up", "down"]);
         merge_delayed_lanes(&mut found, &mut lanes);
-        assert_eq!(lanes, kept);
+        assert_eq!(lanes, unmerged);
         assert!(found[0].detail.ends_with(" 4 messages waiting in delayed lanes."));
     }
 }

@@ -17,14 +17,14 @@ use crate::{
 };
 
 /// How many ended demotions are searched for undelivered emails.
-const MAX_ENDED: u32 = 5;
+const MAX_ENDED_DEMOTIONS: u32 = 5;
 
 /// The time limit and the page size for searching one period for an email that has no copy.
-const SEARCH_TIME: Duration = Duration::from_millis(300);
-const SEARCH_PAGE: usize = 200;
+const SEARCH_TIMEOUT: Duration = Duration::from_millis(300);
+const SEARCH_PAGE_SIZE: usize = 200;
 
 /// How long to cache that a search found no such email. The result expires because copies can be canceled later.
-const RESOLVED_FOR: Duration = Duration::from_mins(1);
+const RESOLVED_CACHE_TTL: Duration = Duration::from_mins(1);
 
 /// The keys of ended demotions whose emails need no attention, each with the time of its search.
 pub(crate) type ResolvedDemotions = Arc<Mutex<HashMap<String, Instant>>>;
@@ -34,7 +34,7 @@ pub(super) fn current(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> 
     let mut problems = Vec::new();
     for view in &snapshot.providers {
         for demotion in &view.provider.demotions {
-            problems.push(demoted(operator, snapshot, &view.provider.name, demotion));
+            problems.push(demotion_problem(operator, snapshot, &view.provider.name, demotion));
         }
     }
     problems.sort_by_key(|problem| problem.since);
@@ -43,14 +43,15 @@ pub(super) fn current(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> 
 
 /// Finds the ended demotions that have left undelivered emails behind.
 pub(super) async fn ended(operator: &Operator, snapshot: &Snapshot) -> Result<Vec<Problem>, ReadError> {
-    let (resolved, mut problems) = (&operator.resolved_demotions, Vec::new());
-    resolved.lock().retain(|_, searched_at| searched_at.elapsed() < RESOLVED_FOR);
-    for ended in operator.store.cluster.ended_demotions(MAX_ENDED).await? {
-        let problem = left_behind(&ended, snapshot.now);
+    let resolved = &operator.resolved_demotions;
+    let mut problems = Vec::new();
+    resolved.lock().retain(|_, searched_at| searched_at.elapsed() < RESOLVED_CACHE_TTL);
+    for ended in operator.store.cluster.ended_demotions(MAX_ENDED_DEMOTIONS).await? {
+        let problem = undelivered_problem(&ended, snapshot.now);
         if is_continued(&ended, &snapshot.providers) || resolved.lock().contains_key(&problem.key()) {
             continue;
         }
-        if has_open_email(operator, &ended).await? {
+        if has_email_to_resend(operator, &ended).await? {
             problems.push(problem);
         } else {
             resolved.lock().insert(problem.key(), Instant::now());
@@ -59,7 +60,7 @@ pub(super) async fn ended(operator: &Operator, snapshot: &Snapshot) -> Result<Ve
     Ok(problems)
 }
 
-fn demoted(operator: &Operator, snapshot: &Snapshot, name: &str, demotion: &Demotion) -> Problem {
+fn demotion_problem(operator: &Operator, snapshot: &Snapshot, name: &str, demotion: &Demotion) -> Problem {
     let mut detail = format!("It is demoted for {}: {}.", demotion.scope, demotion.evidence());
     if demotion.reason == DemotionReason::Silent {
         detail += " If events are still missing, it may be holding the emails, or only its webhooks may be down.";
@@ -72,7 +73,7 @@ fn demoted(operator: &Operator, snapshot: &Snapshot, name: &str, demotion: &Demo
     }
     // Critical in the same case as the alert PostriderProviderDemoted: the provider delivers none of its emails.
     let severity = if demotion.scope.is_all() { Severity::Critical } else { Severity::Warning };
-    let messages = hit_emails(name, demotion, None);
+    let messages = affected_messages(name, demotion, None);
     let next_step = format!("Check the account and the provider's status page. {}", resend_step(&messages));
     Problem {
         subject: subject(name, demotion),
@@ -83,7 +84,8 @@ fn demoted(operator: &Operator, snapshot: &Snapshot, name: &str, demotion: &Demo
     }
 }
 
-/// The problem's summary. It is in the past tense, because a demotion outlasts its fault until the trials pass.
+/// The problem's summary. It is in the past tense, because a demotion can outlast its cause: it ends only when trial
+/// emails are delivered.
 fn title(name: &str, demotion: &Demotion) -> String {
     let emails = emails(demotion);
     match demotion.reason {
@@ -97,9 +99,9 @@ fn title(name: &str, demotion: &Demotion) -> String {
     }
 }
 
-fn left_behind(ended: &EndedDemotion, now: OffsetDateTime) -> Problem {
+fn undelivered_problem(ended: &EndedDemotion, now: OffsetDateTime) -> Problem {
     let EndedDemotion { provider, demotion, ended_at } = ended;
-    let messages = hit_emails(provider, demotion, Some(*ended_at));
+    let messages = affected_messages(provider, demotion, Some(*ended_at));
     let summary = format!("{} were not delivered by provider {provider}", emails(demotion));
     let next_step = resend_step(&messages);
     Problem {
@@ -146,7 +148,7 @@ fn reported_cause(demotion: &Demotion) -> Option<EventCause> {
     }
 }
 
-fn hit_emails(provider: &str, demotion: &Demotion, ended_at: Option<OffsetDateTime>) -> AffectedMessages {
+fn affected_messages(provider: &str, demotion: &Demotion, ended_at: Option<OffsetDateTime>) -> AffectedMessages {
     let without_event = ("delivery", DeliveryFilter::None.as_str());
     AffectedMessages::matching(&[
         ("provider", provider),
@@ -159,8 +161,8 @@ fn hit_emails(provider: &str, demotion: &Demotion, ended_at: Option<OffsetDateTi
 
 /// Whether a current demotion covers the ended one, so that its problem already lists the same emails.
 fn is_continued(ended: &EndedDemotion, providers: &[ProviderView]) -> bool {
-    let view = providers.iter().find(|view| view.provider.name == ended.provider);
-    view.into_iter().flat_map(|view| &view.provider.demotions).any(|current| {
+    let Some(view) = providers.iter().find(|view| view.provider.name == ended.provider) else { return false };
+    view.provider.demotions.iter().any(|current| {
         current.reason == ended.demotion.reason
             && current.since <= ended.demotion.since
             && current.scope.includes(&ended.demotion.scope)
@@ -168,7 +170,7 @@ fn is_continued(ended: &EndedDemotion, providers: &[ProviderView]) -> bool {
 }
 
 /// Whether a time-limited search finds an affected email that has no copy.
-async fn has_open_email(operator: &Operator, ended: &EndedDemotion) -> Result<bool, Error> {
+async fn has_email_to_resend(operator: &Operator, ended: &EndedDemotion) -> Result<bool, Error> {
     let cause = reported_cause(&ended.demotion);
     let filter = Filter {
         provider: Some(LastProvider::Named(ProviderName::new(&ended.provider))),
@@ -191,15 +193,17 @@ async fn has_email_without_copy(
     after: OffsetDateTime,
     before: OffsetDateTime,
 ) -> Result<bool, Error> {
-    (query.filter.accepted_after, query.filter.accepted_before) = (Some(after), Some(before));
-    let (began, mut from) = (Instant::now(), None);
+    query.filter.accepted_after = Some(after);
+    query.filter.accepted_before = Some(before);
+    let started_at = Instant::now();
+    let mut from = None;
     loop {
-        let page = operator.list_messages(&query, from, Some(SEARCH_PAGE)).await?;
+        let page = operator.list_messages(&query, from, Some(SEARCH_PAGE_SIZE)).await?;
         if page.messages.iter().any(|message| !message.has_copy) {
             return Ok(true);
         }
         from = page.next;
-        if from.is_none() || began.elapsed() > SEARCH_TIME {
+        if from.is_none() || started_at.elapsed() > SEARCH_TIMEOUT {
             return Ok(false);
         }
     }

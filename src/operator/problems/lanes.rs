@@ -30,12 +30,13 @@ pub(super) fn sorted(mut lanes: Vec<LaneDue>) -> Vec<LaneDue> {
 }
 
 pub(super) fn find(snapshot: &Snapshot, backlog: &Backlog) -> Vec<Problem> {
-    snapshot.lanes.iter().filter_map(|due| blocked_lane(due, backlog.of(due.lane.id), snapshot.now)).collect()
+    snapshot.lanes.iter().filter_map(|due| lane_problem(due, backlog.of(due.lane.id), snapshot.now)).collect()
 }
 
-fn blocked_lane(due: &LaneDue, backlog: LaneBacklog, now: OffsetDateTime) -> Option<Problem> {
+fn lane_problem(due: &LaneDue, backlog: LaneBacklog, now: OffsetDateTime) -> Option<Problem> {
     let lane = &due.lane;
-    let problem = if lane.paused { paused(lane) } else { delayed(lane, delay_severity(due, backlog, now)?) };
+    let problem =
+        if lane.paused { paused_problem(lane) } else { delayed_problem(lane, delay_severity(due, backlog, now)?) };
     let subject = ProblemSubject {
         chain: Some(lane.chain.clone()),
         client: Some(lane.client.to_string()),
@@ -57,25 +58,29 @@ fn blocked_lane(due: &LaneDue, backlog: LaneBacklog, now: OffsetDateTime) -> Opt
 /// Returns `None` if the lane is not delayed. A delay is critical if a due message stays unclaimed, as in the alert
 /// PostriderMailLate. A message that only waits for its next attempt does not hold up the others.
 fn delay_severity(due: &LaneDue, backlog: LaneBacklog, now: OffsetDateTime) -> Option<Severity> {
-    let is_older = |time: Option<OffsetDateTime>, limit: Duration| time.is_some_and(|time| now - time >= limit);
-    let [oldest, not_deferred] = [backlog.oldest, backlog.oldest_not_deferred].map(|oldest| Some(oldest?.since));
+    let oldest = backlog.oldest.map(|message| message.since);
+    let oldest_not_deferred = backlog.oldest_not_deferred.map(|message| message.since);
     if due.lane.priority == Priority::Bulk {
-        return is_older(oldest, LONG_BULK_WAIT).then_some(Severity::Warning);
+        return is_older(oldest, LONG_BULK_WAIT, now).then_some(Severity::Warning);
     }
-    if !is_older(not_deferred, LONG_WAIT) && !is_older(oldest, LONG_DEFERRAL) {
+    if !is_older(oldest_not_deferred, LONG_WAIT, now) && !is_older(oldest, LONG_DEFERRAL, now) {
         return None;
     }
-    Some(if is_older(due.earliest, LONG_WAIT) { Severity::Critical } else { Severity::Warning })
+    Some(if is_older(due.earliest, LONG_WAIT, now) { Severity::Critical } else { Severity::Warning })
 }
 
-fn paused(lane: &Lane) -> Problem {
+fn is_older(time: Option<OffsetDateTime>, age: Duration, now: OffsetDateTime) -> bool {
+    time.is_some_and(|time| now - time >= age)
+}
+
+fn paused_problem(lane: &Lane) -> Problem {
     let Lane { chain, client, .. } = lane;
     let priority = lane.priority.as_str().to_lowercase();
     let next_step = format!("Resume it when it may send again: `postrider lanes resume {chain} {priority} {client}`.");
     Problem::new(ProblemCode::LanePaused, Severity::Warning, format!("The lane of {lane} is paused"), next_step)
 }
 
-fn delayed(lane: &Lane, severity: Severity) -> Problem {
+fn delayed_problem(lane: &Lane, severity: Severity) -> Problem {
     let next_step = format!(
         "Find a waiting message with `postrider list --status queued --of-client {}`. `postrider show` says what it \
          waits for.",

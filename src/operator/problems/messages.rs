@@ -18,7 +18,7 @@ const FAILURES: [Status; 3] =
 
 /// How long messages with an unknown outcome are listed as a problem. The time is limited because they cannot be
 /// canceled: an operator who has found that they arrived has no way to remove them.
-const UNKNOWN_OUTCOME_SHOWN: Duration = Duration::days(3);
+const UNKNOWN_OUTCOME_MAX_AGE: Duration = Duration::days(3);
 
 /// Wrong addresses are a problem if there are at least this many, and they also reach `WRONG_ADDRESS_PERCENT`.
 const MANY_WRONG_ADDRESSES: u64 = 20;
@@ -38,12 +38,15 @@ pub(super) async fn find(
     let counts = operator.store.outbox.counts_since(Some(yesterday)).await?;
     let mut problems: Vec<Problem> =
         FAILURES.into_iter().flat_map(|status| failed_groups(backlog, status, now)).collect();
+
     let sent_in_hour = last_hour.providers.values().flatten().map(|minute| minute.sent).sum();
-    let in_hour = many_wrong_addresses(backlog, |group| group.of_hour, sent_in_hour, "In the last hour");
-    let sent = count_of(&counts, Status::SuccessSent);
-    problems.extend(
-        in_hour.or_else(|| many_wrong_addresses(backlog, |group| group.since_yesterday, sent, "Today and yesterday")),
-    );
+    let sent_since_yesterday = count_of(&counts, Status::SuccessSent);
+    let wrong_addresses = many_wrong_addresses(backlog, |group| group.of_hour, sent_in_hour, "In the last hour")
+        .or_else(|| {
+            many_wrong_addresses(backlog, |group| group.since_yesterday, sent_since_yesterday, "Today and yesterday")
+        });
+    problems.extend(wrong_addresses);
+
     problems.extend(expired_messages(&counts, yesterday));
     Ok(problems)
 }
@@ -52,7 +55,8 @@ pub(super) fn failed_webhooks(failed: &FailedWebhookCount) -> Problem {
     let count = wording::count(failed.count, "webhook");
     let summary = if failed.has_more { format!("At least {count} failed") } else { format!("{count} failed") };
     let next_step = "See their errors with `postrider webhooks`. Repair the endpoint, and retry them.";
-    let [given_up, retried] = [failed.given_up, failed.count - failed.given_up].map(wording::number);
+    let given_up = wording::number(failed.given_up);
+    let retried = wording::number(failed.count - failed.given_up);
     Problem {
         since: Some(failed.since),
         detail: format!("{given_up} given up, {retried} still being retried."),
@@ -66,15 +70,21 @@ fn count_of(counts: &[(Status, u64)], wanted: Status) -> u64 {
 
 /// Returns a problem for each group of failed messages with this status, the largest group first.
 fn failed_groups(backlog: &Backlog, status: Status, now: OffsetDateTime) -> Vec<Problem> {
-    let is_over = |group: &FailedGroup| {
-        status == Status::FailedOutcomeUnknown && (group.retryable == 0 || now - group.latest > UNKNOWN_OUTCOME_SHOWN)
-    };
-    backlog.failed.iter().filter(|group| group.status == status && !is_over(group)).map(failed_group).collect()
+    let groups = backlog.failed.iter().filter(|group| group.status == status && needs_attention(group, now));
+    groups.map(failed_group).collect()
+}
+
+fn needs_attention(group: &FailedGroup, now: OffsetDateTime) -> bool {
+    if group.status != Status::FailedOutcomeUnknown {
+        return true;
+    }
+    group.retryable > 0 && now - group.latest <= UNKNOWN_OUTCOME_MAX_AGE
 }
 
 fn failed_group(group: &FailedGroup) -> Problem {
     let provider = group.last_provider.clone().map_or(LastProvider::NotCalled, LastProvider::Named);
-    let (status, outcome) = (group.status.as_str(), group.last_outcome.map(OutcomeClass::as_str));
+    let status = group.status.as_str();
+    let outcome = group.last_outcome.map(OutcomeClass::as_str);
     let messages = AffectedMessages::matching(&[
         ("status", status),
         ("client", &group.client),
@@ -88,8 +98,9 @@ fn failed_group(group: &FailedGroup) -> Problem {
         outcome: outcome.map(str::to_owned),
         ..ProblemSubject::default()
     };
-    let (count, words) = (wording::count(group.count, "message"), wording::label(status).to_lowercase());
-    let summary = format!("{count} of client {} {words}", group.client);
+    let count = wording::count(group.count, "message");
+    let status_label = wording::label(status).to_lowercase();
+    let summary = format!("{count} of client {} {status_label}", group.client);
     let advice = match group.status {
         Status::FailedOutcomeUnknown => "Look them up at the provider, and retry those that it does not have",
         _ if group.retryable == 0 => "Cancel them",
@@ -106,16 +117,19 @@ fn failed_group(group: &FailedGroup) -> Problem {
 }
 
 fn failure_cause(group: &FailedGroup) -> String {
-    let label = |outcome: OutcomeClass| wording::label(outcome.as_str()).to_lowercase();
     let cause = match (&group.last_provider, group.last_outcome) {
         (_, None) => "No provider was tried.".to_owned(),
-        (None, Some(outcome)) => format!("Last outcome: {}, before any provider was called.", label(outcome)),
-        (Some(provider), Some(outcome)) => format!("Last outcome: {}, at provider {provider}.", label(outcome)),
+        (None, Some(outcome)) => format!("Last outcome: {}, before any provider was called.", outcome_label(outcome)),
+        (Some(provider), Some(outcome)) => format!("Last outcome: {}, at provider {provider}.", outcome_label(outcome)),
     };
     match group.count - group.retryable {
         0 => cause,
         count => format!("{cause} {} cannot be retried: expired, canceled or erased.", wording::number(count)),
     }
+}
+
+fn outcome_label(outcome: OutcomeClass) -> String {
+    wording::label(outcome.as_str()).to_lowercase()
 }
 
 /// `in_period` gives the count of a group in the period, and `sent` is the number of sent messages in it.
@@ -156,8 +170,9 @@ fn many_wrong_addresses(
 
 /// Expired messages are not in the backlog. The tally counts them by the day on which they were accepted.
 fn expired_messages(counts: &[(Status, u64)], yesterday: Date) -> Option<Problem> {
-    let (expired, all) = (count_of(counts, Status::Expired), counts.iter().map(|(_, count)| count).sum::<u64>());
-    if expired == 0 || expired * 100 < all * EXPIRED_PERCENT {
+    let expired = count_of(counts, Status::Expired);
+    let total: u64 = counts.iter().map(|(_, count)| count).sum();
+    if expired == 0 || expired * 100 < total * EXPIRED_PERCENT {
         return None;
     }
     let since = filter_time(yesterday.midnight().assume_utc());
@@ -165,7 +180,7 @@ fn expired_messages(counts: &[(Status, u64)], yesterday: Date) -> Option<Problem
     let summary = "Messages have expired before they could be sent";
     let next_step = format!("Read in their history what they waited for: {}.", command("list", &messages));
     Some(Problem {
-        detail: format!("{} of {} accepted today and yesterday.", wording::number(expired), wording::number(all)),
+        detail: format!("{} of {} accepted today and yesterday.", wording::number(expired), wording::number(total)),
         messages: Some(AffectedMessages { count: expired, ..messages }),
         ..Problem::new(ProblemCode::MessagesExpired, Severity::Warning, summary, next_step)
     })

@@ -1,9 +1,9 @@
 //! Makes the list of what needs attention. The console, the API, `/problems` and the alerts all show it.
 //!
 //! To add a problem, give it a [`ProblemCode`], and find it in the file of its subject, or in a
-//! [`ProblemSource`](crate::problem::ProblemSource) if only one process can see it. It is critical only if email is not
-//! being accepted, sent or delivered at present: one message, or one of yesterday, must not wake anybody. If it takes
-//! the place of another problem, add that to [`Problem::supersedes`].
+//! [`ProblemSource`](crate::problem::ProblemSource) if only one process can see it. Make it critical only if email is
+//! not being accepted, sent or delivered at present: a single message or a past failure must not page anybody. If it
+//! replaces another problem, add that to [`Problem::supersedes`].
 
 mod chains;
 mod demotions;
@@ -64,13 +64,13 @@ impl Operator {
     /// A failure to read the list is reported as a problem too: see [`ProblemCode::makes_list_incomplete`].
     pub async fn problems(&self) -> Vec<Problem> {
         let mut problems: Vec<Problem> = self.process.get().and_then(process::find).into_iter().collect();
-        let read = Box::pin(self.read_problems(&mut problems)).await;
+        let result = Box::pin(self.read_problems(&mut problems)).await;
         // The database monitor logs the outages that it knows of.
-        if let Err((unread, error)) = read
+        if let Err((read_problem, error)) = result
             && !has_database_problem(&problems)
         {
             self.read_failures.log(&error);
-            problems.push(*unread);
+            problems.push(*read_problem);
         }
         problems.sort_by_key(|problem| (problem.severity, problem.code));
         let mut keys = HashSet::new();
@@ -81,11 +81,12 @@ impl Operator {
     /// Adds the problems found in the database. On failure, returns a problem that says why the list is incomplete, and
     /// the error text for the log.
     async fn read_problems(&self, problems: &mut Vec<Problem>) -> Result<(), (Box<Problem>, String)> {
-        let dispatchers = timeout(ANSWER_TIMEOUT, self.store.cluster.dispatchers())
-            .await
-            .map_err(|_| format!("the database did not answer within {ANSWER_TIMEOUT:?}"))
-            .and_then(|answer| answer.map_err(|error| error.to_string()))
-            .map_err(|error| (Box::new(process::database_not_read()), error))?;
+        let dispatchers = match timeout(ANSWER_TIMEOUT, self.store.cluster.dispatchers()).await {
+            Ok(result) => result.map_err(|error| error.to_string()),
+            Err(_) => Err(format!("the database did not answer within {ANSWER_TIMEOUT:?}")),
+        };
+        let dispatchers = dispatchers.map_err(|error| (Box::new(process::database_not_read()), error))?;
+
         let (cause, error) = match timeout(READ_TIMEOUT, self.find_problems(dispatchers, problems)).await {
             Ok(Ok(())) => return Ok(()),
             Ok(Err(error)) => ("A query has failed.", error.to_string()),
@@ -105,12 +106,14 @@ impl Operator {
             has_dispatcher = false;
             problems.push(process::no_dispatcher(since));
         }
+
         problems.extend(process::reload_failed(&store.cluster.reload_failures().await?));
         let reports = store.cluster.process_reports().await?;
         problems.extend(merge(reports.problems));
         if reports.lacks_maintainer && self.settings().content_store.bucket.is_some() {
             problems.push(process::no_sweeper());
         }
+
         let mut providers = self.provider_views().await?;
         providers.sort_by(|one, other| one.provider.name.cmp(&other.provider.name));
         let snapshot = Snapshot {
@@ -124,7 +127,8 @@ impl Operator {
         problems.extend(providers::impaired(self, &snapshot));
         problems.extend(store.webhooks.count_failed(None).await?.as_ref().map(messages::failed_webhooks));
 
-        let (last_hour, backlog) = (store.statistics.read(1).await?, self.backlog.get().await?);
+        let last_hour = store.statistics.read(1).await?;
+        let backlog = self.backlog.get().await?;
         problems.extend(providers::slow_or_failing_often(&snapshot, &backlog, &last_hour));
         let mut lanes = lanes::find(&snapshot, &backlog);
         if has_dispatcher {
@@ -172,20 +176,21 @@ fn has_database_problem(problems: &[Problem]) -> bool {
 
 /// The CLI command that selects these messages, in backticks. Conditions without a CLI option are left out.
 fn command(verb: &str, messages: &AffectedMessages) -> String {
-    let options = messages.filter.iter().filter_map(|(name, value)| {
+    let mut options = String::new();
+    for (name, value) in &messages.filter {
         let option = match *name {
-            "lane" => return None,
-            "provider" if value == LastProvider::NotCalled.label() => return None,
+            "lane" => continue,
+            "provider" if value == LastProvider::NotCalled.label() => continue,
             "client" => "of-client",
             "last_outcome" => "outcome",
             "recipient_domain" => "recipient-domain",
             "accepted_after" => "since",
             "accepted_before" => "before",
-            same => same,
+            name => name,
         };
-        Some(format!(" --{option} {value}"))
-    });
-    format!("`postrider {verb}{}`", options.collect::<String>())
+        options += &format!(" --{option} {value}");
+    }
+    format!("`postrider {verb}{options}`")
 }
 
 /// Formats a time for a message filter.

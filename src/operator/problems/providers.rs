@@ -8,7 +8,7 @@ use crate::{
     operator::{Availability, Fallback, Operator, ProviderView, TrafficEffect},
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
     provider_health::{Assessment, Condition},
-    store::{AttemptCounts, Backlog, CallsInProgress, RecentBounces, Statistics, StoreError},
+    store::{Backlog, CallsInProgress, RecentBounces, Statistics, StoreError},
     wording,
 };
 
@@ -39,8 +39,9 @@ const HALF_OPEN: &str =
 /// The providers that are off or do not work.
 pub(super) fn impaired(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
     // Demotions are reported separately, in `demotions.rs`.
-    let others = [Availability::Available, Availability::Untested, Availability::Demoted, Availability::PartlyDemoted];
-    let impaired = snapshot.providers.iter().filter(|view| !others.contains(&view.state));
+    let not_reported =
+        [Availability::Available, Availability::Untested, Availability::Demoted, Availability::PartlyDemoted];
+    let impaired = snapshot.providers.iter().filter(|view| !not_reported.contains(&view.state));
     let impaired = impaired.filter(|view| !has_recovered(view.state, &view.provider.assessment, view.since));
     impaired.map(|view| impaired_provider(operator, snapshot, view)).collect()
 }
@@ -72,24 +73,27 @@ pub(super) async fn many_bounces(operator: &Operator, last_hour: &Statistics) ->
 }
 
 fn impaired_provider(operator: &Operator, snapshot: &Snapshot, view: &ProviderView) -> Problem {
-    let (provider, name) = (&view.provider, &view.provider.name);
-    let (mut severity, mut detail) = (Severity::Warning, cause(view));
+    let provider = &view.provider;
+    let name = &provider.name;
+    let mut severity = Severity::Warning;
+    let mut detail = cause(view);
     if view.state == Availability::PartlyAvailable {
         detail += " For those senders:";
     }
     let chains = operator.chains(snapshot.providers.iter().map(|view| &view.provider));
-    let lacks_second = |name: &str| chains.iter().any(|chain| chain.chain == name && !chain.has_second_provider());
     for effect in operator.chain_effects(&snapshot.providers, name, TrafficEffect::of(view)) {
+        let lacks_second = chains.iter().any(|chain| chain.chain == effect.chain && !chain.has_second_provider());
         detail += &format!(" {}", effect.text);
         if effect.fallback != Fallback::Working {
             detail += &snapshot.affected_clients(&effect.chain);
-        } else if lacks_second(&effect.chain) {
+        } else if lacks_second {
             detail += " It has no working second provider.";
         }
         if stops_chain(view.state, provider.assessment.condition, effect.fallback) {
             severity = Severity::Critical;
         }
     }
+
     let turn_on = format!("`postrider providers set {name} on`");
     let (code, next_step) = if matches!(view.state, Availability::Off | Availability::Draining) {
         (ProblemCode::ProviderOff, format!("Turn it on when it may send again: {turn_on}."))
@@ -131,12 +135,21 @@ fn stops_chain(state: Availability, condition: Condition, fallback: Fallback) ->
 /// skipped.
 fn slow_since(provider: &str, last_hour: &Statistics) -> Option<(OffsetDateTime, std::time::Duration)> {
     let minutes = last_hour.providers.get(provider)?;
-    let median = |(index, minute): (usize, &AttemptCounts)| Some((index, minute.percentile(50)?));
-    // In the current minute the fast calls end first, so it cannot show that the provider has recovered.
-    let is_conclusive = |&(index, median): &(usize, _)| index + 1 < minutes.len() || median > SLOW_MEDIAN;
-    let latest_first = minutes.iter().enumerate().rev().filter_map(median).filter(is_conclusive);
-    let slow: Vec<_> = latest_first.take_while(|(_, median)| *median > SLOW_MEDIAN).collect();
-    let (&(latest, median), &(first, _)) = (slow.first()?, slow.last()?);
+    // The index and the median of each slow minute, the latest first.
+    let mut slow = Vec::new();
+    for (index, minute) in minutes.iter().enumerate().rev() {
+        let Some(median) = minute.percentile(50) else { continue };
+        // In the current minute the fast calls end first, so it cannot show that the provider has recovered.
+        let is_complete = index + 1 < minutes.len();
+        if median > SLOW_MEDIAN {
+            slow.push((index, median));
+        } else if is_complete {
+            break;
+        }
+    }
+
+    let &(latest, median) = slow.first()?;
+    let &(first, _) = slow.last()?;
     let attempts: u64 = minutes[first..].iter().map(|minute| minute.sent + minute.failures).sum();
     let is_slow = latest + RECENT_MINUTES >= minutes.len() && attempts >= SLOW_ATTEMPTS;
     is_slow.then(|| (last_hour.start + last_hour.step * first as u32, median))
@@ -191,18 +204,18 @@ fn high_bounce_rate(bounces: &RecentBounces, last_hour: &Statistics) -> Option<P
 /// Reports a high failure rate. The circuit breaker does not cover this: rejections and deferrals never open it.
 fn high_failure_rate(provider: &str, last_hour: &Statistics) -> Option<Problem> {
     let recent = last_hour.providers.get(provider)?.iter().rev().take(RECENT_MINUTES);
-    let (failures, all) = recent
-        .fold((0, 0), |(failures, all), minute| (failures + minute.failures, all + minute.failures + minute.sent));
-    if failures < MANY_FAILURES || failures * 100 < all * FAILURE_PERCENT {
+    let failures: u64 = recent.clone().map(|minute| minute.failures).sum();
+    let attempts: u64 = recent.map(|minute| minute.failures + minute.sent).sum();
+    if failures < MANY_FAILURES || failures * 100 < attempts * FAILURE_PERCENT {
         return None;
     }
     let messages = AffectedMessages::matching(&[("provider", provider)]);
     let summary = format!("Many attempts have failed at provider {provider}");
     let next_step = format!("Read its replies in the history of the messages: {}.", command("list", &messages));
-    let [failures, all] = [failures, all].map(wording::number);
+    let [failures, attempts] = [failures, attempts].map(wording::number);
     Some(Problem {
         subject: ProblemSubject::provider(provider),
-        detail: format!("{failures} of {all} in the last {RECENT_MINUTES} minutes."),
+        detail: format!("{failures} of {attempts} in the last {RECENT_MINUTES} minutes."),
         messages: Some(messages),
         ..Problem::new(ProblemCode::ManyAttemptsFailed, Severity::Warning, summary, next_step)
     })
@@ -211,6 +224,7 @@ fn high_failure_rate(provider: &str, last_hour: &Statistics) -> Option<Problem> 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::store::AttemptCounts;
 
     /// The first slow minute. Each minute has a number of attempts, and their duration in seconds.
     fn first_slow_minute(minutes: &[(usize, u64)]) -> Option<i64> {

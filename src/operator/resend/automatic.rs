@@ -48,7 +48,8 @@ impl Operator {
     /// Sends the copies that are due, unless a process has begun a run within the last `period`. Runs that overlap send
     /// no copy twice.
     pub(crate) async fn resend_blocked(&self, settings: &Settings, period: Duration) -> Result<(), StoreError> {
-        let (events, clients) = (&self.store.events, resending_clients(settings));
+        let events = &self.store.events;
+        let clients = resending_clients(settings);
         if !events.claim_resend_run(period).await? {
             return Ok(());
         }
@@ -57,6 +58,7 @@ impl Operator {
         if blocked.messages.is_empty() {
             return Ok(());
         }
+
         let providers = self.store.cluster.provider_states().await?;
         let allowances = blocked.unrefused_copies.into_iter().map(|(domain, copies)| (domain, FIRST_COPIES + copies));
         let now = self.store.outbox.clock().now();
@@ -127,7 +129,8 @@ impl Run<'_> {
             return Err("policy.resend_blocked was turned off");
         }
         // The age counts from the first attempt, since a scheduled email may have been accepted much earlier.
-        if first.events.first().map_or(first.accepted_at, |entry| entry.at) + MAX_AGE < self.now {
+        let first_attempt_at = first.events.first().map_or(first.accepted_at, |entry| entry.at);
+        if first_attempt_at + MAX_AGE < self.now {
             return Err("it is older than a day");
         }
         let mut events = first.delivery_events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
@@ -137,7 +140,7 @@ impl Run<'_> {
         let bounce = latest_event(&first.delivery_events, recipient)
             .filter(|event| event.kind == DeliveryEventKind::Bounced && event.cause.is_some())
             .ok_or("a later event does not blame the provider")?;
-        let accepted_by = status::recipients(first).get(usize::from(recipient.0)).and_then(|known| known.provider);
+        let accepted_by = status::recipients(first).get(usize::from(recipient.0)).and_then(|entry| entry.provider);
         let provider = accepted_by.unwrap_or(&bounce.provider);
         let chain = self.settings.chains.get(&first.chain).ok_or("its chain is not in the settings")?;
         let mut others = chain.providers().filter(|other| *other != provider.as_str());

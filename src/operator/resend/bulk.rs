@@ -6,8 +6,8 @@
 use std::time::{Duration, Instant};
 
 use super::{
-    avoided,
     exclusive::{Candidate, ResendOptions, ResendSkip, SentCopy},
+    not_through_suffix,
 };
 use crate::{
     config::Settings,
@@ -51,7 +51,7 @@ pub(crate) struct BulkResendRequest {
     pub dry_run: bool,
     /// Where to start: the `next` of the previous page.
     pub from: Option<PageCursor>,
-    /// The most copies that this call sends.
+    /// The maximum number of copies that this call sends.
     pub limit: Option<u64>,
 }
 
@@ -91,22 +91,25 @@ impl Operator {
         }
         let (operator, actor) = (self.clone(), actor.clone());
         // In a task of its own, so that the audit log gets the result even if the caller is interrupted.
-        let task = tokio::spawn(async move { Box::pin(operator.resend_recorded(&actor, &request)).await });
+        let task = tokio::spawn(async move { Box::pin(operator.resend_page_with_audit(&actor, &request)).await });
         task.await.map_err(|_| Error::panicked())?
     }
 
-    async fn resend_recorded(&self, actor: &Actor, request: &BulkResendRequest) -> Result<BulkResendPage, Error> {
+    async fn resend_page_with_audit(
+        &self,
+        actor: &Actor,
+        request: &BulkResendRequest,
+    ) -> Result<BulkResendPage, Error> {
         let mut target = target::messages(&request.filter);
-        target.description += &avoided(request.not_through.as_ref());
+        target.description += &not_through_suffix(request.not_through.as_ref());
         let entry = self.begin_audit(actor, AuditAction::ResendMessages, target).await?;
         let page = self.resend_page(request).await;
-        match page.as_ref().ok().map(|page| page.counts.sent) {
-            Some(0) if request.from.is_some() => {
+        if let Ok(BulkResendPage { counts: ResendCounts { sent: count, .. }, .. }) = page {
+            if count == 0 && request.from.is_some() {
                 entry.discard().await;
                 return page;
             }
-            Some(count) => tracing::info!(count, "an operator sent messages again"),
-            None => {}
+            tracing::info!(count, "an operator sent messages again");
         }
         entry.close(page, |page| counts(&[(page.counts.sent, "sent again"), (page.counts.skipped(), "skipped")])).await
     }
@@ -114,15 +117,16 @@ impl Operator {
     async fn resend_page(&self, request: &BulkResendRequest) -> Result<BulkResendPage, Error> {
         let (ids, next) = self.store.outbox.list_ids(&request.filter, request.from, PAGE_LIMIT).await?;
         let sizes = self.store.outbox.content_sizes(&ids).await?;
-        let (mut page, began) = (BulkResendPage { next, ..BulkResendPage::default() }, Instant::now());
+        let mut page = BulkResendPage { next, ..BulkResendPage::default() };
+        let started_at = Instant::now();
         let mut handled = 0;
         while handled < ids.len() {
-            let left = request.limit.map_or(u64::MAX, |limit| limit.saturating_sub(page.counts.sent));
-            if left == 0 || (handled > 0 && began.elapsed() > PAGE_TIME) {
+            let remaining = request.limit.map_or(u64::MAX, |limit| limit.saturating_sub(page.counts.sent));
+            if remaining == 0 || (handled > 0 && started_at.elapsed() > PAGE_TIME) {
                 page.next = ids[..handled].last().map(|id| PageCursor::from(*id));
                 break;
             }
-            let end = handled + group_length(&sizes[handled..], left);
+            let end = handled + group_length(&sizes[handled..], remaining);
             self.resend_group(&ids[handled..end], request, &mut page).await?;
             handled = end;
         }
@@ -135,20 +139,25 @@ impl Operator {
         request: &BulkResendRequest,
         page: &mut BulkResendPage,
     ) -> Result<(), Error> {
-        let mut firsts = Vec::new();
+        let mut first_messages = Vec::new();
         for snapshot in self.store.outbox.statuses(ids, None).await? {
             match snapshot.status {
                 Ok(first) if first.copy_of.is_some() => page.warn(COPIES_LEFT_OUT),
-                Ok(first) => firsts.push(first),
+                Ok(first) => first_messages.push(first),
                 Err(_) => page.add_skipped(&ResendSkip::Unreadable),
             }
         }
         let candidates: Vec<Candidate<'_>> =
-            firsts.iter().filter_map(|first| candidate(first, &request.filter)).collect();
-        let (not_through, dry_run) = (request.not_through.as_ref(), request.dry_run);
-        let resend = ResendOptions { not_through, priority: Some(Priority::Bulk), dry_run };
-        let (settings, providers) = (self.settings(), self.store.cluster.provider_states().await?);
-        let results = Box::pin(self.send_copies(&candidates, resend)).await?;
+            first_messages.iter().filter_map(|first| candidate(first, &request.filter)).collect();
+        let options = ResendOptions {
+            not_through: request.not_through.as_ref(),
+            priority: Some(Priority::Bulk),
+            dry_run: request.dry_run,
+        };
+        let settings = self.settings();
+        let providers = self.store.cluster.provider_states().await?;
+
+        let results = Box::pin(self.send_copies(&candidates, options)).await?;
         for (candidate, result) in candidates.iter().zip(results) {
             match result {
                 Ok(copy) => {
@@ -209,7 +218,7 @@ impl BulkResendPage {
     fn warn(&mut self, warning: &str) {
         let has_room =
             self.warnings.len() < MAX_WARNINGS || [MAY_ARRIVE_TWICE, SAME_PROVIDER, NO_PROVIDER_ON].contains(&warning);
-        if has_room && !self.warnings.iter().any(|known| known == warning) {
+        if has_room && !self.warnings.iter().any(|existing| existing == warning) {
             self.warnings.push(warning.to_owned());
         }
     }
@@ -248,10 +257,13 @@ fn provider_warning(
     if accepted_by.any(|provider| is_allowed(provider.as_str()) && is_in_chain(provider.as_str())) {
         return Some(SAME_PROVIDER);
     }
-    let is_out =
-        |name: &str| providers.iter().any(|state| state.provider.as_str() == name && state.mode != ProviderMode::On);
-    let must_wait = chain?.providers().all(|name| !is_allowed(name) || is_out(name));
+
+    let must_wait = chain?.providers().all(|name| !is_allowed(name) || is_off_or_draining(providers, name));
     must_wait.then_some(NO_PROVIDER_ON)
+}
+
+fn is_off_or_draining(providers: &[ProviderStatus], name: &str) -> bool {
+    providers.iter().any(|state| state.provider.as_str() == name && state.mode != ProviderMode::On)
 }
 
 /// How many of the messages with these sizes go into the next group: at most `max`, but at least one.

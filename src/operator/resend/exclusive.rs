@@ -20,7 +20,7 @@ use crate::{
 /// client's own, and one for all clients.
 const SUPPRESSION_LOOKUPS: usize = PAGE_LIMIT / 2;
 
-/// An original message, and the recipients for whom a copy is requested. Some of them may still be skipped.
+/// A first message, and the recipients for whom a copy is requested. Some of them may still be skipped.
 #[derive(Clone)]
 pub(super) struct Candidate<'a> {
     pub first: &'a MessageStatus,
@@ -96,14 +96,14 @@ impl Operator {
         resend: ResendOptions<'_>,
     ) -> Result<Vec<Result<SentCopy, ResendSkip>>, Error> {
         let mut results = BTreeMap::new();
-        let mut open = candidates.to_vec();
-        // The loop terminates: a candidate stays open only if a concurrent copy has taken some of its recipients.
-        while !open.is_empty() {
-            let chosen = self.choose_recipients(&open, &mut results).await?;
+        let mut pending = candidates.to_vec();
+        // The loop terminates: a candidate stays pending only if a concurrent copy has taken some of its recipients.
+        while !pending.is_empty() {
+            let chosen = self.choose_recipients(&pending, &mut results).await?;
             if !chosen.is_empty() {
                 Box::pin(self.send_chosen(&chosen, resend, &mut results)).await?;
             }
-            open.retain(|candidate| !results.contains_key(&candidate.first.id));
+            pending.retain(|candidate| !results.contains_key(&candidate.first.id));
         }
         Ok(candidates.iter().filter_map(|candidate| results.remove(&candidate.first.id)).collect())
     }
@@ -156,7 +156,8 @@ impl Operator {
         let ids: Vec<MessageId> = chosen.iter().map(|candidate| candidate.first.id).collect();
         let _memory = self.reserve_content(&ids).await?;
         let contents = self.store.outbox.contents(&ids).await?;
-        let (mut copies, mut firsts) = (Vec::new(), Vec::new());
+        let mut copies = Vec::new();
+        let mut first_messages = Vec::new();
         for (candidate, (first, content)) in chosen.iter().zip(contents) {
             let copy = self.make_copy(candidate, content, resend).await?;
             let recipients = candidate.recipients.clone();
@@ -177,16 +178,22 @@ impl Operator {
                     recipients: candidate.recipients.clone(),
                     kind: CopyKind::Exclusive,
                 });
-                firsts.push(candidate.first);
+                first_messages.push(candidate.first);
             }
         }
-        let stored = self.intake.accept_copies(copies).await;
-        for (first, stored) in firsts.into_iter().zip(stored) {
-            match stored {
-                Ok(CopyResult::Stored { .. }) => None,
-                Ok(_) => results.remove(&first.id),
-                Err(error) => results.insert(first.id, Err(skip_of(Error::of_refused_copy(error, &first.client))?)),
-            };
+
+        let store_results = self.intake.accept_copies(copies).await;
+        for (first, result) in first_messages.into_iter().zip(store_results) {
+            match result {
+                Ok(CopyResult::Stored { .. }) => {}
+                Ok(_) => {
+                    results.remove(&first.id);
+                }
+                Err(error) => {
+                    let skip = refusal_to_skip(Error::from_refused_copy(error, &first.client))?;
+                    results.insert(first.id, Err(skip));
+                }
+            }
         }
         Ok(())
     }
@@ -209,23 +216,23 @@ impl Operator {
         if message.expire_at.is_some_and(|at| at <= self.store.outbox.clock().now()) {
             return Ok(Err(ResendSkip::Expired));
         }
+
         let is_for_all = candidate.recipients.len() == candidate.first.recipients.len();
+        let recipients =
+            if is_for_all { CopyRecipients::All } else { CopyRecipients::Among(candidate.recipients.clone()) };
+        let not_through = match resend.not_through {
+            Some(provider) => Some(ProviderExclusion::Required(provider.clone())),
+            None => candidate.accepted_by().map(ProviderExclusion::IfPossible),
+        };
         let options = CopyOptions {
-            recipients: if is_for_all {
-                CopyRecipients::All
-            } else {
-                CopyRecipients::Among(candidate.recipients.clone())
-            },
-            not_through: match resend.not_through {
-                Some(provider) => Some(ProviderExclusion::Required(provider.clone())),
-                None => candidate.accepted_by().map(ProviderExclusion::IfPossible),
-            },
+            recipients,
+            not_through,
             priority: resend.priority.unwrap_or(message.priority),
             expire_at: message.expire_at,
         };
         match self.check_copy(message, options).await {
             Ok(copy) => Ok(Ok(copy)),
-            Err(error) => skip_of(error).map(Err),
+            Err(error) => refusal_to_skip(error).map(Err),
         }
     }
 }
@@ -281,7 +288,7 @@ fn is_delivered(recipient: &Recipient<'_>) -> bool {
 }
 
 /// Turns a refusal, which concerns one message, into a skip. Any other error ends the whole call.
-fn skip_of(error: Error) -> Result<ResendSkip, Error> {
+fn refusal_to_skip(error: Error) -> Result<ResendSkip, Error> {
     match error {
         Error::Resend(refusal) => Ok(ResendSkip::Refused(refusal.to_string())),
         error => Err(error),

@@ -72,7 +72,8 @@ impl Operator {
         }
         self.check_not_through(request.not_through.as_ref()).await?;
         // Outside the task, so that no copy is sent for a caller who gave up during this wait.
-        let memory = self.reserve_content(&[self.message(request.id).await?.id]).await?;
+        let first_id = self.message(request.id).await?.id;
+        let memory = self.reserve_content(&[first_id]).await?;
         let (operator, actor) = (self.clone(), actor.clone());
         // In a task of its own, so that a caller who stops waiting cannot leave the copy stored and the first message
         // still retryable.
@@ -89,6 +90,7 @@ impl Operator {
         if !request.may_operate && (plan.is_to_another_address || request.remove_suppression) {
             return Err(ResendRefusal::NeedsOperate.into());
         }
+
         let key = copy_key(first.id, &request.idempotency_key, request.to.as_ref());
         let prepared = self.prepare_copy(&first, request, &plan).await;
         // Look for a duplicate after the checks and before using their result: a concurrent request's copy may already
@@ -97,9 +99,15 @@ impl Operator {
             // Drop the warnings: they are about sending another copy, and this request sends none.
             let plan = ResendPlan { warnings: Vec::new(), ..plan };
             let plan = if request.dry_run { plan } else { self.cancel_replaced(first.id, plan).await };
-            let (subject, suppressions) = Default::default();
-            return Ok(ResendResult { copy: Some(copy), is_duplicate: true, plan, subject, suppressions });
+            return Ok(ResendResult {
+                copy: Some(copy),
+                is_duplicate: true,
+                plan,
+                subject: String::new(),
+                suppressions: Vec::new(),
+            });
         }
+
         let PreparedCopy { copy, subject, suppressions } = prepared?;
         let mut resent = ResendResult { copy: None, is_duplicate: false, plan, subject, suppressions };
         if request.dry_run {
@@ -109,6 +117,7 @@ impl Operator {
             return Err(ResendRefusal::Suppressed(resent.suppressions).into());
         }
         self.remove_entries(actor, &first.client, &mut resent).await?;
+
         let target = audit_target(first.id, request, &resent.plan);
         let new = NewMessage { idempotency: Some(key), ..copy };
         let copy = NewCopy {
@@ -137,6 +146,7 @@ impl Operator {
         if first.status.is_queued() {
             return Err(ResendRefusal::StillQueued.into());
         }
+
         let subject = message.email.subject.clone();
         let inherited = message.not_through.as_deref().map(ProviderName::new).map(ProviderExclusion::Inherited);
         let options = CopyOptions {
@@ -156,12 +166,14 @@ impl Operator {
 
     /// Checks a copy against the present settings for its client.
     async fn check_copy(&self, first: Message, options: CopyOptions) -> Result<NewMessage, Error> {
-        let (settings, client) = (self.settings(), first.client.clone());
-        let may_send = settings.clients.get(client.as_str()).is_some_and(|it| it.scopes.contains(&ClientScope::Send));
+        let settings = self.settings();
+        let client = first.client.clone();
+        let client_settings = settings.clients.get(client.as_str());
+        let may_send = client_settings.is_some_and(|client| client.scopes.contains(&ClientScope::Send));
         if !may_send && !settings.clients.is_empty() {
             return Err(ResendRefusal::ClientGone(client).into());
         }
-        self.intake.check_copy(first, options).await.map_err(|error| Error::of_refused_copy(error, &client))
+        self.intake.check_copy(first, options).await.map_err(|error| Error::from_refused_copy(error, &client))
     }
 
     /// Rejects an unknown provider. With a misspelled name, copies would go through the provider they should avoid.
@@ -191,8 +203,9 @@ impl Operator {
         for address in recipients.iter() {
             if suppressions.iter().any(|entry| entry.address == address.key()) {
                 let removed = self.remove_suppression_for(actor, client, address, false).await?;
-                let failed = |(provider, cause)| format!("provider {provider} may still have the address: {cause}");
-                warnings.extend(removed.failures().map(failed));
+                for (provider, cause) in removed.failures() {
+                    warnings.push(format!("provider {provider} may still have the address: {cause}"));
+                }
                 if removed.has_other_entries {
                     warnings.push("the address has other entries, so the providers keep it too".to_owned());
                 }
@@ -215,7 +228,7 @@ impl Operator {
             Some(Ok(CopyResult::Duplicate(id))) => Ok((id, true)),
             Some(Ok(CopyResult::KeyReused(id))) => Err(ResendRefusal::KeyReused(id).into()),
             Some(Ok(CopyResult::Conflict(earlier))) => Err(ResendRefusal::AlreadySent(earlier).into()),
-            Some(Err(error)) => Err(Error::of_refused_copy(error, &first.client)),
+            Some(Err(error)) => Err(Error::from_refused_copy(error, &first.client)),
             None => Err(Error::panicked()),
         };
         let (copy, is_duplicate) = match stored {
@@ -239,8 +252,8 @@ impl Operator {
         if !plan.cancels_first {
             return plan;
         }
-        let warning = match self.store.outbox.cancel(&[first], None).await.map(|mut statuses| statuses.pop().flatten())
-        {
+        let status = self.store.outbox.cancel(&[first], None).await.map(|mut statuses| statuses.pop().flatten());
+        let warning = match status {
             Ok(Some(Status::Canceled)) => return plan,
             // Canceling a partly sent message gives it the status `SuccessSent`, so this is a success too.
             Ok(Some(Status::SuccessSent)) if plan.is_partly_sent => return plan,
@@ -262,12 +275,13 @@ fn audit_target(first: MessageId, request: &ResendRequest, plan: &ResendPlan) ->
         Some(_) if plan.is_to_another_address => "another address",
         Some(_) => "one of its recipients",
     };
-    let described = target::described(format!("1 message, to {recipients}{}", avoided(request.not_through.as_ref())));
+    let described =
+        target::described(format!("1 message, to {recipients}{}", not_through_suffix(request.not_through.as_ref())));
     AuditTarget { messages: vec![first], address: request.to.clone(), ..described }
 }
 
 /// The suffix of an audit log target that names the avoided provider; empty if there is none.
-fn avoided(provider: Option<&ProviderName>) -> String {
+fn not_through_suffix(provider: Option<&ProviderName>) -> String {
     provider.map(|provider| format!(", not through {provider}")).unwrap_or_default()
 }
 

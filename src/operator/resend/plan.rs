@@ -28,22 +28,25 @@ pub(crate) struct ResendPlan {
 impl ResendPlan {
     /// The plan for all recipients of the message, or for `to` alone.
     pub fn new(first: &MessageStatus, to: Option<&EmailAddress>) -> Self {
-        let is_to = |address: &EmailAddress| to.is_none_or(|to| is_same(to, address));
-        let is_to_another_address = to.is_some() && !first.recipients.iter().any(is_to);
+        let gets_copy = |address: &EmailAddress| to.is_none_or(|to| is_same_address(to, address));
+        let is_to_another_address = to.is_some() && !first.recipients.iter().any(gets_copy);
         let (reached, missed): (Vec<_>, Vec<_>) = status::recipients(first).into_iter().partition(was_reached);
+
         // A copy to another address replaces the first message only if it corrects the one rejected address. Otherwise
         // it is an extra copy, and the first message still has to be sent.
-        let replaces_first = match is_to_another_address {
-            true => matches!(&missed[..], [only] if only.state == RecipientState::Rejected),
-            false => missed.iter().all(|recipient| is_to(recipient.address)),
+        let replaces_first = if is_to_another_address {
+            matches!(&missed[..], [only] if only.state == RecipientState::Rejected)
+        } else {
+            missed.iter().all(|recipient| gets_copy(recipient.address))
         };
+
         // Another address takes the place of the only recipient, or of the only one that was not reached.
         let replaced = match (&missed[..], &reached[..]) {
             ([only], _) | ([], [only]) if is_to_another_address => Some(only.address),
             _ => None,
         };
         let indexed = first.recipients.iter().zip((0..).map(RecipientIndex));
-        let covered = indexed.filter(|&(address, _)| is_to(address) || replaced == Some(address));
+        let covered = indexed.filter(|&(address, _)| gets_copy(address) || replaced == Some(address));
         let covered_recipients = covered.map(|(_, index)| index).collect();
         let is_unknown = first.status == Status::FailedOutcomeUnknown;
         let cancels_first = first.status.is_failed() && !is_unknown && replaces_first;
@@ -56,20 +59,14 @@ impl ResendPlan {
         } else if first.status.is_failed() && !cancels_first {
             warnings.push("the first message stays failed, and a retry sends it too".to_owned());
         }
-        if let Some(Recipient { address, .. }) = reached.iter().find(|recipient| is_to(recipient.address)) {
+        if let Some(Recipient { address, .. }) = reached.iter().find(|recipient| gets_copy(recipient.address)) {
             let address = address.as_str();
             warnings.push(format!("the email may arrive twice: it was sent to {address} before, and did not bounce"));
         }
-        match (first.copies.last(), first.status) {
-            (Some(copy), _) => warnings.push(format!("it was sent again before, as message {copy}")),
-            (None, Status::Canceled) => warnings.push("the first message had been canceled".to_owned()),
-            (None, Status::Expired) => {
-                warnings.push("the first message had expired, and may be out of date".to_owned())
-            }
-            (None, _) => {}
-        }
+        warnings.extend(history_warning(first));
+
         Self {
-            is_partly_sent: reached.iter().chain(&missed).any(|each| each.state == RecipientState::Accepted),
+            is_partly_sent: reached.iter().chain(&missed).any(|recipient| recipient.state == RecipientState::Accepted),
             recipients: to.map_or_else(|| first.recipients.clone(), |to| vec![to.clone()]),
             covered_recipients,
             is_to_another_address,
@@ -84,11 +81,23 @@ impl ResendPlan {
     }
 }
 
+/// Warns if the message already has a copy, was canceled, or has expired.
+fn history_warning(first: &MessageStatus) -> Option<String> {
+    if let Some(copy) = first.copies.last() {
+        return Some(format!("it was sent again before, as message {copy}"));
+    }
+    match first.status {
+        Status::Canceled => Some("the first message had been canceled".to_owned()),
+        Status::Expired => Some("the first message had expired, and may be out of date".to_owned()),
+        _ => None,
+    }
+}
+
 fn was_reached(recipient: &Recipient<'_>) -> bool {
     recipient.state == RecipientState::Accepted
         && recipient.delivery.is_none_or(|event| event.kind != DeliveryEventKind::Bounced)
 }
 
-fn is_same(one: &EmailAddress, other: &EmailAddress) -> bool {
+fn is_same_address(one: &EmailAddress, other: &EmailAddress) -> bool {
     one.key() == other.key()
 }

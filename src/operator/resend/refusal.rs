@@ -21,13 +21,13 @@ pub(crate) enum ResendRefusal {
     Sensitive,
     #[error("the message is still on its way, so a copy would arrive as well; wait for it, or cancel it first")]
     StillQueued,
-    #[error("a recipient has a copy already, from a bulk resend or an automatic one{}", earlier(*.0))]
+    #[error("a recipient has a copy already, from a bulk resend or an automatic one{}", earlier_copy_hint(*.0))]
     AlreadySent(Option<MessageId>),
     #[error("client {0}, which the message belongs to, is not in the settings or lacks the scope send")]
     ClientGone(ClientId),
-    #[error("the present settings for client {0} refuse the copy: {list}", list = listed(.1))]
+    #[error("the present settings for client {0} refuse the copy: {list}", list = describe_violations(.1))]
     Policy(ClientId, Violations),
-    #[error("{}", named(.0))]
+    #[error("{}", describe_suppressions(.0))]
     Suppressed(Vec<SuppressionEntry>),
     #[error("the idempotency_key was used for a copy to other recipients, which is message {0}")]
     KeyReused(MessageId),
@@ -40,25 +40,25 @@ pub(crate) enum ResendRefusal {
     Overloaded { retry_after: Duration },
 }
 
-fn earlier(copy: Option<MessageId>) -> String {
+fn earlier_copy_hint(copy: Option<MessageId>) -> String {
     copy.map(|copy| format!("; if that has not arrived, send message {copy} again")).unwrap_or_default()
 }
 
 /// Names only the first violation and counts the rest, because gRPC sends the text in a header.
-fn listed(violations: &Violations) -> String {
+fn describe_violations(violations: &Violations) -> String {
     let first = violations.listed().first().map(|first| format!("{} {}", first.field, first.description));
-    first.unwrap_or_default() + &more(violations.count())
+    first.unwrap_or_default() + &more_suffix(violations.count())
 }
 
 /// Names only the first entry and counts the rest, because gRPC sends the text in a header.
-fn named(entries: &[SuppressionEntry]) -> String {
+fn describe_suppressions(entries: &[SuppressionEntry]) -> String {
     let first = entries.first().map(|SuppressionEntry { address, client, reason, created_at, .. }| {
         let clients = client.as_ref().map_or("all clients".to_owned(), |client| format!("client {client}"));
         format!("{address} is on the suppression list for {clients} ({}, since {})", reason.as_str(), created_at.date())
     });
-    first.unwrap_or_default() + &more(entries.len())
+    first.unwrap_or_default() + &more_suffix(entries.len())
 }
 
-fn more(count: usize) -> String {
+fn more_suffix(count: usize) -> String {
     if count > 1 { format!(", and {} more", count - 1) } else { String::new() }
 }
