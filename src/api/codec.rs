@@ -47,7 +47,7 @@ impl<U: Message + Default> Decoder for CheckedDecoder<U> {
 
     fn decode(&mut self, message: &mut DecodeBuf<'_>) -> Result<Option<U>, Status> {
         // tonic passes each message in one piece.
-        memory_limit::take_for_request(bytes::Buf::chunk(message))?;
+        memory_limit::reserve_for_request(bytes::Buf::chunk(message))?;
         self.0.decode(message)
     }
 

@@ -40,15 +40,15 @@ pub(super) fn with_memory<T>(answer: T, memory: Option<AnswerMemory>) -> Respons
 }
 
 /// Splits a request into the calling client and the message.
-pub(super) fn of_client<T>(request: Request<T>) -> Result<(ClientId, T), Status> {
+pub(super) fn split_client<T>(request: Request<T>) -> Result<(ClientId, T), Status> {
     Ok((client_id(request.metadata().as_ref())?, request.into_inner()))
 }
 
 /// Reads the calling client from `x-client-id`. An invalid name is refused, not replaced by the default: messages must
 /// not be stored under a different client than the caller expects.
 pub(super) fn client_id(headers: &HeaderMap) -> Result<ClientId, Status> {
-    let mut named = headers.get_all(CLIENT_ID).iter();
-    match (named.next(), named.next()) {
+    let mut names = headers.get_all(CLIENT_ID).iter();
+    match (names.next(), names.next()) {
         (None, _) => Ok(ClientId::new(DEFAULT_CLIENT)),
         (Some(_), Some(_)) => Err(errors::invalid_field(CLIENT_ID, "is given more than once")),
         (Some(name), None) => match name.to_str() {
@@ -71,8 +71,15 @@ pub(super) fn caller(headers: &HeaderMap) -> Result<Caller, Status> {
 /// The correlation id of the metadata or, without one, the trace id. An invalid value is ignored: a proxy may have
 /// added it, which is no reason to refuse an email.
 fn correlation_id(headers: &HeaderMap, trace: &TraceContext) -> Option<String> {
-    let named = CORRELATION_IDS.into_iter().filter_map(|name| headers.get(name)?.to_str().ok());
-    named.map(str::trim).find(|word| is_correlation_id(word)).or_else(|| telemetry::trace_id(trace)).map(str::to_owned)
+    for name in CORRELATION_IDS {
+        if let Some(value) = headers.get(name)
+            && let Ok(text) = value.to_str()
+            && is_correlation_id(text.trim())
+        {
+            return Some(text.trim().to_owned());
+        }
+    }
+    telemetry::trace_id(trace).map(str::to_owned)
 }
 
 pub(super) fn read_id(text: &str) -> Result<MessageId, Status> {
@@ -94,13 +101,9 @@ pub(super) fn check_count(field: &str, count: usize) -> Result<(), Status> {
 /// The state that all gRPC services share.
 #[derive(Clone)]
 pub struct ApiContext {
-    /// Gives access to the database.
     pub store: Store,
-    /// Accepts emails.
     pub intake: Intake,
-    /// Looks up the status of messages.
     pub statuses: StatusLookup,
-    /// Carries out the requests of operators.
     pub operator: Operator,
     /// How many `WatchStatus` calls may be open concurrently. `StreamEvents` calls are counted separately against it.
     pub max_watchers: usize,
@@ -111,30 +114,31 @@ pub struct ApiContext {
 impl ApiContext {
     /// Builds the response to a read-only call. A large response counts against the memory budget until it is sent, and
     /// is refused if it does not fit.
-    pub(super) fn counted<T: prost::Message>(&self, answer: T) -> Reply<T> {
+    pub(super) fn reply_within_budget<T: prost::Message>(&self, answer: T) -> Reply<T> {
         // The response is in memory twice: as a struct, and encoded.
-        let memory = self.memory.reserve_answer(2 * answer.encoded_len());
-        Ok(with_memory(answer, memory.map_err(|_| errors::requests_too_large_together())?))
+        let memory = self.memory.reserve_answer(2 * answer.encoded_len()).map_err(|_| errors::memory_full())?;
+        Ok(with_memory(answer, memory))
     }
 
-    /// The status of a message under the id that was `asked` for, which may be an alias.
+    /// The status of a message under the ID in the request, which may be an alias.
     pub(super) fn status_response(
         &self,
-        asked: MessageId,
+        requested_id: MessageId,
         message: MessageStatus,
         now: OffsetDateTime,
     ) -> pb::GetStatusResponse {
         let waiting_for = self.statuses.waiting_for(&message, now);
-        let duplicate_of = if asked == message.id { String::new() } else { message.id.to_string() };
-        let response = to_proto::message_status(MessageStatus { id: asked, ..message }, waiting_for);
+        let duplicate_of = if requested_id == message.id { String::new() } else { message.id.to_string() };
+        let response = to_proto::message_status(MessageStatus { id: requested_id, ..message }, waiting_for);
         pb::GetStatusResponse { duplicate_of, ..response }
     }
 
     /// The error for a message that this client does not have.
     pub(super) fn not_found(&self, client: &ClientId, id: MessageId) -> Status {
-        match self.intake.may_still_arrive(client, id) {
-            true => errors::message_not_yet_read(id),
-            false => self.statuses.not_found(id, "this client").into(),
+        if self.intake.may_still_arrive(client, id) {
+            errors::message_not_yet_read(id)
+        } else {
+            self.statuses.not_found(id, "this client").into()
         }
     }
 }
@@ -157,8 +161,8 @@ mod tests {
     #[test]
     fn valid_client_names_are_accepted() {
         let longest = "a".repeat(64);
-        for (given, expected) in [("orders", "orders"), ("Team-1_x.y", "Team-1_x.y"), (&longest, &longest)] {
-            assert_eq!(client_id(&headers(&[(CLIENT_ID, given)])).expect("a client").as_str(), expected);
+        for (name, expected) in [("orders", "orders"), ("Team-1_x.y", "Team-1_x.y"), (&longest, &longest)] {
+            assert_eq!(client_id(&headers(&[(CLIENT_ID, name)])).expect("a client").as_str(), expected);
         }
         assert_eq!(client_id(&HeaderMap::new()).expect("a client").as_str(), "default");
     }

@@ -9,7 +9,7 @@ use tonic::{Code, Request, Response, Status};
 use super::{
     connect::ConnectCall,
     connections::connection::until_closing,
-    context::{self, ApiContext, Reply, check_count, of_client, read_id},
+    context::{self, ApiContext, Reply, check_count, read_id, split_client},
     errors, idempotency_header,
     layers::refusals::{caller_ip, mark_validate_only},
     stream_events::{EventStreams, StreamItem},
@@ -52,7 +52,7 @@ impl EmailService for EmailApi {
     }
 
     async fn get_status(&self, request: Request<pb::GetStatusRequest>) -> Reply<pb::GetStatusResponse> {
-        let (client, request) = of_client(request)?;
+        let (client, request) = split_client(request)?;
         let id = read_id(&request.message_id)?;
         let message = self.context.statuses.find(id, Some(&client)).await?;
         let message = message.ok_or_else(|| self.context.not_found(&client, id))?;
@@ -76,7 +76,8 @@ impl EmailService for EmailApi {
                 Ok(result) => ItemResult::Response(to_proto::intake_result(result)),
                 Err(error) => {
                     if !validate_only {
-                        let (from, reason) = (caller_ip(&extensions), errors::reason_of(&error));
+                        let from = caller_ip(&extensions);
+                        let reason = errors::reason_of(&error);
                         self.context.intake.refusals().record(Some(&client), from, protocol, reason, error.message());
                     }
                     ItemResult::Error(errors::batch_item_error(&error))
@@ -88,14 +89,14 @@ impl EmailService for EmailApi {
     }
 
     async fn batch_get_status(&self, request: Request<pb::BatchGetStatusRequest>) -> Reply<pb::BatchGetStatusResponse> {
-        let (client, request) = of_client(request)?;
+        let (client, request) = split_client(request)?;
         check_count("message_ids", request.message_ids.len())?;
-        let asked = distinct(request.message_ids);
-        let ids: Vec<MessageId> = asked.iter().filter_map(|(_, id)| id.as_ref().ok().copied()).collect();
+        let requested = parse_distinct_ids(request.message_ids);
+        let ids: Vec<MessageId> = requested.iter().filter_map(|(_, id)| id.as_ref().ok().copied()).collect();
         let mut found = self.context.statuses.find_all(&ids, Some(&client)).await?;
         let now = self.context.store.outbox.clock().now();
         let mut response = pb::BatchGetStatusResponse::default();
-        for (message_id, id) in asked {
+        for (message_id, id) in requested {
             let status = id.and_then(|id| match found.remove(&id) {
                 Some(message) => Ok(self.context.status_response(id, message?, now)),
                 None => Err(self.context.not_found(&client, id)),
@@ -111,7 +112,7 @@ impl EmailService for EmailApi {
                 }
             }
         }
-        self.context.counted(response)
+        self.context.reply_within_budget(response)
     }
 
     async fn watch_status(&self, request: Request<pb::WatchStatusRequest>) -> Reply<Self::WatchStatusStream> {
@@ -127,7 +128,7 @@ impl EmailService for EmailApi {
     }
 
     async fn cancel_email(&self, request: Request<pb::CancelEmailRequest>) -> Reply<pb::CancelEmailResponse> {
-        let (client, request) = of_client(request)?;
+        let (client, request) = split_client(request)?;
         let id = read_id(&request.message_id)?;
         let outbox = &self.context.store.outbox;
         let mut status = outbox.cancel(&[id], Some(&client)).await?.pop().flatten();
@@ -157,12 +158,20 @@ impl EmailApi {
 }
 
 /// Parses the IDs and removes duplicates.
-fn distinct(message_ids: Vec<String>) -> Vec<(String, Result<MessageId, Status>)> {
-    let mut seen = HashSet::new();
-    let parsed = message_ids.into_iter().filter_map(|text| {
+fn parse_distinct_ids(message_ids: Vec<String>) -> Vec<(String, Result<MessageId, Status>)> {
+    let mut keys = HashSet::new();
+    let mut parsed = Vec::new();
+    for text in message_ids {
         let id = read_id(&text);
         let text = cut(text, QUOTED_ID_BYTES);
-        seen.insert(id.as_ref().map_or(text.clone(), MessageId::to_string)).then_some((text, id))
-    });
-    parsed.collect()
+        // Two spellings of the same ID are duplicates too.
+        let key = match &id {
+            Ok(id) => id.to_string(),
+            Err(_) => text.clone(),
+        };
+        if keys.insert(key) {
+            parsed.push((text, id));
+        }
+    }
+    parsed
 }

@@ -89,7 +89,6 @@ impl ErrorReason {
         self.0
     }
 
-    /// The gRPC code of this reason.
     pub fn code(self) -> Code {
         self.1
     }
@@ -151,7 +150,11 @@ impl From<Refusal> for Status {
 
 impl From<Violations> for Status {
     fn from(violations: Violations) -> Self {
-        let fields = violations.listed().iter().map(|v| FieldViolation::new(&v.field, &v.description)).collect();
+        let fields = violations
+            .listed()
+            .iter()
+            .map(|violation| FieldViolation::new(&violation.field, &violation.description))
+            .collect();
         invalid(&violations.summary(), fields, violations.count())
     }
 }
@@ -181,7 +184,7 @@ pub(super) fn metadata_too_large(limit_bytes: usize) -> Status {
 }
 
 /// The error for a request that, once decoded, would need more memory than a single request may reserve.
-pub(super) fn request_takes_too_much(limit_bytes: usize) -> Status {
+pub(super) fn request_needs_too_much_memory(limit_bytes: usize) -> Status {
     let message =
         format!("the lists of the request take more memory than the limit of {limit_bytes} bytes; send fewer entries");
     REQUEST_TOO_LARGE.with_details(&message, ErrorDetails::new(), Some(("limit_bytes", limit_bytes.to_string())))
@@ -331,14 +334,14 @@ fn over_quota(reason: ErrorReason, message: String, limit: (&str, String), retry
 }
 
 /// The error for a request that does not fit into the free part of the memory budget.
-pub(super) fn requests_too_large_together() -> Status {
+pub(super) fn memory_full() -> Status {
     Refusal::MemoryFull.into()
 }
 
 /// Returns the reason of an error. tonic's own errors have none, so they get the first reason with the same code.
 pub(super) fn reason_of(error: &Status) -> &'static str {
-    let named = error.get_details_error_info().map(|info| info.reason).unwrap_or_default();
-    let by_name = ErrorReason::ALL.into_iter().find(|reason| reason.as_str() == named);
+    let name = error.get_details_error_info().map(|info| info.reason).unwrap_or_default();
+    let by_name = ErrorReason::ALL.into_iter().find(|reason| reason.as_str() == name);
     let reason = by_name.or_else(|| ErrorReason::ALL.into_iter().find(|reason| reason.code() == error.code()));
     reason.unwrap_or(INVALID_REQUEST).as_str()
 }
@@ -379,19 +382,25 @@ const FRAME_BYTES: usize = 9;
 /// Converts an error for an item of a batch.
 pub(super) fn batch_item_error(status: &Status) -> pb::BatchItemError {
     let details = status.get_error_details();
-    let violations = details.bad_request().map(|bad| bad.field_violations.clone()).unwrap_or_default();
-    let mut room = ITEM_VIOLATIONS_LIMIT;
-    let fitting = violations.into_iter().map_while(|FieldViolation { field, description, .. }| {
-        room = room.checked_sub(field.len() + description.len() + FRAME_BYTES)?;
-        Some(pb::FieldViolation { field, description })
-    });
+    let violations = details.bad_request().map(|request| request.field_violations.clone()).unwrap_or_default();
+
+    let mut field_violations = Vec::new();
+    let mut total_bytes = 0;
+    for FieldViolation { field, description, .. } in violations {
+        total_bytes += field.len() + description.len() + FRAME_BYTES;
+        if total_bytes > ITEM_VIOLATIONS_LIMIT {
+            break;
+        }
+        field_violations.push(pb::FieldViolation { field, description });
+    }
+
     pb::BatchItemError {
         code: status.code().into(),
         message: status.message().to_owned(),
-        field_violations: fitting.collect(),
+        field_violations,
         reason: details.error_info().map(|info| info.reason.clone()).unwrap_or_default(),
         retry_delay: details.retry_info().and_then(|info| info.retry_delay?.try_into().ok()),
-        message_id: details.resource_info().map(|about| about.resource_name.clone()).unwrap_or_default(),
+        message_id: details.resource_info().map(|info| info.resource_name.clone()).unwrap_or_default(),
     }
 }
 

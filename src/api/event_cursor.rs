@@ -32,9 +32,18 @@ pub(super) fn read_cursor(client: &ClientId, cursor: &str) -> Result<StreamPosit
 fn decode(cursor: &str) -> Option<StreamPosition> {
     let mut bytes = [0; 33];
     URL_SAFE_NO_PAD.decode_slice(cursor, &mut bytes).ok()?;
-    let number = |index: usize| bytes[1 + 8 * index..].first_chunk().copied().map(i64::from_be_bytes);
     match bytes[0] {
-        WITH_STATUS => Some(StreamPosition { delivery: number(0)?, status: number(1)?, subscription: number(2) }),
-        _ => Some(StreamPosition { delivery: number(0)?, ..StreamPosition::default() }),
+        WITH_STATUS => Some(StreamPosition {
+            delivery: number_at(&bytes, 0)?,
+            status: number_at(&bytes, 1)?,
+            subscription: number_at(&bytes, 2),
+        }),
+        _ => Some(StreamPosition { delivery: number_at(&bytes, 0)?, ..StreamPosition::default() }),
     }
+}
+
+/// Reads one of the 8-byte numbers that follow the version byte.
+fn number_at(bytes: &[u8], index: usize) -> Option<i64> {
+    let number = bytes[1 + 8 * index..].first_chunk()?;
+    Some(i64::from_be_bytes(*number))
 }

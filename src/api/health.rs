@@ -50,7 +50,7 @@ impl GrpcHealth {
     }
 
     async fn set_all(&self, database: DatabaseState, works: bool) {
-        let sql_intake = (!works).then_some("no source is read");
+        let sql_intake = if works { None } else { Some("no source is read") };
         self.set(Readiness {
             database,
             has_partition: works,
@@ -93,11 +93,8 @@ impl GrpcHealth {
     }
 
     fn names(&self) -> impl Iterator<Item = &'static str> + use<> {
-        let answers_calls = self.answers_calls;
-        [PROCESS, DAYS_AHEAD, PROVIDERS, EMAIL, OPERATOR, SQL_INTAKE].into_iter().take(if answers_calls {
-            6
-        } else {
-            3
-        })
+        // A process that serves only health checks has the first three.
+        let count = if self.answers_calls { 6 } else { 3 };
+        [PROCESS, DAYS_AHEAD, PROVIDERS, EMAIL, OPERATOR, SQL_INTAKE].into_iter().take(count)
     }
 }

@@ -37,12 +37,15 @@ fn apply_with_suffix(headers: &HeaderMap, request: &mut pb::SendEmailRequest, su
     if values.any(|other| other != value) {
         return Err(errors::invalid_field(HEADER, "is given twice, with different values"));
     }
-    let key = str::from_utf8(value.as_bytes()).ok().map(|text| format!("{text}{suffix}"));
-    request.idempotency_key = key.filter(|key| is_idempotency_key(key)).ok_or_else(|| {
-        let max = MAX_IDEMPOTENCY_KEY - suffix.len();
-        errors::invalid_field(HEADER, format!("is not up to {max} bytes of UTF-8 without control characters"))
-    })?;
-    Ok(())
+    if let Ok(text) = str::from_utf8(value.as_bytes()) {
+        let key = format!("{text}{suffix}");
+        if is_idempotency_key(&key) {
+            request.idempotency_key = key;
+            return Ok(());
+        }
+    }
+    let max = MAX_IDEMPOTENCY_KEY - suffix.len();
+    Err(errors::invalid_field(HEADER, format!("is not up to {max} bytes of UTF-8 without control characters")))
 }
 
 #[cfg(test)]
@@ -52,11 +55,12 @@ mod tests {
     use super::*;
 
     /// The keys of a batch whose requests have these keys of their own, or the error.
-    fn keys(values: &[&[u8]], own: &[&str]) -> Result<Vec<String>, String> {
+    fn keys(values: &[&[u8]], request_keys: &[&str]) -> Result<Vec<String>, String> {
         let header = |value: &&[u8]| (HeaderName::from_static(HEADER), HeaderValue::from_bytes(value).expect("valid"));
         let request = |key: &&str| pb::SendEmailRequest { idempotency_key: (*key).to_owned(), ..Default::default() };
-        let mut requests: Vec<_> = own.iter().map(request).collect();
-        apply_to_batch(&values.iter().map(header).collect(), &mut requests).map_err(|it| it.message().to_owned())?;
+        let mut requests: Vec<_> = request_keys.iter().map(request).collect();
+        apply_to_batch(&values.iter().map(header).collect(), &mut requests)
+            .map_err(|error| error.message().to_owned())?;
         Ok(requests.into_iter().map(|request| request.idempotency_key).collect())
     }
 

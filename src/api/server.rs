@@ -18,7 +18,7 @@ use super::{
     errors,
     health::GrpcHealth,
     layers::{
-        access::OPEN_REQUEST_BYTES, auth::Auth, deadline::Deadline, memory_limit::MemoryLimit,
+        access::MAX_ANONYMOUS_REQUEST_BYTES, auth::Auth, deadline::Deadline, memory_limit::MemoryLimit,
         refusals::RecordRefusals, span::Traced, wire_check::Requests,
     },
     operator_service::OperatorApi,
@@ -39,7 +39,6 @@ use crate::{
 /// Why the server could not serve.
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
-    /// The protobuf descriptors for reflection cannot be used.
     #[error("the descriptors for reflection cannot be used")]
     Reflection(#[from] tonic_reflection::server::Error),
     /// The server's certificate, its key, or the CA certificates for clients cannot be used.
@@ -68,7 +67,7 @@ impl Api {
     }
 
     /// Creates a server that only answers health checks, for a process without the API.
-    pub fn of_health() -> Self {
+    pub fn health_only() -> Self {
         Self { email: None, readiness: GrpcHealth::new(false), problems: ProblemSources::default() }
     }
 
@@ -119,11 +118,11 @@ impl Api {
             // Before any of the body is read.
             .layer_fn(|inner| Auth::new(inner, clients.clone()))
             // Outside the services, so that slow uploads count too.
-            .layer_fn(|inner| Deadline { inner, longest: server.call_timeout })
+            .layer_fn(|inner| Deadline { inner, max_timeout: server.call_timeout })
             // Innermost, next to the services whose errors it replaces.
             .map_response(add_error_details(server.max_request_bytes))
             .service(routes(email.clone(), &readiness, settings)?);
-        let overdue = async {
+        let stop_timeout = async {
             shutdown.await;
             readiness.set_not_serving().await;
             readiness.end_watches().await;
@@ -143,7 +142,7 @@ impl Api {
         };
         tokio::select! {
             () = drained => {}
-            () = overdue => tracing::warn!("the time limit for stopping has passed; open calls are cut off"),
+            () = stop_timeout => tracing::warn!("the time limit for stopping has passed; open calls are cut off"),
         }
         Ok(())
     }
@@ -154,7 +153,7 @@ fn routes(
     readiness: &GrpcHealth,
     settings: &config::Settings,
 ) -> Result<Routes, tonic_reflection::server::Error> {
-    let routes = Routes::new(readiness.service().max_decoding_message_size(OPEN_REQUEST_BYTES));
+    let routes = Routes::new(readiness.service().max_decoding_message_size(MAX_ANONYMOUS_REQUEST_BYTES));
     let Some(email) = email else { return Ok(routes.prepare()) };
     let operator = OperatorApi { context: email.context.clone() };
     let rules = email.context.intake.rules().clone();
@@ -177,9 +176,9 @@ fn routes(
     Ok(routes
         .add_service(memory.around(email))
         .add_service(memory.around(operator))
-        .add_service(reflection().build_v1()?.max_decoding_message_size(OPEN_REQUEST_BYTES))
+        .add_service(reflection().build_v1()?.max_decoding_message_size(MAX_ANONYMOUS_REQUEST_BYTES))
         // Widely used clients, grpcurl 1.8 among them, know only the older version.
-        .add_service(reflection().build_v1alpha()?.max_decoding_message_size(OPEN_REQUEST_BYTES))
+        .add_service(reflection().build_v1alpha()?.max_decoding_message_size(MAX_ANONYMOUS_REQUEST_BYTES))
         .prepare())
 }
 

@@ -20,7 +20,7 @@ use tonic::Status;
 use super::{
     errors,
     event_cursor::{read_cursor, write_cursor},
-    watch_status::{LONGEST_DELAY, POLL_INTERVAL, may_watch},
+    watch_status::{MAX_POLL_DELAY, POLL_INTERVAL, may_watch},
 };
 use crate::{
     contract::to_proto,
@@ -48,7 +48,7 @@ pub(super) struct EventStreams {
     /// The newest position of each selection, sent after every successful poll. Each stream has one receiver.
     newest: Mutex<HashMap<StreamSelection, watch::Sender<StreamPosition>>>,
     /// Notified when a stream begins.
-    began: Notify,
+    stream_opened: Notify,
     reads: Semaphore,
     stop: CancellationToken,
 }
@@ -61,9 +61,9 @@ struct EventStream {
     sent: StreamPosition,
     /// The caller's cursor, if it has a status position but this call does not ask for status events. Later cursors
     /// keep that position, so that the caller gets no duplicates if it asks for status events again.
-    asked_until: Option<StreamPosition>,
+    status_cursor: Option<StreamPosition>,
     /// The newest position that this stream knows of.
-    known: StreamPosition,
+    newest_known: StreamPosition,
     polled: watch::Receiver<StreamPosition>,
     until_caught_up: bool,
 }
@@ -74,7 +74,7 @@ impl EventStreams {
             events,
             limit: max_watchers.min(MAX_STREAMS),
             newest: Mutex::default(),
-            began: Notify::new(),
+            stream_opened: Notify::new(),
             reads: Semaphore::new(CONCURRENT_READS),
             stop: CancellationToken::new(),
         })
@@ -86,25 +86,30 @@ impl EventStreams {
         client: ClientId,
         request: pb::StreamEventsRequest,
     ) -> Result<BoxStream<'static, StreamItem>, Status> {
-        let cursor = (!request.cursor.is_empty()).then(|| read_cursor(&client, &request.cursor)).transpose()?;
+        let cursor = if request.cursor.is_empty() { None } else { Some(read_cursor(&client, &request.cursor)?) };
         let selection = StreamSelection { client, has_status: request.status_events };
         let polled = self.subscribe(&selection).ok_or_else(|| errors::too_many_watchers(self.limit))?;
         let bounds = self.events.poll_streams(slice::from_ref(&selection)).await?.pop().unwrap_or_default();
         let StreamBounds { removed, newest } = bounds;
-        let sent = cursor.map_or(if request.from_now { newest } else { removed }, |cursor| resume(cursor, bounds));
+        let sent = match cursor {
+            Some(cursor) => resume(cursor, bounds),
+            None if request.from_now => newest,
+            None => removed,
+        };
         if bounds.has_gap_after(sent) {
             return Err(errors::cursor_expired());
         }
         if newest.is_behind(sent) {
-            let why = "is after the newest event: it is from another database, or this one was restored from a backup";
-            return Err(errors::invalid_field("cursor", why));
+            let cause =
+                "is after the newest event: it is from another database, or this one was restored from a backup";
+            return Err(errors::invalid_field("cursor", cause));
         }
         let mut stream = EventStream {
             streams: self.clone(),
             selection,
             sent,
-            asked_until: cursor.filter(|cursor| cursor.subscription.is_some() && !request.status_events),
-            known: newest,
+            status_cursor: cursor.filter(|cursor| cursor.subscription.is_some() && !request.status_events),
+            newest_known: newest,
             polled,
             until_caught_up: request.until_caught_up,
         };
@@ -119,11 +124,17 @@ impl EventStreams {
     /// Registers a stream with the poller. Returns `None` if the limit of streams is reached.
     fn subscribe(&self, selection: &StreamSelection) -> Option<watch::Receiver<StreamPosition>> {
         let mut newest = self.newest.lock();
-        let all = newest.values().map(watch::Sender::receiver_count).sum();
-        let own = newest.iter().filter(|(other, _)| other.client == selection.client);
-        let own = own.map(|(_, position)| position.receiver_count()).sum();
-        self.began.notify_one();
-        may_watch(all, own, self.limit).then(|| newest.entry(selection.clone()).or_default().subscribe())
+        let total = newest.values().map(watch::Sender::receiver_count).sum();
+        let client_total = newest
+            .iter()
+            .filter(|(other, _)| other.client == selection.client)
+            .map(|(_, position)| position.receiver_count())
+            .sum();
+        self.stream_opened.notify_one();
+        if !may_watch(total, client_total, self.limit) {
+            return None;
+        }
+        Some(newest.entry(selection.clone()).or_default().subscribe())
     }
 
     /// Ends every stream.
@@ -136,7 +147,7 @@ impl EventStreams {
         let work = async {
             loop {
                 match self.selections().as_slice() {
-                    [] => self.began.notified().await,
+                    [] => self.stream_opened.notified().await,
                     selections => sleep(self.poll(selections).await).await,
                 }
             }
@@ -153,9 +164,13 @@ impl EventStreams {
 
     /// Polls once for all streams, and returns the delay before the next poll.
     async fn poll(&self, selections: &[StreamSelection]) -> Duration {
-        let found = self.events.poll_streams(selections).await;
-        let found = found.inspect_err(|error| tracing::debug!(%error, "events could not be polled; trying again"));
-        let Ok(found) = found else { return LONGEST_DELAY };
+        let found = match self.events.poll_streams(selections).await {
+            Ok(found) => found,
+            Err(error) => {
+                tracing::debug!(%error, "events could not be polled; trying again");
+                return MAX_POLL_DELAY;
+            }
+        };
         let newest = self.newest.lock();
         for (selection, bounds) in zip(selections, found) {
             if let Some(position) = newest.get(selection) {
@@ -179,7 +194,7 @@ impl EventStream {
     /// Waits for the next events; `None` at the end of the stream.
     async fn next(&mut self) -> Result<Option<pb::StreamEventsResponse>, Status> {
         loop {
-            let events = if self.sent.is_behind(self.known) { self.read().await? } else { Vec::new() };
+            let events = if self.sent.is_behind(self.newest_known) { self.read().await? } else { Vec::new() };
             if !events.is_empty() {
                 return Ok(Some(self.response(events)));
             }
@@ -187,7 +202,7 @@ impl EventStream {
                 return Ok(None);
             }
             self.polled.changed().await.map_err(|_| errors::stopping())?;
-            self.known = *self.polled.borrow_and_update();
+            self.newest_known = *self.polled.borrow_and_update();
         }
     }
 
@@ -215,7 +230,7 @@ impl EventStream {
     }
 
     fn cursor(&self) -> String {
-        let position = StreamPosition { delivery: self.sent.delivery, ..self.asked_until.unwrap_or(self.sent) };
+        let position = StreamPosition { delivery: self.sent.delivery, ..self.status_cursor.unwrap_or(self.sent) };
         write_cursor(&self.selection.client, position)
     }
 }

@@ -40,12 +40,12 @@ pub(super) type StatusUpdate = Result<pb::WatchStatusResponse, Status>;
 struct StatusStream {
     context: ApiContext,
     /// The ID in the request, which may be an alias of the watched message.
-    asked: MessageId,
+    requested_id: MessageId,
     until_failed: bool,
     until_reported: bool,
-    watcher: Subscription,
+    subscription: Subscription,
     /// The version that was sent last.
-    seen: Option<StatusVersion>,
+    last_sent: Option<StatusVersion>,
 }
 
 /// Watches a message. Returns once its current status is known.
@@ -59,13 +59,22 @@ pub(super) async fn watch(
     let id = read_id(&request.message_id)?;
     let pb::WatchStatusRequest { until_failed, until_reported, .. } = request;
     let open = |watched: MessageId| -> Result<StatusStream, Status> {
-        let watcher =
+        let subscription =
             watchers.watch(&client, watched).ok_or_else(|| errors::too_many_watchers(context.max_watchers))?;
-        Ok(StatusStream { context: context.clone(), asked: id, until_failed, until_reported, watcher, seen: None })
+        Ok(StatusStream {
+            context: context.clone(),
+            requested_id: id,
+            until_failed,
+            until_reported,
+            subscription,
+            last_sent: None,
+        })
     };
     let (first, rest) = match open(id)?.advance().await {
         Err(error) if error.code() == Code::NotFound => {
-            open(context.store.outbox.original_of(id).await?.ok_or(error)?)?.advance().await?
+            // The ID may be an alias.
+            let original = context.store.outbox.original_of(id).await?.ok_or(error)?;
+            open(original)?.advance().await?
         }
         result => result?,
     };
@@ -83,7 +92,7 @@ impl StatusStream {
     async fn advance(mut self) -> Result<(pb::WatchStatusResponse, Option<Self>), Status> {
         let message = Arc::unwrap_or_clone(self.next().await?);
         let has_ended = message.status.is_finished() || (self.until_failed && message.status.is_failed());
-        let message = self.context.status_response(self.asked, message, self.context.store.outbox.clock().now());
+        let message = self.context.status_response(self.requested_id, message, self.context.store.outbox.clock().now());
         let is_last = has_ended && !(self.until_reported && awaits_report(&message));
         Ok((pb::WatchStatusResponse { message: Some(message) }, (!is_last).then_some(self)))
     }
@@ -92,18 +101,20 @@ impl StatusStream {
     /// sent.
     async fn next(&mut self) -> Result<Arc<MessageStatus>, Status> {
         loop {
-            match self.watcher.next().await {
+            match self.subscription.next().await {
                 None => return Err(errors::stopping()),
-                Some(PollResult::Nothing) => return Err(self.context.not_found(&self.watcher.client, self.asked)),
-                Some(PollResult::Message(message, _)) if message.client != self.watcher.client => {
-                    return Err(self.context.not_found(&self.watcher.client, self.asked));
+                Some(PollResult::NotFound) => {
+                    return Err(self.context.not_found(&self.subscription.client, self.requested_id));
                 }
-                Some(PollResult::Message(message, version)) if self.seen.as_ref() != Some(&version) => {
-                    self.seen = Some(version);
+                Some(PollResult::Message(message, _)) if message.client != self.subscription.client => {
+                    return Err(self.context.not_found(&self.subscription.client, self.requested_id));
+                }
+                Some(PollResult::Message(message, version)) if self.last_sent.as_ref() != Some(&version) => {
+                    self.last_sent = Some(version);
                     return Ok(message);
                 }
                 Some(PollResult::Unreadable(error)) => return Err(error.into()),
-                Some(PollResult::Failed(error)) if self.seen.is_none() => return Err(error.into()),
+                Some(PollResult::Failed(error)) if self.last_sent.is_none() => return Err(error.into()),
                 Some(PollResult::Message(..) | PollResult::Failed(_)) => {}
             }
         }
@@ -112,38 +123,40 @@ impl StatusStream {
 
 /// Whether the message was sent to a recipient whose delivery or bounce has not been reported.
 fn awaits_report(message: &pb::GetStatusResponse) -> bool {
-    let is_unreported = |recipient: &pb::RecipientStatus| {
-        recipient.state() == pb::RecipientState::Accepted
-            && recipient.delivery.as_ref().is_none_or(|event| event.kind() == pb::DeliveryEventKind::Delayed)
-    };
     message.status() == pb::Status::SuccessSent && message.recipients.iter().any(is_unreported)
+}
+
+fn is_unreported(recipient: &pb::RecipientStatus) -> bool {
+    recipient.state() == pb::RecipientState::Accepted
+        && recipient.delivery.as_ref().is_none_or(|event| event.kind() == pb::DeliveryEventKind::Delayed)
 }
 
 /// How often watched messages are polled.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The longest backoff after a failed poll.
-pub(super) const LONGEST_DELAY: Duration = Duration::from_secs(2);
+pub(super) const MAX_POLL_DELAY: Duration = Duration::from_secs(2);
 
 /// How often a message is read even if it has not changed, to detect that it is gone.
 const REREAD_INTERVAL: Duration = Duration::from_secs(60);
 
 /// This fraction (one in eight) of the watch limit is reserved for clients with few watches, so that a client that
 /// watches everything it ever sent cannot lock out the others.
-const KEPT_FOR_OTHERS: usize = 8;
+const RESERVE_DIVISOR: usize = 8;
 
-/// Whether a client may open another watch or stream. `all` counts the open ones of all clients, `own` its own.
-pub(super) fn may_watch(all: usize, own: usize, limit: usize) -> bool {
-    let kept = limit / KEPT_FOR_OTHERS;
-    all < if own < kept { limit } else { limit - kept }
+/// Whether a client may open another watch or stream. `total` counts the open ones of all clients, `client_total`
+/// those of this client.
+pub(super) fn may_watch(total: usize, client_total: usize, limit: usize) -> bool {
+    let reserved = limit / RESERVE_DIVISOR;
+    let limit_for_client = if client_total < reserved { limit } else { limit - reserved };
+    total < limit_for_client
 }
 
 /// What a poll has found about a message.
 #[derive(Clone, Debug)]
 enum PollResult {
     Message(Arc<MessageStatus>, StatusVersion),
-    /// There is no such message.
-    Nothing,
+    NotFound,
     /// The message exists, but cannot be read.
     Unreadable(StoreError),
     /// The poll failed.
@@ -159,7 +172,7 @@ pub(super) struct StatusPoller {
     limit: usize,
     watched: Mutex<Watched>,
     /// Notified when a watch begins.
-    began: Notify,
+    watch_opened: Notify,
     stop: CancellationToken,
 }
 
@@ -175,11 +188,11 @@ struct Watched {
 /// A message with at least one watch.
 struct WatchedMessage {
     watchers: usize,
-    seen: watch::Sender<Observation>,
+    results: watch::Sender<Observation>,
     /// The version that was last published; `None` if a watch still waits for its first result.
     version: Option<StatusVersion>,
     /// The number of the first poll that the newest watch accepts.
-    awaited: u64,
+    first_accepted_poll: u64,
     read_at: Instant,
 }
 
@@ -188,8 +201,8 @@ struct Subscription {
     client: ClientId,
     id: MessageId,
     /// The number of the first poll that began after this watch. Earlier results are ignored.
-    from: u64,
-    seen: watch::Receiver<Observation>,
+    first_poll: u64,
+    results: watch::Receiver<Observation>,
     poller: Arc<StatusPoller>,
 }
 
@@ -200,7 +213,7 @@ impl StatusPoller {
             outbox,
             limit,
             watched: Mutex::default(),
-            began: Notify::new(),
+            watch_opened: Notify::new(),
             stop: CancellationToken::new(),
         })
     }
@@ -212,18 +225,18 @@ impl StatusPoller {
             return None;
         }
         *watched.clients.entry(client.clone()).or_default() += 1;
-        let from = watched.polls + 1;
+        let first_poll = watched.polls + 1;
         let entry = watched.messages.entry(id).or_insert_with(|| {
-            let seen = watch::Sender::new(None);
-            WatchedMessage { watchers: 0, seen, version: None, awaited: 0, read_at: Instant::now() }
+            let results = watch::Sender::new(None);
+            WatchedMessage { watchers: 0, results, version: None, first_accepted_poll: 0, read_at: Instant::now() }
         });
         entry.watchers += 1;
         entry.version = None;
-        entry.awaited = from;
-        let seen = entry.seen.subscribe();
+        entry.first_accepted_poll = first_poll;
+        let results = entry.results.subscribe();
         drop(watched);
-        self.began.notify_one();
-        Some(Subscription { client: client.clone(), id, from, seen, poller: self.clone() })
+        self.watch_opened.notify_one();
+        Some(Subscription { client: client.clone(), id, first_poll, results, poller: self.clone() })
     }
 
     /// Ends every watch, and lets none begin.
@@ -237,12 +250,12 @@ impl StatusPoller {
             let mut failures: u32 = 0;
             loop {
                 while self.watched.lock().messages.is_empty() {
-                    self.began.notified().await;
+                    self.watch_opened.notified().await;
                 }
-                let began = Instant::now();
+                let started_at = Instant::now();
                 failures = if self.poll().await { 0 } else { failures.saturating_add(1) };
-                let delay = doubled(POLL_INTERVAL, failures).min(LONGEST_DELAY);
-                sleep_until(began + delay).await;
+                let delay = doubled(POLL_INTERVAL, failures).min(MAX_POLL_DELAY);
+                sleep_until(started_at + delay).await;
             }
         };
         self.stop.run_until_cancelled(work).await;
@@ -250,14 +263,14 @@ impl StatusPoller {
 
     /// Polls once for all watches. Returns whether that succeeded.
     async fn poll(&self) -> bool {
-        let (poll, asked) = self.watched.lock().begin();
-        match self.outbox.changes(&asked).await {
+        let (poll, requested) = self.watched.lock().begin();
+        match self.outbox.changes(&requested).await {
             Ok(changes) => {
-                self.watched.lock().publish(poll, &asked, changes);
+                self.watched.lock().publish(poll, &requested, changes);
                 true
             }
             Err(error) => {
-                tracing::debug!(%error, watched = asked.len(), "watched messages could not be polled; trying again");
+                tracing::debug!(%error, watched = requested.len(), "watched messages could not be polled; trying again");
                 self.watched.lock().fail(poll, &error);
                 false
             }
@@ -272,9 +285,11 @@ impl Subscription {
             tokio::select! {
                 biased;
                 () = self.poller.stop.cancelled() => return None,
-                changed = self.seen.changed() => changed.ok()?,
+                changed = self.results.changed() => changed.ok()?,
             }
-            if let Some((_, found)) = self.seen.borrow_and_update().as_ref().filter(|(poll, _)| *poll >= self.from) {
+            if let Some((_, found)) =
+                self.results.borrow_and_update().as_ref().filter(|(poll, _)| *poll >= self.first_poll)
+            {
                 return Some(found.clone());
             }
         }
@@ -302,48 +317,50 @@ impl Drop for Subscription {
 impl Watched {
     /// Whether a client may begin another watch.
     fn has_capacity(&self, client: &ClientId, limit: usize) -> bool {
-        let (all, own) = (self.clients.values().sum::<usize>(), self.clients.get(client).copied().unwrap_or(0));
-        may_watch(all, own, limit)
+        let total = self.clients.values().sum();
+        let client_total = self.clients.get(client).copied().unwrap_or(0);
+        may_watch(total, client_total, limit)
     }
 
     /// Begins a poll. Returns its number, and the messages with the versions that are known.
     fn begin(&mut self) -> (u64, Vec<(MessageId, Option<StatusVersion>)>) {
         self.polls += 1;
         let now = Instant::now();
-        let ask = |(id, entry): (&MessageId, &mut WatchedMessage)| {
+        let mut versions = Vec::with_capacity(self.messages.len());
+        for (id, entry) in &mut self.messages {
             if now.duration_since(entry.read_at) >= REREAD_INTERVAL {
                 entry.version = None;
             }
-            (*id, entry.version.clone())
-        };
-        (self.polls, self.messages.iter_mut().map(ask).collect())
+            versions.push((*id, entry.version.clone()));
+        }
+        (self.polls, versions)
     }
 
-    fn publish(&mut self, poll: u64, asked: &[(MessageId, Option<StatusVersion>)], changes: Vec<StatusSnapshot>) {
-        let mut unseen: HashSet<MessageId> =
-            asked.iter().filter(|(_, version)| version.is_none()).map(|(id, _)| *id).collect();
+    fn publish(&mut self, poll: u64, requested: &[(MessageId, Option<StatusVersion>)], changes: Vec<StatusSnapshot>) {
+        let mut missing: HashSet<MessageId> =
+            requested.iter().filter(|(_, version)| version.is_none()).map(|(id, _)| *id).collect();
         for StatusSnapshot { id, version, status } in changes {
-            unseen.remove(&id);
+            missing.remove(&id);
             let Some(entry) = self.messages.get_mut(&id) else { continue };
             entry.read_at = Instant::now();
             // If a watch began during this poll, leave the version unset, so that the next poll reads the message
             // again.
-            entry.version = Some(version.clone()).filter(|_| poll >= entry.awaited);
+            entry.version = if poll >= entry.first_accepted_poll { Some(version.clone()) } else { None };
             let found = match status {
                 Ok(message) => PollResult::Message(Arc::new(message), version),
                 Err(error) => PollResult::Unreadable(error),
             };
-            entry.seen.send_replace(Some((poll, found)));
+            entry.results.send_replace(Some((poll, found)));
         }
-        for entry in unseen.iter().filter_map(|id| self.messages.get(id)) {
-            entry.seen.send_replace(Some((poll, PollResult::Nothing)));
+        for entry in missing.iter().filter_map(|id| self.messages.get(id)) {
+            entry.results.send_replace(Some((poll, PollResult::NotFound)));
         }
     }
 
     /// Reports the error to watches that have no result yet.
     fn fail(&mut self, poll: u64, error: &StoreError) {
         for entry in self.messages.values().filter(|entry| entry.version.is_none()) {
-            entry.seen.send_replace(Some((poll, PollResult::Failed(error.clone()))));
+            entry.results.send_replace(Some((poll, PollResult::Failed(error.clone()))));
         }
     }
 }

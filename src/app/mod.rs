@@ -204,7 +204,7 @@ impl App {
             lifecycle.set_console(Console::new(&services.parts.settings, operator.clone()));
         }
         let submission = serve_submission(ports, context.as_ref(), &services, stop.clone())?;
-        let api = context.map_or_else(Api::of_health, Api::new).with_problem_sources(services.problems.clone());
+        let api = context.map_or_else(Api::health_only, Api::new).with_problem_sources(services.problems.clone());
         lifecycle.set_running(inputs.current());
         let readiness = readiness::report(inputs, api.readiness(), lifecycle.clone());
         let watching = async { tokio::join!(monitor.run(), readiness, watching_content, revocations) };

@@ -83,7 +83,7 @@ impl Upload {
         self.limits.check_size(self.length.unwrap_or(0))?;
         let mut received = 0;
         while let Some(frame) = poll_fn(|context| Pin::new(&mut self.body).poll_frame(context)).await {
-            let Ok(data) = frame.map_err(explain)?.into_data() else { continue };
+            let Ok(data) = frame.map_err(add_error_details)?.into_data() else { continue };
             received += data.len();
             self.limits.check_size(received)?;
             self.limits.reserve(received)?;
@@ -103,9 +103,9 @@ impl Limits {
         let Some(memory) = &self.memory else { return Ok(()) };
         let max = memory.budget().max_for_one();
         if bytes > max {
-            return Err(errors::request_takes_too_much(max));
+            return Err(errors::request_needs_too_much_memory(max));
         }
-        memory.grow_to(bytes).map_err(|_| errors::requests_too_large_together())
+        memory.grow_to(bytes).map_err(|_| errors::memory_full())
     }
 }
 
@@ -114,7 +114,8 @@ fn decompress(compressed: &[u8], mut buffer: Vec<u8>, limits: &Limits) -> Result
     if compressed.is_empty() {
         return Ok(buffer);
     }
-    let (mut decoder, mut decompressed) = (MultiGzDecoder::new(compressed), 0);
+    let mut decoder = MultiGzDecoder::new(compressed);
+    let mut decompressed = 0;
     loop {
         match decoder.by_ref().take(GZIP_STEP_BYTES).read_to_end(&mut buffer) {
             Ok(0) => return Ok(buffer),
@@ -127,7 +128,7 @@ fn decompress(compressed: &[u8], mut buffer: Vec<u8>, limits: &Limits) -> Result
 }
 
 /// Turns a transport error, which has no details, into an error of the API. Other errors pass unchanged.
-fn explain(error: Status) -> Status {
+fn add_error_details(error: Status) -> Status {
     if error.details().is_empty() {
         return errors::invalid_field("request", "has an incomplete body, or an invalid chunk");
     }

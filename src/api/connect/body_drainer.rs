@@ -34,13 +34,13 @@ impl BodyDrainer {
         if request.version() != Version::HTTP_2 {
             return request;
         }
-        request.map(|body| Body::new(LingeringBody { rest: Some(body), permits: self.0.clone() }))
+        request.map(|body| Body::new(LingeringBody { unread: Some(body), permits: self.0.clone() }))
     }
 }
 
 struct LingeringBody {
     /// `None` once the body has ended or failed.
-    rest: Option<Body>,
+    unread: Option<Body>,
     permits: Arc<Semaphore>,
 }
 
@@ -49,10 +49,10 @@ impl http_body::Body for LingeringBody {
     type Error = Status;
 
     fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
-        let Some(rest) = &mut self.rest else { return Poll::Ready(None) };
-        let frame = ready!(Pin::new(rest).poll_frame(context));
+        let Some(unread) = &mut self.unread else { return Poll::Ready(None) };
+        let frame = ready!(Pin::new(unread).poll_frame(context));
         if !matches!(frame, Some(Ok(_))) {
-            self.rest = None;
+            self.unread = None;
         }
         Poll::Ready(frame)
     }
@@ -60,12 +60,12 @@ impl http_body::Body for LingeringBody {
 
 impl Drop for LingeringBody {
     fn drop(&mut self) {
-        if let Some(mut rest) = self.rest.take()
+        if let Some(mut unread) = self.unread.take()
             && let Ok(permit) = self.permits.clone().try_acquire_owned()
             && let Ok(runtime) = Handle::try_current()
         {
             runtime.spawn(timeout(LINGER, async move {
-                while let Some(Ok(_)) = poll_fn(|context| Pin::new(&mut rest).poll_frame(context)).await {}
+                while let Some(Ok(_)) = poll_fn(|context| Pin::new(&mut unread).poll_frame(context)).await {}
                 drop(permit);
             }));
         }

@@ -81,11 +81,12 @@ impl JsonRequest {
 fn check_shortened(json: &str, message: &MessageDescriptor) -> Result<(), Violations> {
     let Some(short) = json_text::shortened(json.as_bytes()) else { return Ok(()) };
     let short = String::from_utf8_lossy(&short);
-    let checked = match message.full_name() {
+    let result = match message.full_name() {
         SEND_EMAIL_BATCH => split_batch(&short).map(drop),
         _ => read_message(&short, message).map(drop),
     };
-    checked.map_err(|violations| json_text::syntax_error(json.as_bytes()).map_or(violations, not_json))
+    // A syntax error is reported with its position in the full text.
+    result.map_err(|violations| json_text::syntax_error(json.as_bytes()).map_or(violations, not_json))
 }
 
 /// Frees the text first, so that at most two forms of a request are in memory at the same time.
@@ -111,10 +112,11 @@ struct Batch<'a> {
 fn split_batch(json: &str) -> Result<Vec<&RawValue>, Violations> {
     let mut reader = serde_json::Deserializer::from_str(json);
     let batch: Batch<'_> = serde_path_to_error::deserialize(&mut reader).map_err(|error| {
-        Violations::from(match error.inner().is_data() {
-            true => JsonError::of_structure(error.path().to_string(), error.inner()),
-            false => JsonError::Syntax(error.into_inner()),
-        })
+        if error.inner().is_data() {
+            Violations::from(JsonError::of_structure(error.path().to_string(), error.inner()))
+        } else {
+            not_json(error.into_inner())
+        }
     })?;
     reader.end().map_err(not_json)?;
     Ok(batch.requests.unwrap_or_default())
@@ -124,25 +126,30 @@ fn split_batch(json: &str) -> Result<Vec<&RawValue>, Violations> {
 fn read_batch(json: &str) -> Result<pb::SendEmailBatchRequest, Status> {
     let texts = split_batch(json)?;
     check_count("requests", texts.len())?;
-    let read = |(index, text): (usize, &RawValue)| read_email(text.get()).map_err(|wrong| in_batch(index, &wrong));
-    Ok(pb::SendEmailBatchRequest { requests: texts.into_iter().enumerate().map(read).collect::<Result<_, _>>()? })
+    let mut requests = Vec::with_capacity(texts.len());
+    for (index, text) in texts.into_iter().enumerate() {
+        let request = read_email(text.get()).map_err(|violations| in_batch(index, &violations))?;
+        requests.push(request);
+    }
+    Ok(pb::SendEmailBatchRequest { requests })
 }
 
 /// Prefixes the violations of one request with its position in the batch.
 fn in_batch(index: usize, violations: &Violations) -> Violations {
-    let mut all = Violations::default();
+    let mut prefixed = Violations::default();
     for violation in violations.listed() {
         let field = match violation.field.as_str() {
             "request" => format!("requests[{index}]"),
             field => format!("requests[{index}].{field}"),
         };
-        all.add(field, violation.description.as_str());
+        prefixed.add(field, violation.description.as_str());
     }
-    all
+    prefixed
 }
 
 fn read_message(json: &str, message: &MessageDescriptor) -> Result<DynamicMessage, Violations> {
-    let (mut reader, mut track) = (serde_json::Deserializer::from_str(json), Track::new());
+    let mut reader = serde_json::Deserializer::from_str(json);
+    let mut track = Track::new();
     let tracked = serde_path_to_error::Deserializer::new(&mut reader, &mut track);
     match DynamicMessage::deserialize(message.clone(), tracked) {
         Ok(request) => reader.end().map(|()| request).map_err(not_json),
@@ -158,34 +165,33 @@ fn not_json(error: serde_json::Error) -> Violations {
 /// Builds a violation that names the field and the type it expects. prost-reflect's errors differ only in their text.
 fn wrong_value(request: &MessageDescriptor, path: &Path, error: &serde_json::Error) -> Violations {
     let text = error.to_string();
-    let is_top = path.iter().len() == 0;
+    let is_top_level = path.iter().len() == 0;
     if let Some((name, _)) = text.strip_prefix("unrecognized field name '").and_then(|rest| rest.rsplit_once('\'')) {
-        return Violations::one(
-            if is_top { name.to_owned() } else { format!("{path}.{name}") },
-            "is not a known field",
-        );
+        let field = if is_top_level { name.to_owned() } else { format!("{path}.{name}") };
+        return Violations::one(field, "is not a known field");
     }
     let cause = match (field_at(request, path), path.iter().next_back()) {
         _ if text.starts_with("multiple fields provided") => "has several fields of which only one may be set".into(),
         (Some(field), Some(Segment::Map { .. })) if field.is_list() => "is not a list".into(),
         (Some(field), _) => format!("is not {}", expected(&field.kind())),
-        (None, _) if is_top => "is not an object".into(),
+        (None, _) if is_top_level => "is not an object".into(),
         (None, _) => "has a value of the wrong type".into(),
     };
-    Violations::one(if is_top { "request".to_owned() } else { path.to_string() }, cause)
+    Violations::one(if is_top_level { "request".to_owned() } else { path.to_string() }, cause)
 }
 
 /// Returns the descriptor of the last field in the path.
 fn field_at(request: &MessageDescriptor, path: &Path) -> Option<FieldDescriptor> {
-    let (mut message, mut found) = (Some(request.clone()), None);
+    let mut message = Some(request.clone());
+    let mut last_field = None;
     for segment in path {
         let Segment::Map { key } = segment else { continue };
         let outer = message?;
         let field = outer.get_field_by_json_name(key).or_else(|| outer.get_field_by_name(key))?;
         message = field.kind().as_message().cloned();
-        found = Some(field);
+        last_field = Some(field);
     }
-    found
+    last_field
 }
 
 fn expected(kind: &Kind) -> String {

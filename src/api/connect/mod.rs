@@ -32,7 +32,7 @@ use self::{
 };
 use super::{
     errors,
-    layers::access::{OPEN_REQUEST_BYTES, RequiredAccess},
+    layers::access::{MAX_ANONYMOUS_REQUEST_BYTES, RequiredAccess},
 };
 use crate::{blocking, clients::ClientDirectory, config::Reloadable, net::MemoryBudget};
 
@@ -40,7 +40,7 @@ const TIMEOUT: &str = "connect-timeout-ms";
 const PROTOCOL_VERSION: &str = "connect-protocol-version";
 
 /// The largest number that `grpc-timeout` allows. In milliseconds, it exceeds any valid `server.call_timeout`.
-const LONGEST_TIMEOUT_MS: u64 = 99_999_999;
+const MAX_TIMEOUT_MS: u64 = 99_999_999;
 
 /// The size of the prefix of a gRPC message: a compression flag and the length.
 const PREFIX_BYTES: usize = 5;
@@ -140,16 +140,13 @@ impl Translator {
         if request.method() != Method::POST {
             return Err(Rejection::Method);
         }
-        let not_implemented = |error| match Codec::of(headers, Codec::stream_media_type) {
-            Some(codec) => Rejection::Stream(error, codec),
-            None => Rejection::Other(error),
+        let Some(method) = descriptors::method(request.uri().path()) else {
+            return Err(Rejection::not_implemented(errors::unknown_path(), headers));
         };
-        let method =
-            descriptors::method(request.uri().path()).ok_or_else(|| not_implemented(errors::unknown_path()))?;
         if method.is_client_streaming() || method.is_server_streaming() {
-            return Err(not_implemented(errors::stream_needs_grpc()));
+            return Err(Rejection::not_implemented(errors::stream_needs_grpc(), headers));
         }
-        let codec = Codec::of(headers, Codec::media_type).ok_or(Rejection::ContentType)?;
+        let codec = Codec::from_headers(headers, Codec::media_type).ok_or(Rejection::ContentType)?;
         let is_gzip = is_gzip(headers)?;
         if headers.get(PROTOCOL_VERSION).is_some_and(|version| version != "1") {
             return Err(errors::invalid_field(PROTOCOL_VERSION, "is not 1").into());
@@ -161,7 +158,7 @@ impl Translator {
     fn to_grpc(&self, request: Request<Body>, call: &Call) -> Request<Body> {
         let (mut parts, body) = request.into_parts();
         let limits = match RequiredAccess::of(parts.uri.path()) {
-            RequiredAccess::Nothing => Limits { bytes: OPEN_REQUEST_BYTES, memory: None },
+            RequiredAccess::Nothing => Limits { bytes: MAX_ANONYMOUS_REQUEST_BYTES, memory: None },
             _ => Limits { bytes: self.max_request_bytes, memory: self.memory.as_ref().map(MemoryBudget::reserve) },
         };
         let length = parts.headers.remove(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
@@ -169,7 +166,7 @@ impl Translator {
             parts.headers.remove(name);
         }
         if let Some(timeout_ms) = call.timeout_ms {
-            let timeout = HeaderValue::try_from(format!("{}m", timeout_ms.min(LONGEST_TIMEOUT_MS)));
+            let timeout = HeaderValue::try_from(format!("{}m", timeout_ms.min(MAX_TIMEOUT_MS)));
             parts.headers.insert("grpc-timeout", timeout.expect("digits and a letter are valid in a header"));
         }
         parts.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
@@ -182,7 +179,7 @@ impl Translator {
 impl Codec {
     /// Finds the codec by `Content-Type`. Parameters are ignored: JSON is UTF-8, and `charset` has no effect on it (RFC
     /// 8259, sections 8.1 and 11).
-    fn of(headers: &HeaderMap, type_of: fn(Self) -> &'static str) -> Option<Self> {
+    fn from_headers(headers: &HeaderMap, type_of: fn(Self) -> &'static str) -> Option<Self> {
         let media_type = headers.get(CONTENT_TYPE)?.to_str().ok()?.split(';').next()?.trim();
         [Self::Json, Self::Proto].into_iter().find(|codec| media_type.eq_ignore_ascii_case(type_of(*codec)))
     }
@@ -202,6 +199,16 @@ impl Codec {
     }
 }
 
+impl Rejection {
+    /// Rejects a call that Connect cannot make here. A streaming client gets the error in the format of a stream.
+    fn not_implemented(error: Status, headers: &HeaderMap) -> Self {
+        match Codec::from_headers(headers, Codec::stream_media_type) {
+            Some(codec) => Self::Stream(error, codec),
+            None => Self::Other(error),
+        }
+    }
+}
+
 impl From<Status> for Rejection {
     fn from(status: Status) -> Self {
         Self::Other(status)
@@ -210,8 +217,9 @@ impl From<Status> for Rejection {
 
 /// Whether the request is gRPC: HTTP/2 with `application/grpc` or a subtype such as `+proto`. gRPC-Web is not.
 fn is_grpc<B>(request: &Request<B>) -> bool {
-    let rest = request.headers().get(CONTENT_TYPE).and_then(|value| value.as_bytes().strip_prefix(b"application/grpc"));
-    request.version() == Version::HTTP_2 && matches!(rest, Some([] | [b'+' | b';', ..]))
+    let Some(content_type) = request.headers().get(CONTENT_TYPE) else { return false };
+    let suffix = content_type.as_bytes().strip_prefix(b"application/grpc");
+    request.version() == Version::HTTP_2 && matches!(suffix, Some([] | [b'+' | b';', ..]))
 }
 
 /// Whether the body is compressed. Fails for any other coding than gzip.

@@ -41,7 +41,7 @@ pub(super) async fn from_grpc(response: Response<Body>, message: MessageDescript
     };
     let mut response = match content {
         Ok(content) => with_content(content, codec.media_type()),
-        Err(status) => return failed(&status),
+        Err(status) => return error_response(&status),
     };
     if let Some(memory) = memory {
         response.extensions_mut().insert(memory);
@@ -59,10 +59,10 @@ pub(super) fn rejected(rejection: Rejection) -> Response<Body> {
             "accept-post",
             "application/json, application/proto",
         ),
-        Rejection::Stream(error, codec) => return failed_stream(&error, codec),
-        Rejection::Other(error) => return failed(&error),
+        Rejection::Stream(error, codec) => return stream_error_response(&error, codec),
+        Rejection::Other(error) => return error_response(&error),
     };
-    let mut response = failed(&error);
+    let mut response = error_response(&error);
     *response.status_mut() = status;
     response.headers_mut().insert(name, HeaderValue::from_static(value));
     response
@@ -70,13 +70,13 @@ pub(super) fn rejected(rejection: Rejection) -> Response<Body> {
 
 /// The message of a unary call, without its prefix.
 async fn read_message(response: Response<Body>) -> Result<Bytes, Status> {
-    let check = |status: Option<Status>| status.filter(|status| status.code() != Code::Ok).map_or(Ok(()), Err);
-    check(Status::from_header_map(response.headers()))?;
-    let (mut body, mut pieces) = (response.into_body(), Vec::new());
+    check_status(Status::from_header_map(response.headers()))?;
+    let mut body = response.into_body();
+    let mut pieces = Vec::new();
     while let Some(frame) = poll_fn(|context| Pin::new(&mut body).poll_frame(context)).await {
         match frame?.into_data() {
             Ok(data) => pieces.push(data),
-            Err(frame) => check(frame.trailers_ref().and_then(Status::from_header_map))?,
+            Err(frame) => check_status(frame.trailers_ref().and_then(Status::from_header_map))?,
         }
     }
     // tonic writes a message in one piece, which needs no copy.
@@ -85,18 +85,30 @@ async fn read_message(response: Response<Body>) -> Result<Bytes, Status> {
     Ok(framed)
 }
 
+/// Fails if the headers or trailers had a status other than OK.
+fn check_status(status: Option<Status>) -> Result<(), Status> {
+    match status {
+        Some(status) if status.code() != Code::Ok => Err(status),
+        _ => Ok(()),
+    }
+}
+
 fn to_json(encoded: Bytes, message: MessageDescriptor) -> Result<Bytes, Status> {
-    let unwritable = |error: String| {
-        tracing::error!(error, response = message.full_name(), "a response could not be written as JSON");
-        Status::from(operator::Error::Internal("the response could not be written as JSON".into()))
-    };
     // Base64 makes up most of a large message, so leave room for its overhead.
     let mut json = Vec::with_capacity(encoded.len() / 2 * 3);
-    let decoded = DynamicMessage::decode(message.clone(), encoded).map_err(|error| unwritable(error.to_string()))?;
-    let written = decoded.serialize_with_options(&mut serde_json::Serializer::new(&mut json), &WITH_DEFAULTS);
-    written.map_err(|error| unwritable(error.to_string()))?;
+    let decoded = DynamicMessage::decode(message.clone(), encoded)
+        .map_err(|error| conversion_failed(&message, error.to_string()))?;
+    decoded
+        .serialize_with_options(&mut serde_json::Serializer::new(&mut json), &WITH_DEFAULTS)
+        .map_err(|error| conversion_failed(&message, error.to_string()))?;
     json.push(b'\n');
     Ok(json.into())
+}
+
+/// Logs why a response could not be converted to JSON, and returns the error for the caller.
+fn conversion_failed(message: &MessageDescriptor, error: String) -> Status {
+    tracing::error!(error, response = message.full_name(), "a response could not be written as JSON");
+    Status::from(operator::Error::Internal("the response could not be written as JSON".into()))
 }
 
 fn with_content(content: Bytes, media_type: &'static str) -> Response<Body> {
@@ -146,14 +158,14 @@ impl From<prost_types::Any> for Detail {
 
 /// Builds the error response for a stream: HTTP status 200, with the error in the last message. Clients would show
 /// status 501 as `unknown`.
-fn failed_stream(status: &Status, codec: Codec) -> Response<Body> {
+fn stream_error_response(status: &Status, codec: Codec) -> Response<Body> {
     let end = EndOfStream { error: status.into() };
     let json = serde_json::to_vec(&end).expect("details have only strings and valid durations");
     let length = u32::try_from(json.len()).expect("an error is short").to_be_bytes();
     with_content([&[END_OF_STREAM][..], &length, &json].concat().into(), codec.stream_media_type())
 }
 
-fn failed(status: &Status) -> Response<Body> {
+fn error_response(status: &Status) -> Response<Body> {
     let (_, http_status) = code_and_status(status.code());
     let mut json = serde_json::to_vec(&ErrorBody::from(status)).expect("details have only strings and valid durations");
     json.push(b'\n');
@@ -216,7 +228,7 @@ mod tests {
     fn a_retry_delay_is_rounded_up_to_seconds() {
         for (delay_ms, expected) in [(1, "1"), (1_000, "1"), (1_001, "2"), (86_400_000, "86400")] {
             let limited = RateLimited { calls_per_second: 1, retry_after: Duration::from_millis(delay_ms) };
-            assert_eq!(failed(&limited.into()).headers()[RETRY_AFTER], expected);
+            assert_eq!(error_response(&limited.into()).headers()[RETRY_AFTER], expected);
         }
     }
 }

@@ -20,7 +20,7 @@ use tonic::{Status, body::Body};
 use crate::api::errors;
 
 /// How long a connection must be quiet to count as idle. Long enough for a distant client to read the last response.
-pub(super) const QUIET: Duration = Duration::from_secs(1);
+pub(super) const QUIET_PERIOD: Duration = Duration::from_secs(1);
 
 /// Counts the open calls and the written bytes of one connection. Clones share the counts.
 #[derive(Clone, Debug, Default)]
@@ -52,13 +52,14 @@ impl Activity {
     /// Returns once no call is open and nothing has been written to the client for `time`. It polls, so it can take up
     /// to twice `time` after the last write to notice.
     pub(in crate::api) async fn quiet_for(&self, time: Duration) {
-        let mut before = None;
+        let mut previous = None;
         loop {
-            let present = (self.0.calls.load(Ordering::Relaxed), self.0.written.load(Ordering::Relaxed));
-            if present.0 == 0 && before == Some(present) {
+            let calls = self.0.calls.load(Ordering::Relaxed);
+            let written = self.0.written.load(Ordering::Relaxed);
+            if calls == 0 && previous == Some((calls, written)) {
                 return;
             }
-            before = Some(present);
+            previous = Some((calls, written));
             sleep(time).await;
         }
     }
@@ -75,14 +76,14 @@ impl Drop for OpenCall {
 /// A request body that drops its trailers, and fails if it is still incomplete when the server stops waiting for it.
 pub(in crate::api) struct CancellableBody {
     body: Body,
-    given_up: CancellationToken,
+    abort_requests: CancellationToken,
     /// Created the first time that the body is pending.
-    wait: Option<Pin<Box<WaitForCancellationFutureOwned>>>,
+    cancelled: Option<Pin<Box<WaitForCancellationFutureOwned>>>,
 }
 
 impl CancellableBody {
-    pub(in crate::api) fn new(body: Body, given_up: CancellationToken) -> Self {
-        Self { body, given_up, wait: None }
+    pub(in crate::api) fn new(body: Body, abort_requests: CancellationToken) -> Self {
+        Self { body, abort_requests, cancelled: None }
     }
 }
 
@@ -95,10 +96,11 @@ impl http_body::Body for CancellableBody {
         if let Poll::Ready(frame) = Pin::new(&mut this.body).poll_frame(context) {
             // Drop trailers: tonic would let them overwrite the metadata, where the auth layer has put the client's
             // name.
-            return Poll::Ready(frame.filter(|frame| !frame.as_ref().is_ok_and(Frame::is_trailers)));
+            let is_trailers = matches!(&frame, Some(Ok(frame)) if frame.is_trailers());
+            return Poll::Ready(if is_trailers { None } else { frame });
         }
-        let wait = this.wait.get_or_insert_with(|| Box::pin(this.given_up.clone().cancelled_owned()));
-        ready!(wait.as_mut().poll(context));
+        let cancelled = this.cancelled.get_or_insert_with(|| Box::pin(this.abort_requests.clone().cancelled_owned()));
+        ready!(cancelled.as_mut().poll(context));
         Poll::Ready(Some(Err(errors::request_cut_off())))
     }
 }

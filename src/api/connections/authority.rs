@@ -25,51 +25,49 @@ const NAME_INDEX: usize = 1;
 
 /// An incremental parser of a client's HTTP/2 frames that rewrites `:authority`. It takes chunks of any size.
 #[derive(Debug)]
-pub(in crate::api) struct Authorities {
-    /// Bytes still to skip.
-    skipped: usize,
-    /// Bytes left of the current header block.
-    block: usize,
+pub(in crate::api) struct AuthorityRewriter {
+    bytes_to_skip: usize,
+    block_bytes_left: usize,
     frame: [u8; FRAME_HEADER_BYTES],
     frame_bytes: usize,
     field: Field,
     /// Whether the headers of a call continue in another frame.
-    goes_on: bool,
+    is_continued: bool,
     /// Whether the current frame ends a header block that spans several frames.
-    is_last: bool,
+    is_last_continuation: bool,
 }
 
-impl Authorities {
+impl AuthorityRewriter {
     /// Starts at the first byte of a connection.
     pub(in crate::api) fn new() -> Self {
         let frame = [0; FRAME_HEADER_BYTES];
         Self {
-            skipped: PREFACE_BYTES,
-            block: 0,
+            bytes_to_skip: PREFACE_BYTES,
+            block_bytes_left: 0,
             frame,
             frame_bytes: 0,
             field: Field::default(),
-            goes_on: false,
-            is_last: false,
+            is_continued: false,
+            is_last_continuation: false,
         }
     }
 
     /// Whether h2 is buffering an incomplete header block that spans several frames. A single frame does not count.
     pub(in crate::api) fn are_headers_unfinished(&self) -> bool {
-        self.goes_on || (self.is_last && self.skipped > 0)
+        self.is_continued || (self.is_last_continuation && self.bytes_to_skip > 0)
     }
 
     /// Rewrites authorities in the next bytes received.
-    pub(in crate::api) fn correct(&mut self, mut bytes: &mut [u8]) {
+    pub(in crate::api) fn rewrite(&mut self, mut bytes: &mut [u8]) {
         loop {
-            let passed = self.skipped.min(bytes.len());
-            self.skipped -= passed;
-            let Some((byte, rest)) = bytes[passed..].split_first_mut() else { return };
-            if self.block > 0 {
-                self.block -= 1;
+            let skipped = self.bytes_to_skip.min(bytes.len());
+            self.bytes_to_skip -= skipped;
+            let Some((byte, rest)) = bytes[skipped..].split_first_mut() else { return };
+            if self.block_bytes_left > 0 {
+                self.block_bytes_left -= 1;
                 if self.field.read(byte).is_break() {
                     // A request has only one authority.
-                    self.skipped = std::mem::take(&mut self.block);
+                    self.bytes_to_skip = std::mem::take(&mut self.block_bytes_left);
                 }
             } else {
                 self.frame[self.frame_bytes] = *byte;
@@ -86,15 +84,15 @@ impl Authorities {
         let [a, b, c, kind, flags, ..] = self.frame;
         let length = u32::from_be_bytes([0, a, b, c]) as usize;
         self.frame_bytes = 0;
-        self.skipped = length;
-        let went_on = self.goes_on;
-        self.goes_on = matches!(kind, HEADERS | CONTINUATION) && flags & END_HEADERS == 0;
-        self.is_last = went_on && !self.goes_on;
+        self.bytes_to_skip = length;
+        let was_continued = self.is_continued;
+        self.is_continued = matches!(kind, HEADERS | CONTINUATION) && flags & END_HEADERS == 0;
+        self.is_last_continuation = was_continued && !self.is_continued;
         if kind == HEADERS {
             let padding = usize::from(flags & PADDED != 0);
             let priority = if flags & PRIORITY == 0 { 0 } else { 5 };
-            self.skipped = length.min(padding + priority);
-            self.block = length - self.skipped;
+            self.bytes_to_skip = length.min(padding + priority);
+            self.block_bytes_left = length - self.bytes_to_skip;
             self.field = Field::default();
         }
     }
@@ -106,10 +104,9 @@ struct Field {
     part: Part,
     /// A partly read HPACK integer: its value so far, and the bit shift for the next byte.
     number: Option<(usize, u32)>,
-    /// Bytes left of a name or a value.
-    left: usize,
+    bytes_left: usize,
     /// How many bytes of the name match `:authority`.
-    alike: usize,
+    matching_bytes: usize,
     is_authority: bool,
 }
 
@@ -117,7 +114,7 @@ struct Field {
 enum Part {
     /// An indexed field, or a table size update.
     #[default]
-    Known,
+    Indexed,
     /// The index of a name whose value follows; 0 if the name follows too.
     NameIndex,
     NameLength,
@@ -137,15 +134,15 @@ impl Field {
                 self.number = Some((number, shift + 7));
                 return ControlFlow::Continue(());
             }
-            self.take_number(number);
+            self.finish_number(number);
             return ControlFlow::Continue(());
         }
         match self.part {
-            Part::Known | Part::NameIndex => {
+            Part::Indexed | Part::NameIndex => {
                 let (part, mask) = match *byte {
-                    0x80.. => (Part::Known, 0x7f),
+                    0x80.. => (Part::Indexed, 0x7f),
                     0x40.. => (Part::NameIndex, 0x3f),
-                    0x20.. => (Part::Known, 0x1f),
+                    0x20.. => (Part::Indexed, 0x1f),
                     _ => (Part::NameIndex, 0x0f),
                 };
                 self.part = part;
@@ -157,10 +154,10 @@ impl Field {
                 self.begin_number(*byte, 0x7f);
             }
             Part::Name => {
-                self.alike += usize::from(NAME.get(self.alike) == Some(byte));
-                self.left -= 1;
-                if self.left == 0 {
-                    self.is_authority &= self.alike == NAME.len();
+                self.matching_bytes += usize::from(NAME.get(self.matching_bytes) == Some(byte));
+                self.bytes_left -= 1;
+                if self.bytes_left == 0 {
+                    self.is_authority &= self.matching_bytes == NAME.len();
                     self.part = Part::ValueLength;
                 }
             }
@@ -168,9 +165,9 @@ impl Field {
                 if self.is_authority && !(byte.is_ascii_alphanumeric() || matches!(*byte, b'-' | b'.')) {
                     *byte = b'.';
                 }
-                self.left -= 1;
-                if self.left == 0 {
-                    self.part = Part::Known;
+                self.bytes_left -= 1;
+                if self.bytes_left == 0 {
+                    self.part = Part::Indexed;
                     return if self.is_authority { ControlFlow::Break(()) } else { ControlFlow::Continue(()) };
                 }
             }
@@ -181,24 +178,24 @@ impl Field {
     fn begin_number(&mut self, byte: u8, mask: u8) {
         match byte & mask {
             full if full == mask => self.number = Some((usize::from(mask), 0)),
-            number => self.take_number(usize::from(number)),
+            number => self.finish_number(usize::from(number)),
         }
     }
 
-    fn take_number(&mut self, number: usize) {
+    fn finish_number(&mut self, number: usize) {
         self.part = match self.part {
             Part::NameIndex => {
                 self.is_authority = number <= NAME_INDEX;
                 if number == 0 { Part::NameLength } else { Part::ValueLength }
             }
             Part::NameLength => {
-                (self.left, self.alike) = (number, 0);
+                (self.bytes_left, self.matching_bytes) = (number, 0);
                 self.is_authority &= number == NAME.len();
                 if number == 0 { Part::ValueLength } else { Part::Name }
             }
             Part::ValueLength => {
-                self.left = number;
-                if number == 0 { Part::Known } else { Part::Value }
+                self.bytes_left = number;
+                if number == 0 { Part::Indexed } else { Part::Value }
             }
             part => part,
         };
@@ -242,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn an_authority_of_several_addresses_is_corrected_in_place() {
+    fn an_authority_of_several_addresses_is_rewritten_in_place() {
         let many = "10.0.0.1:50051,".repeat(20);
         let cases = [
             ("127.0.0.1:1,127.0.0.1:2", "127.0.0.1.1.127.0.0.1.2".to_owned()),
@@ -251,13 +248,13 @@ mod tests {
             (&many, "10.0.0.1.50051.".repeat(20)),
         ];
         let name = [&[0x40, 10], NAME].concat();
-        for (given, expected) in cases {
+        for (input, expected) in cases {
             for first in [&[0x41][..], &[0x01], &[0x11], &name] {
-                let (given, expected) = (connection(first, given), connection(first, &expected));
-                for piece in [1, 2, 7, given.len()] {
-                    let mut bytes = given.clone();
-                    let mut authorities = Authorities::new();
-                    bytes.chunks_mut(piece).for_each(|piece| authorities.correct(piece));
+                let (input, expected) = (connection(first, input), connection(first, &expected));
+                for piece in [1, 2, 7, input.len()] {
+                    let mut bytes = input.clone();
+                    let mut authorities = AuthorityRewriter::new();
+                    bytes.chunks_mut(piece).for_each(|piece| authorities.rewrite(piece));
                     assert_eq!(bytes, expected, "in pieces of {piece}");
                 }
             }
@@ -266,9 +263,9 @@ mod tests {
 
     #[test]
     fn headers_in_several_frames_are_unfinished_until_the_last_byte() {
-        let mut authorities = Authorities::new();
+        let mut authorities = AuthorityRewriter::new();
         let mut unfinished_after = |mut bytes: Vec<u8>| {
-            authorities.correct(&mut bytes);
+            authorities.rewrite(&mut bytes);
             authorities.are_headers_unfinished()
         };
         assert!(!unfinished_after(connection(&[0x41], "shop.example")));
@@ -282,11 +279,11 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_http2_do_no_harm() {
+    fn arbitrary_bytes_cause_no_panic() {
         let mut bytes: Vec<u8> = (0..200_000_u32).map(|n| (n.wrapping_mul(2_654_435_761) >> 24) as u8).collect();
-        Authorities::new().correct(&mut bytes);
+        AuthorityRewriter::new().rewrite(&mut bytes);
         for byte in 0..=255 {
-            Authorities::new().correct(&mut [byte; 4096]);
+            AuthorityRewriter::new().rewrite(&mut [byte; 4096]);
         }
     }
 }

@@ -13,7 +13,7 @@ use tonic::{Status, body::Body};
 use tower::{Service, ServiceExt as _};
 
 use super::{
-    activity::{Activity, CancellableBody, QUIET},
+    activity::{Activity, CancellableBody, QUIET_PERIOD},
     peer::Peer,
 };
 use crate::{
@@ -27,10 +27,10 @@ use crate::{
 pub(super) const READ_METADATA_BYTES: u32 = 96 * 1024;
 
 /// How long a client has to read the last responses after all watches were told to end.
-const LAST_ANSWERS: Duration = Duration::from_secs(5);
+const RESPONSE_GRACE_PERIOD: Duration = Duration::from_secs(5);
 
 /// How long a client has to finish sending a request when the server stops.
-pub(super) const LAST_REQUESTS: Duration = Duration::from_secs(2);
+pub(super) const REQUEST_GRACE_PERIOD: Duration = Duration::from_secs(2);
 
 /// How long a client may go on sending an HTTP request that was refused.
 pub(in crate::api) const LINGER: Duration = Duration::from_secs(30);
@@ -46,7 +46,7 @@ pub(super) struct Connection<S> {
     call_timeout: Duration,
     stopping: CancellationToken,
     /// Cancelled when the stopping server gives up on incomplete requests.
-    given_up: CancellationToken,
+    abort_requests: CancellationToken,
 }
 
 impl<S> Connection<S> {
@@ -59,7 +59,7 @@ impl<S> Connection<S> {
             age: settings.max_connection_age.map(|age| age.mul_f64(rand::random_range(0.9..=1.0))),
             call_timeout: settings.call_timeout,
             stopping,
-            given_up: CancellationToken::new(),
+            abort_requests: CancellationToken::new(),
         }
     }
 
@@ -73,21 +73,21 @@ impl<S> Connection<S> {
 
     /// Returns when a retired connection may be closed: its last calls have had time to finish.
     pub(super) async fn drained(&self) {
-        let aged = pin!(async {
+        let after_max_age = pin!(async {
             sleep(self.call_timeout).await;
             self.peer.closing.cancel();
-            sleep(LAST_ANSWERS).await;
+            sleep(RESPONSE_GRACE_PERIOD).await;
         });
-        let stopped = pin!(async {
+        let after_stop = pin!(async {
             self.stopping.cancelled().await;
             let requests_end = pin!(async {
-                sleep(LAST_REQUESTS).await;
-                self.given_up.cancel();
+                sleep(REQUEST_GRACE_PERIOD).await;
+                self.abort_requests.cancel();
                 std::future::pending::<()>().await;
             });
-            select(pin!(self.activity.quiet_for(QUIET)), requests_end).await;
+            select(pin!(self.activity.quiet_for(QUIET_PERIOD)), requests_end).await;
         });
-        select(aged, stopped).await;
+        select(after_max_age, after_stop).await;
     }
 
     /// Returns `time` after the server has begun to stop.
@@ -107,13 +107,14 @@ where
         &self,
         request: Request<Body>,
     ) -> impl Future<Output = Result<Response<Body>, Infallible>> + Send + use<S> {
-        let mut request = request.map(|body| Body::new(CancellableBody::new(body, self.given_up.clone())));
+        let mut request = request.map(|body| Body::new(CancellableBody::new(body, self.abort_requests.clone())));
         request.extensions_mut().insert(self.peer.clone());
-        let (call, answer) = (self.activity.call(), self.service.clone().oneshot(request));
+        let open_call = self.activity.call();
+        let response = self.service.clone().oneshot(request);
         async move {
-            let answer = answer.await;
-            drop(call);
-            answer
+            let response = response.await;
+            drop(open_call);
+            response
         }
     }
 }

@@ -28,11 +28,11 @@ use tokio_util::sync::CancellationToken;
 use tonic::body::Body;
 use tower::Service;
 
-use super::connection::{Connection, LAST_REQUESTS, LINGER, READ_METADATA_BYTES};
+use super::connection::{Connection, LINGER, READ_METADATA_BYTES, REQUEST_GRACE_PERIOD};
 
 /// An idle connection is closed after one to two times this duration. Load balancers keep idle connections for up to 10
 /// minutes, and a request fails if the server closes first. HTTP/1.1 has no pings, so this also detects dead clients.
-const IDLE: Duration = Duration::from_secs(11 * 60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(11 * 60);
 
 /// The most bytes that hyper buffers for each direction.
 const BUFFER_BYTES: usize = 128 * 1024;
@@ -64,7 +64,7 @@ pub(super) async fn serve<S>(
     let result = tokio::select! {
         biased;
         result = &mut served => result,
-        () = abandoned(&connection, &progress, handshake_end) => return,
+        () = timed_out(&connection, &progress, handshake_end) => return,
         () = connection.retired() => {
             // This closes an idle connection immediately.
             Pin::new(&mut served).graceful_shutdown();
@@ -79,7 +79,7 @@ pub(super) async fn serve<S>(
         let stream = served.into_parts().io.into_inner();
         tokio::select! {
             _ = timeout(LINGER, linger(stream)) => {}
-            () = connection.stopped_for(LAST_REQUESTS) => {}
+            () = connection.stopped_for(REQUEST_GRACE_PERIOD) => {}
         }
     }
 }
@@ -102,7 +102,7 @@ where
 {
     progress.has_started.cancel();
     progress.is_read.store(request.body().is_end_stream(), Ordering::Relaxed);
-    let answer = connection.answer(request.map(|body| Body::new(Tracked { body, progress: progress.clone() })));
+    let answer = connection.answer(request.map(|body| Body::new(TrackedBody { body, progress: progress.clone() })));
     let (progress, unauthenticated) = (progress.clone(), connection.peer.unauthenticated.clone());
     Box::pin(async move {
         let mut response = answer.await?;
@@ -115,15 +115,15 @@ where
     })
 }
 
-/// Returns when the first headers are overdue, or when the connection has been idle for `IDLE`.
-async fn abandoned<S>(connection: &Connection<S>, progress: &Progress, handshake_end: Instant) {
+/// Returns when the first headers are overdue, or when the connection has been idle for `IDLE_TIMEOUT`.
+async fn timed_out<S>(connection: &Connection<S>, progress: &Progress, handshake_end: Instant) {
     if !progress.has_started.is_cancelled() {
         let _unfinished = connection.peer.unauthenticated.begin_headers();
         if timeout_at(handshake_end, progress.has_started.cancelled()).await.is_err() {
             return;
         }
     }
-    connection.activity.quiet_for(IDLE).await;
+    connection.activity.quiet_for(IDLE_TIMEOUT).await;
 }
 
 /// Discards what the client still sends. A socket that is closed with unread bytes resets the connection, and the
@@ -135,12 +135,12 @@ async fn linger(mut stream: impl AsyncRead + AsyncWrite + Unpin) {
 }
 
 /// A request body that records when it has been read to its end.
-struct Tracked {
+struct TrackedBody {
     body: Incoming,
     progress: Arc<Progress>,
 }
 
-impl http_body::Body for Tracked {
+impl http_body::Body for TrackedBody {
     type Data = Bytes;
     type Error = hyper::Error;
 
@@ -149,7 +149,12 @@ impl http_body::Body for Tracked {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, hyper::Error>>> {
         let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
-        if frame.as_ref().is_none_or(|frame| frame.as_ref().is_ok_and(Frame::is_trailers)) {
+        let has_ended = match &frame {
+            None => true,
+            Some(Ok(frame)) => frame.is_trailers(),
+            Some(Err(_)) => false,
+        };
+        if has_ended {
             self.progress.is_read.store(true, Ordering::Relaxed);
         }
         Poll::Ready(frame)

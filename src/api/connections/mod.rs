@@ -75,7 +75,7 @@ impl Listener {
         let port = ApiPort { handshake, service };
         tokio::select! {
             () = connections.accept_all(socket, &port) => {}
-            () = port.handshake.follow_certificates() => {}
+            () = port.handshake.reload_certificates() => {}
             () = port.handshake.stopping.cancelled() => {}
         }
         // The socket is closed here, so new clients connect to another process immediately.
@@ -139,7 +139,7 @@ impl Handshake {
         Ok(())
     }
 
-    async fn follow_certificates(&self) {
+    async fn reload_certificates(&self) {
         match &self.tls {
             Some(tls) => tls.reload_on_change().await,
             None => std::future::pending().await,

@@ -12,7 +12,7 @@ use tonic::body::Body;
 use tower::Service;
 
 use super::{
-    activity::QUIET,
+    activity::QUIET_PERIOD,
     connection::Connection,
     http1, http2,
     stream::{TrackedStream, Version, read_version},
@@ -24,24 +24,24 @@ where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
     S::Future: Send + 'static,
 {
-    /// Answers calls until the client closes the connection, it reaches its maximum age, or the server stops. `agreed`
+    /// Answers calls until the client closes the connection, it reaches its maximum age, or the server stops. `negotiated`
     /// is the HTTP version from ALPN; without one, the first bytes decide.
     pub(super) async fn serve(
         self,
         mut stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-        agreed: Option<Version>,
+        negotiated: Option<Version>,
         settings: &config::Server,
     ) {
         let handshake_end = Instant::now() + settings.handshake_timeout;
-        let (version, first_bytes) = match agreed {
+        let (version, first_bytes) = match negotiated {
             Some(version) => (version, Bytes::new()),
             None => tokio::select! {
                 read = timeout_at(handshake_end, read_version(&mut stream)) => match read {
-                    Ok(Ok(beginning)) => beginning,
+                    Ok(Ok(version_and_bytes)) => version_and_bytes,
                     // The client is silent or gone, like a probe that only connects.
                     _ => return,
                 },
-                () = self.stopped_for(QUIET) => return,
+                () = self.stopped_for(QUIET_PERIOD) => return,
             },
         };
         let stream = TrackedStream::new(stream, first_bytes, self.activity.clone());

@@ -19,7 +19,7 @@ use tokio::{
 
 use super::{
     activity::Activity,
-    authority::{Authorities, PREFACE_BYTES},
+    authority::{AuthorityRewriter, PREFACE_BYTES},
 };
 use crate::net::{UnauthenticatedConnection, UnfinishedHeaders};
 
@@ -53,8 +53,8 @@ pub(super) struct TrackedStream<S> {
 /// The state for inspecting what an HTTP/2 client sends.
 struct Http2Input {
     /// Until the preface is complete: how many bytes are missing, and the timeout.
-    awaited: Option<(usize, Pin<Box<Sleep>>)>,
-    authorities: Authorities,
+    pending_preface: Option<(usize, Pin<Box<Sleep>>)>,
+    authorities: AuthorityRewriter,
     unauthenticated: Arc<UnauthenticatedConnection>,
     unfinished: Option<UnfinishedHeaders>,
 }
@@ -67,8 +67,9 @@ impl<S> TrackedStream<S> {
 
     /// Turns on the inspection of HTTP/2 input. Reading fails if the preface is not complete by `handshake_end`.
     pub(super) fn with_http2(self, unauthenticated: Arc<UnauthenticatedConnection>, handshake_end: Instant) -> Self {
-        let awaited = Some((PREFACE_BYTES, Box::pin(sleep_until(handshake_end))));
-        let input = Http2Input { awaited, authorities: Authorities::new(), unauthenticated, unfinished: None };
+        let pending_preface = Some((PREFACE_BYTES, Box::pin(sleep_until(handshake_end))));
+        let input =
+            Http2Input { pending_preface, authorities: AuthorityRewriter::new(), unauthenticated, unfinished: None };
         Self { http2: Some(input), ..self }
     }
 
@@ -102,19 +103,19 @@ impl<S: AsyncRead + Unpin> AsyncRead for TrackedStream<S> {
         };
         let Some(input) = &mut this.http2 else { return read };
         let bytes = &mut buffer.filled_mut()[before..];
-        input.authorities.correct(bytes);
+        input.authorities.rewrite(bytes);
         if input.authorities.are_headers_unfinished() {
             input.unfinished.get_or_insert_with(|| input.unauthenticated.begin_headers());
         } else {
             input.unfinished = None;
         }
-        let Some((missing, patience)) = &mut input.awaited else { return read };
+        let Some((missing, deadline)) = &mut input.pending_preface else { return read };
         if read.is_pending() {
-            return patience.as_mut().poll(context).map(|()| Err(io::ErrorKind::TimedOut.into()));
+            return deadline.as_mut().poll(context).map(|()| Err(io::ErrorKind::TimedOut.into()));
         }
         *missing = missing.saturating_sub(bytes.len());
         if *missing == 0 {
-            input.awaited = None;
+            input.pending_preface = None;
         }
         read
     }
@@ -167,7 +168,7 @@ mod tests {
 
     const LIMIT: Duration = Duration::from_secs(10);
 
-    fn observed(stream: DuplexStream) -> TrackedStream<DuplexStream> {
+    fn tracked(stream: DuplexStream) -> TrackedStream<DuplexStream> {
         let unauthenticated = UnauthenticatedConnections::default().register();
         TrackedStream::new(stream, Bytes::new(), Activity::default())
             .with_http2(unauthenticated, Instant::now() + LIMIT)
@@ -190,10 +191,10 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_client_without_a_complete_preface_times_out() {
-        for said in [0, 23] {
+        for sent_bytes in [0, 23] {
             let (mut peer, stream) = duplex(64);
-            let mut stream = observed(stream);
-            peer.write_all(&vec![b'x'; said]).await.unwrap();
+            let mut stream = tracked(stream);
+            peer.write_all(&vec![b'x'; sent_bytes]).await.unwrap();
             let started = Instant::now();
             let read = stream.read_to_end(&mut Vec::new()).await;
             assert_eq!(read.unwrap_err().kind(), io::ErrorKind::TimedOut);
@@ -204,7 +205,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_client_may_be_idle_after_the_preface() {
         let (mut peer, stream) = duplex(64);
-        let mut stream = observed(stream);
+        let mut stream = tracked(stream);
         peer.write_all(&[b'x'; 24]).await.unwrap();
         stream.read_exact(&mut [0; 24]).await.unwrap();
         let late = tokio::spawn(async move { stream.read_u8().await });

@@ -17,7 +17,7 @@ fn many(count: usize) -> Violations {
 }
 
 /// A violation that is too long to fit into a response.
-fn wordy(i: usize) -> (String, String) {
+fn long_violation(i: usize) -> (String, String) {
     (format!("email.metadata[{i}]"), "я".repeat(5_000))
 }
 
@@ -62,8 +62,8 @@ fn each_status_carries_its_reason_and_details() {
         let details = status.get_error_details();
         let info = details.error_info().expect("ErrorInfo");
         assert_eq!((info.reason.as_str(), info.domain.as_str()), (reason, "postrider"));
-        let may_pass = matches!(code, Code::Unavailable | Code::ResourceExhausted);
-        assert_eq!(details.retry_info().is_some(), may_pass, "{reason}");
+        let is_retryable = matches!(code, Code::Unavailable | Code::ResourceExhausted);
+        assert_eq!(details.retry_info().is_some(), is_retryable, "{reason}");
         assert_eq!(details.bad_request().is_some(), code == Code::InvalidArgument, "{reason}");
         let names_message = matches!(code, Code::AlreadyExists | Code::NotFound);
         assert_eq!(details.resource_info().map(|r| r.resource_name.clone()), names_message.then(|| id().to_string()));
@@ -89,7 +89,7 @@ fn a_batch_item_has_the_details_of_the_error() {
 
 #[test]
 fn a_thousand_invalid_requests_fit_into_one_response() {
-    for violations in [many(1000), violations(1000, wordy)] {
+    for violations in [many(1000), violations(1000, long_violation)] {
         let item = batch_item_error(&violations.into());
         assert!(item.field_violations.len() > 3, "{item:?}");
         assert!(prost::Message::encoded_len(&item) * 1_000 < 4_000_000, "{}", prost::Message::encoded_len(&item));
@@ -109,7 +109,7 @@ fn every_violation_is_named() {
 
 #[test]
 fn violations_fit_into_the_headers_of_a_response() {
-    for violations in [many(1000), violations(1000, wordy), violations(1, wordy)] {
+    for violations in [many(1000), violations(1000, long_violation), violations(1, long_violation)] {
         let count = violations.count();
         let status = Status::from(violations);
         let details = status.get_error_details();

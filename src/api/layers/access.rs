@@ -3,14 +3,13 @@
 use crate::config::ClientScope;
 
 /// The size limit for health and reflection requests. They hold only a name, and unauthenticated clients may send them.
-pub(in crate::api) const OPEN_REQUEST_BYTES: usize = 4 * 1024;
+pub(in crate::api) const MAX_ANONYMOUS_REQUEST_BYTES: usize = 4 * 1024;
 
 /// What a call requires of its client. A call that is not listed requires a known client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::api) enum RequiredAccess {
     /// No authentication. Load balancer probes have no key, and reflection only returns the contract, which is public.
     Nothing,
-    /// A known client.
     Client,
     /// A client with that scope, or one that includes it.
     Scope(ClientScope),

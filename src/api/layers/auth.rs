@@ -68,8 +68,10 @@ where
             }
             Ok(Some(permit)) => {
                 let answer = self.inner.call(request);
-                let hold = |body| Body::new(PermitBody { body, _permit: permit });
-                Either::Right(Box::pin(async { Ok(answer.await?.map(hold)) }))
+                Either::Right(Box::pin(async move {
+                    let response = answer.await?;
+                    Ok(response.map(|body| Body::new(PermitBody { body, _permit: permit })))
+                }))
             }
             Err(refusal) => {
                 self.log_refusal(&request, &refusal);
@@ -90,20 +92,20 @@ impl<S> Auth<S> {
             self.grant_stream(request);
             return Ok(None);
         }
-        let needs = RequiredAccess::of(request.uri().path());
-        if needs == RequiredAccess::Nothing {
+        let required = RequiredAccess::of(request.uri().path());
+        if required == RequiredAccess::Nothing {
             let Some(peer) = request.extensions().get::<Peer>() else { return Ok(None) };
             return peer.unauthenticated.open_call(metadata_bytes).map(Some).map_err(errors::too_many_watchers);
         }
         let client = Credential::of(request).client(&clients)?;
         check_name(request.headers(), client)?;
-        check_scope(client, needs)?;
+        check_scope(client, required)?;
         // Whether `support` is enough depends on the request body, so the service must check `may_operate`.
-        if needs == RequiredAccess::Scope(ClientScope::Support) {
+        if required == RequiredAccess::Scope(ClientScope::Support) {
             request.extensions_mut().insert(MayOperate(client.has(ClientScope::Operate)));
         }
         client.count_call()?;
-        if needs == RequiredAccess::Scope(ClientScope::Monitor) && !client.has(ClientScope::Inspect) {
+        if required == RequiredAccess::Scope(ClientScope::Monitor) && !client.has(ClientScope::Inspect) {
             request.extensions_mut().insert(SeesNoAddresses);
         }
         let name =
@@ -121,8 +123,9 @@ impl<S> Auth<S> {
         if is_stream(request.uri().path())
             && let Ok(client) = client_id(request.headers())
         {
-            let (credential, needs) = (Credential::of(request), RequiredAccess::of(request.uri().path()));
-            request.extensions_mut().insert(Grant { clients: self.clients.clone(), credential, client, needs });
+            let credential = Credential::of(request);
+            let required = RequiredAccess::of(request.uri().path());
+            request.extensions_mut().insert(Grant { clients: self.clients.clone(), credential, client, required });
         }
     }
 
@@ -155,7 +158,7 @@ fn is_stream(path: &str) -> bool {
 
 /// The maximum size of a call's metadata, counted as HTTP/2 does. It is more than any proxy adds, and small enough for
 /// many concurrent calls.
-const METADATA_BYTES: usize = 16 * 1024;
+const MAX_METADATA_BYTES: usize = 16 * 1024;
 
 /// What HTTP/2 adds to the name and value of each field (RFC 9113, section 6.5.2).
 const FIELD_BYTES: usize = 32;
@@ -165,7 +168,7 @@ fn metadata_bytes<B>(request: &Request<B>) -> Result<usize, Status> {
     let fields = request.headers().iter().map(|(name, value)| name.as_str().len() + value.len() + FIELD_BYTES);
     let path = request.uri().path_and_query().map_or(0, |path| path.as_str().len());
     let bytes = path + fields.sum::<usize>();
-    if bytes > METADATA_BYTES { Err(errors::metadata_too_large(METADATA_BYTES)) } else { Ok(bytes) }
+    if bytes > MAX_METADATA_BYTES { Err(errors::metadata_too_large(MAX_METADATA_BYTES)) } else { Ok(bytes) }
 }
 
 /// A client may send its own name, but not that of another client.
@@ -224,7 +227,7 @@ mod tests {
     fn the_query_of_a_path_counts_as_metadata() {
         let request = |bytes| Request::get(format!("/grpc.health.v1.Health/Watch?{}", "x".repeat(bytes))).body(());
         assert_eq!(metadata_bytes(&request(1_000).expect("a request")).expect("accepted"), 1_029);
-        assert!(metadata_bytes(&request(METADATA_BYTES).expect("a request")).is_err());
+        assert!(metadata_bytes(&request(MAX_METADATA_BYTES).expect("a request")).is_err());
     }
 
     #[test]

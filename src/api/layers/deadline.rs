@@ -15,11 +15,11 @@ use tower::Service;
 
 use crate::{api::errors, intake::with_call_limit};
 
-/// Ends each call at the caller's deadline or after `longest`, whichever comes first.
+/// Ends each call at the caller's deadline or after `max_timeout`, whichever comes first.
 #[derive(Clone, Debug)]
 pub(in crate::api) struct Deadline<S> {
     pub(in crate::api) inner: S,
-    pub(in crate::api) longest: Duration,
+    pub(in crate::api) max_timeout: Duration,
 }
 
 impl<S, B> Service<Request<B>> for Deadline<S>
@@ -36,24 +36,28 @@ where
     }
 
     fn call(&mut self, request: Request<B>) -> Self::Future {
-        let callers = callers_timeout(request.headers()).map_or(Duration::MAX, answer_in_time);
-        let limit = self.longest.min(callers);
+        let callers_limit = callers_timeout(request.headers()).map_or(Duration::MAX, subtract_margin);
+        let limit = self.max_timeout.min(callers_limit);
         let answer = self.inner.call(request);
-        let overdue = || Ok(errors::deadline_passed().into_http());
         if limit.is_zero() {
             // Timers round up to the next tick, which may be after the caller's deadline, so this uses none.
-            return Box::pin(async move { answer.now_or_never().unwrap_or_else(overdue) });
+            return Box::pin(async move { answer.now_or_never().unwrap_or_else(deadline_response) });
         }
         let answer = tokio::time::timeout(limit, with_call_limit(limit, answer));
-        Box::pin(async move { answer.await.unwrap_or_else(|_| overdue()) })
+        Box::pin(async move { answer.await.unwrap_or_else(|_| deadline_response()) })
     }
+}
+
+fn deadline_response<E>() -> Result<Response<Body>, E> {
+    Ok(errors::deadline_passed().into_http())
 }
 
 /// Shortens the caller's timeout, so that the answer still arrives in time. The difference is more than a tick of
 /// tokio's timers, which is a millisecond.
-fn answer_in_time(timeout: Duration) -> Duration {
-    let moment = (timeout / 10).clamp(Duration::from_millis(2), Duration::from_millis(5));
-    timeout.checked_sub(moment).filter(|left| *left >= Duration::from_millis(1)).unwrap_or_default()
+fn subtract_margin(timeout: Duration) -> Duration {
+    let margin = (timeout / 10).clamp(Duration::from_millis(2), Duration::from_millis(5));
+    let remaining = timeout.saturating_sub(margin);
+    if remaining >= Duration::from_millis(1) { remaining } else { Duration::ZERO }
 }
 
 /// The caller's `grpc-timeout`: up to eight digits and a unit. An invalid value counts as no deadline.
@@ -61,7 +65,10 @@ fn callers_timeout(headers: &HeaderMap) -> Option<Duration> {
     let text = headers.get("grpc-timeout")?.to_str().ok()?;
     let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
     let is_number = (1..=8).contains(&digits.len()) && digits.bytes().all(|b| b.is_ascii_digit());
-    let number: u64 = digits.parse().ok().filter(|_| is_number)?;
+    if !is_number {
+        return None;
+    }
+    let number: u64 = digits.parse().ok()?;
     match unit {
         "H" => Some(Duration::from_secs(number * 3600)),
         "M" => Some(Duration::from_secs(number * 60)),
@@ -85,7 +92,7 @@ mod tests {
     use super::*;
 
     /// Calls a service that answers after 10 seconds. Returns the code, and after how many milliseconds it came.
-    async fn call(longest: Duration, timeout: Option<&'static str>) -> (Code, u128) {
+    async fn call(max_timeout: Duration, timeout: Option<&'static str>) -> (Code, u128) {
         let slow = service_fn(|_: Request<()>| async {
             tokio::time::sleep(Duration::from_secs(10)).await;
             Ok::<_, Infallible>(Response::new(Body::empty()))
@@ -95,7 +102,7 @@ mod tests {
             request.headers_mut().insert("grpc-timeout", HeaderValue::from_static(timeout));
         }
         let started = Instant::now();
-        let response = Deadline { inner: slow, longest }.oneshot(request).await.expect("infallible");
+        let response = Deadline { inner: slow, max_timeout }.oneshot(request).await.expect("infallible");
         let code = Status::from_header_map(response.headers()).map_or(Code::Ok, |status| status.code());
         (code, started.elapsed().as_millis())
     }
@@ -110,8 +117,8 @@ mod tests {
         assert_eq!(call(second, Some("20S")).await, (Code::DeadlineExceeded, 1_000));
         assert_eq!(call(minute, Some("2S")).await, (Code::DeadlineExceeded, 1_995));
         assert_eq!(call(minute, Some("20m")).await, (Code::DeadlineExceeded, 18));
-        for none in ["0S", "100u", "2m"] {
-            assert_eq!(call(minute, Some(none)).await, (Code::DeadlineExceeded, 0), "{none}");
+        for too_short in ["0S", "100u", "2m"] {
+            assert_eq!(call(minute, Some(too_short)).await, (Code::DeadlineExceeded, 0), "{too_short}");
         }
     }
 

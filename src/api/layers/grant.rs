@@ -15,9 +15,9 @@ impl Credential {
     /// Reads the API key or, if there is none, the client certificate. An unknown key does not fall back to the
     /// certificate: the call would run as a different client than the caller expects.
     pub(super) fn of<B>(request: &Request<B>) -> Self {
-        let mut given = request.headers().get_all(AUTHORIZATION).iter();
-        match (given.next(), given.next()) {
-            (Some(given), None) => bearer(given).map_or(Self::Unreadable, |key| Self::Key(KeyHash::of(key))),
+        let mut values = request.headers().get_all(AUTHORIZATION).iter();
+        match (values.next(), values.next()) {
+            (Some(value), None) => bearer(value).map_or(Self::Unreadable, |key| Self::Key(KeyHash::of(key))),
             (Some(_), Some(_)) => Self::Unreadable,
             (None, _) => {
                 let names = request.extensions().get::<Peer>().and_then(|peer| peer.certificate_names.clone());
@@ -41,8 +41,8 @@ fn bearer(value: &HeaderValue) -> Option<&[u8]> {
 }
 
 /// Checks that the client has the required scope. The error names the lowest scope that allows the call.
-pub(super) fn check_scope(client: &KnownClient, needs: RequiredAccess) -> Result<(), Status> {
-    let RequiredAccess::Scope(needed) = needs else { return Ok(()) };
+pub(super) fn check_scope(client: &KnownClient, required: RequiredAccess) -> Result<(), Status> {
+    let RequiredAccess::Scope(needed) = required else { return Ok(()) };
     if client.has(needed) { Ok(()) } else { Err(errors::scope_missing(needed)) }
 }
 
@@ -53,7 +53,7 @@ pub(in crate::api) struct Grant {
     pub(super) clients: Reloadable<ClientDirectory>,
     pub(super) credential: Credential,
     pub(super) client: ClientId,
-    pub(super) needs: RequiredAccess,
+    pub(super) required: RequiredAccess,
 }
 
 impl Grant {
@@ -73,7 +73,7 @@ impl Grant {
             return Ok(());
         }
         match self.credential.client(clients)? {
-            client if client.name == self.client.as_str() => check_scope(client, self.needs),
+            client if client.name == self.client.as_str() => check_scope(client, self.required),
             _ => Err(errors::credentials_unknown()),
         }
     }

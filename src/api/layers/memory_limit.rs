@@ -86,17 +86,19 @@ where
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         let MemoryLimit { budget, max_request_bytes, requests, rules } = &self.limit;
         let policies = &rules.get().policies;
-        let share = Arc::new(budget.reserve());
+        let reservation = Arc::new(budget.reserve());
         // The service refuses an invalid client name later.
-        let policy =
-            context::client_id(request.headers()).map_or_else(|_| policies.of_all(), |client| policies.of(&client));
+        let policy = match context::client_id(request.headers()) {
+            Ok(client) => policies.of(&client),
+            Err(_) => policies.of_all(),
+        };
         let call = Call {
-            share: share.clone(),
+            reservation: reservation.clone(),
             message: requests.of_call(request.uri().path()),
             limits: policy.list_limits(),
         };
         let is_compressed = request.headers().contains_key("grpc-encoding");
-        let mut request = request.map(|body| Body::new(CountedBody { body, share }));
+        let mut request = request.map(|body| Body::new(CountedBody { body, reservation }));
         if is_compressed {
             request = request.map(|body| Body::new(BufferedBody::new(body, *max_request_bytes)));
         }
@@ -106,35 +108,38 @@ where
 
 /// A call whose request is not decoded yet.
 struct Call {
-    share: Arc<ReservedMemory>,
+    reservation: Arc<ReservedMemory>,
     /// The type of the request, if it has lists.
     message: Option<Arc<Message>>,
     limits: ListLimits,
 }
 
-/// Reserves the memory that the current call's request will take once it is decoded. Until here, only its frames were
-/// counted, and they may have been compressed.
-pub(in crate::api) fn take_for_request(request: &[u8]) -> Result<(), Status> {
-    let take = |Call { share, message, limits }: &Call| {
-        let needed = match message {
-            Some(message) => wire_check::memory(request, message, limits)?,
+impl Call {
+    fn reserve(&self, request: &[u8]) -> Result<(), Status> {
+        let needed = match &self.message {
+            Some(message) => wire_check::memory(request, message, &self.limits)?,
             None => request.len(),
         };
         // The lists are so long that the request can never fit, so return an error that the caller does not retry.
-        let max = share.budget().max_for_one();
+        let max = self.reservation.budget().max_for_one();
         if request.len() <= max && needed > max {
-            return Err(errors::request_takes_too_much(max));
+            return Err(errors::request_needs_too_much_memory(max));
         }
-        share.grow_to(needed).map_err(|_| errors::requests_too_large_together())
-    };
+        self.reservation.grow_to(needed).map_err(|_| errors::memory_full())
+    }
+}
+
+/// Reserves the memory that the current call's request will take once it is decoded. Until here, only its frames were
+/// counted, and they may have been compressed.
+pub(in crate::api) fn reserve_for_request(request: &[u8]) -> Result<(), Status> {
     // Without a current call, the codec is decoding a response in a client, and nothing is reserved.
-    CALL.try_with(take).unwrap_or(Ok(()))
+    CALL.try_with(|call| call.reserve(request)).unwrap_or(Ok(()))
 }
 
 /// Counts a request body as it arrives. Beyond the budget, the body ends with the error that answers the call.
 struct CountedBody {
     body: Body,
-    share: Arc<ReservedMemory>,
+    reservation: Arc<ReservedMemory>,
 }
 
 impl http_body::Body for CountedBody {
@@ -146,7 +151,7 @@ impl http_body::Body for CountedBody {
         if let Some(Ok(frame)) = &frame
             && let Some(data) = frame.data_ref()
         {
-            self.share.take(data.len()).map_err(|_| errors::requests_too_large_together())?;
+            self.reservation.take(data.len()).map_err(|_| errors::memory_full())?;
         }
         Poll::Ready(frame)
     }
@@ -161,15 +166,14 @@ pub(in crate::api) struct BufferedBody {
     body: Body,
     frames: VecDeque<Frame<Bytes>>,
     has_ended: bool,
-    /// How many more bytes are accepted.
-    room: usize,
+    bytes_left: usize,
     limit: usize,
 }
 
 impl BufferedBody {
     /// Accepts at most `limit` bytes.
     pub(in crate::api) fn new(body: Body, limit: usize) -> Self {
-        Self { body, frames: VecDeque::new(), has_ended: false, room: limit, limit }
+        Self { body, frames: VecDeque::new(), has_ended: false, bytes_left: limit, limit }
     }
 }
 
@@ -185,7 +189,8 @@ impl http_body::Body for BufferedBody {
                 break;
             };
             let bytes = frame.data_ref().map_or(0, Bytes::len);
-            this.room = this.room.checked_sub(bytes).ok_or_else(|| errors::request_too_large(this.limit))?;
+            this.bytes_left =
+                this.bytes_left.checked_sub(bytes).ok_or_else(|| errors::request_too_large(this.limit))?;
             this.frames.push_back(frame);
         }
         Poll::Ready(this.frames.pop_front().map(Ok))

@@ -68,11 +68,13 @@ where
         if !SENDING_CALLS.contains(&request.uri().path()) {
             return Either::Left(self.inner.call(request));
         }
-        let (client, log) = (client_of(&request, &self.clients.get()), self.log.clone());
+        let client = client_of(&request, &self.clients.get());
+        let log = self.log.clone();
         let from = caller_ip(request.extensions());
         let validate_only = ValidateOnly::default();
         request.extensions_mut().insert(validate_only.clone());
-        let (call, answer) = (self.calls.begin(), self.inner.call(request));
+        let call = self.calls.begin();
+        let answer = self.inner.call(request);
         Either::Right(Box::pin(async move {
             let response = answer.await?;
             let error = error_of(&response);
@@ -99,9 +101,9 @@ fn client_of<B>(request: &Request<B>, clients: &ClientDirectory) -> Option<Clien
 
 /// Returns the error of a response and its protocol. A gRPC error is in the headers; a Connect error is an extension.
 fn error_of<C>(response: &Response<C>) -> Option<(Protocol, Status)> {
-    let error = match Status::from_header_map(response.headers()) {
+    let (protocol, status) = match Status::from_header_map(response.headers()) {
         Some(status) => (Protocol::Grpc, status),
         None => (Protocol::Http, response.extensions().get::<Status>()?.clone()),
     };
-    Some(error).filter(|(_, status)| status.code() != Code::Ok)
+    if status.code() == Code::Ok { None } else { Some((protocol, status)) }
 }

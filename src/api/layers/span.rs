@@ -117,14 +117,15 @@ fn code_name(code: Code) -> &'static str {
 /// The full names of all calls in the contract, such as `postrider.v1.EmailService/SendEmail`.
 pub(in crate::api) fn methods(descriptors: &[u8]) -> BTreeSet<Arc<str>> {
     let files = FileDescriptorSet::decode(descriptors).expect("the build script writes valid descriptors").file;
-    let of_file = |file: prost_types::FileDescriptorProto| {
-        let package = file.package.unwrap_or_default();
-        file.service.into_iter().flat_map(move |service| {
-            let name = format!("{package}.{}", service.name.unwrap_or_default());
-            service.method.into_iter().map(move |method| format!("{name}/{}", method.name.unwrap_or_default()).into())
-        })
-    };
-    files.into_iter().flat_map(of_file).collect()
+    let mut names = BTreeSet::new();
+    for file in &files {
+        for service in &file.service {
+            for method in &service.method {
+                names.insert(Arc::from(format!("{}.{}/{}", file.package(), service.name(), method.name())));
+            }
+        }
+    }
+    names
 }
 
 #[cfg(test)]
@@ -157,7 +158,7 @@ mod tests {
     fn overload_is_a_server_error_and_a_clients_own_limit_is_not() {
         let second = Duration::from_secs(1);
         for (refusal, expected) in [
-            (errors::requests_too_large_together(), true),
+            (errors::memory_full(), true),
             (intake::Error::Overloaded { retry_after: second }.into(), true),
             (crate::clients::RateLimited { calls_per_second: 5, retry_after: second }.into(), false),
             (intake::Error::QuotaUsedUp { messages_per_day: 1000, retry_after: second }.into(), false),

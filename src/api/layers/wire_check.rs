@@ -133,16 +133,19 @@ fn add_types<'a>(scope: &str, messages: &'a [DescriptorProto], types: &mut HashM
 }
 
 impl Message {
-    fn read(name: &str, types: &HashMap<String, &DescriptorProto>, within: &mut Vec<String>) -> Option<Arc<Self>> {
-        assert!(!within.iter().any(|outer| outer == name), "no request holds messages of its own kind, as {name} does");
-        within.push(name.to_owned());
+    fn read(name: &str, types: &HashMap<String, &DescriptorProto>, ancestors: &mut Vec<String>) -> Option<Arc<Self>> {
+        assert!(
+            !ancestors.iter().any(|outer| outer == name),
+            "no request holds messages of its own kind, as {name} does"
+        );
+        ancestors.push(name.to_owned());
         let mut fields = HashMap::new();
         for field in &types[name].field {
             let path = format!("{}.{}", name.trim_start_matches('.'), field.name());
             let list = LISTS.iter().find(|list| list.name == path);
             assert!(list.is_some() || field.label() != Label::Repeated, "{path} has no limit");
             let message = match field.r#type() {
-                Type::Message => Self::read(field.type_name(), types, within),
+                Type::Message => Self::read(field.type_name(), types, ancestors),
                 _ => None,
             };
             if list.is_some() || message.is_some() {
@@ -151,7 +154,7 @@ impl Message {
                 fields.insert(number, Field { name: field.name().to_owned(), list, is_packable, message });
             }
         }
-        within.pop();
+        ancestors.pop();
         (!fields.is_empty()).then(|| Arc::new(Self(fields)))
     }
 }
@@ -172,7 +175,7 @@ impl From<prost::DecodeError> for WireError {
 
 /// Returns how many bytes of memory the decoded request takes, or an error if it must not be decoded.
 pub(in crate::api) fn memory(request: &[u8], message: &Message, limits: &ListLimits) -> Result<usize, Status> {
-    let mut check = Check { limits, bytes: request.len(), beyond: 0 };
+    let mut check = Check { limits, bytes: request.len(), excess_bytes: 0 };
     match check.read(request, message, &mut Counts::default()) {
         Ok(()) => Ok(check.bytes),
         Err(WireError::Unreadable) => Err(errors::unreadable_request()),
@@ -188,7 +191,7 @@ struct Check<'a> {
     limits: &'a ListLimits,
     bytes: usize,
     /// The part of `bytes` for entries beyond their limits.
-    beyond: usize,
+    excess_bytes: usize,
 }
 
 impl Check<'_> {
@@ -217,19 +220,19 @@ impl Check<'_> {
                 Some(_) => self.read(content, message, &mut Counts::default()),
                 None => self.read(content, message, counts),
             };
-            read.map_err(|refusal| refusal.below(field, counts))?;
+            read.map_err(|error| error.with_parent(field, counts))?;
         }
         Ok(())
     }
 
-    fn count(&mut self, field: &Field, more: usize, counts: &mut Counts) -> Result<(), WireError> {
+    fn count(&mut self, field: &Field, added: usize, counts: &mut Counts) -> Result<(), WireError> {
         let Some(&List { entries, entry_bytes, .. }) = field.list else { return Ok(()) };
         let count = &mut counts[entries as usize];
         let room = entries.limit(self.limits).saturating_sub(*count);
-        *count += more;
-        self.bytes += more * entry_bytes;
-        self.beyond += more.saturating_sub(room) * entry_bytes;
-        if self.beyond <= TOLERATED_BYTES || more <= room {
+        *count += added;
+        self.bytes += added * entry_bytes;
+        self.excess_bytes += added.saturating_sub(room) * entry_bytes;
+        if self.excess_bytes <= TOLERATED_BYTES || added <= room {
             return Ok(());
         }
         // The policy reports all recipients as `to`.
@@ -240,7 +243,7 @@ impl Check<'_> {
 
 impl WireError {
     /// Prefixes the path of the refused field with the name of its parent field.
-    fn below(self, outer: &Field, counts: &Counts) -> Self {
+    fn with_parent(self, outer: &Field, counts: &Counts) -> Self {
         let Self::TooMany { field, entries } = self else { return self };
         let index = outer.list.map(|list| format!("[{}]", counts[list.entries as usize] - 1)).unwrap_or_default();
         Self::TooMany { field: format!("{}{index}.{field}", outer.name), entries }

@@ -122,50 +122,46 @@ fn read_ids(message_ids: &[String]) -> Result<Vec<MessageId>, Status> {
 /// Reads which messages are to be listed.
 pub(super) fn read_query(request: &pb::ListMessagesRequest) -> Result<ListQuery, Status> {
     let mut filter = read_filter("filter", request.filter.clone())?;
-    let search = (!request.search.is_empty()).then(|| SearchText::read(&request.search)).transpose();
-    let search = search.map_err(|cause| errors::invalid_field("search", cause))?;
+    let search = match request.search.as_str() {
+        "" => None,
+        text => Some(SearchText::read(text).map_err(|cause| errors::invalid_field("search", cause))?),
+    };
+
     let mut violations = Violations::default();
     if request.delivery != 0 {
         if filter.delivery.is_some() {
             return Err(errors::invalid_field("delivery", "cannot be used together with filter.delivery"));
         }
-        filter.delivery =
-            violations.take(read_kind(request.delivery).ok_or_else(|| no_value("delivery", request.delivery)));
+        filter.delivery = read_enum("delivery", request.delivery, read_kind, &mut violations);
     }
     if violations.is_empty() { Ok(ListQuery { filter, search }) } else { Err(violations.into()) }
 }
 
-/// Reads a filter. `at` is the path of the filter, which prefixes the field names in violations.
-fn read_filter(at: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, Status> {
+/// Reads a filter. Its `path` prefixes the field names in violations.
+fn read_filter(path: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, Status> {
     let filter = filter.unwrap_or_default();
     if !filter.statuses.is_empty() {
-        check_count(&format!("{at}.statuses"), filter.statuses.len())?;
+        check_count(&format!("{path}.statuses"), filter.statuses.len())?;
     }
-    let field = |name: &str| format!("{at}.{name}");
     let mut violations = Violations::default();
-    let statuses = filter.statuses.iter().enumerate().filter_map(|(index, &value)| {
-        violations.take(read_status(value).ok_or_else(|| no_value(&format!("{at}.statuses[{index}]"), value)))
-    });
-    let statuses = statuses.collect();
+
+    let mut statuses = Vec::new();
+    for (index, &value) in filter.statuses.iter().enumerate() {
+        let status = read_status(value).ok_or_else(|| no_value(&format!("{path}.statuses[{index}]"), value));
+        statuses.extend(violations.take(status));
+    }
+
     let pb::MessageFilter { client, provider, recipient, recipient_domain, tag, correlation_id, document_type, .. } =
         filter;
     let text = FilterText { client, provider, recipient, recipient_domain, tag, correlation_id, document_type };
-    let text = text.read(at, &mut violations);
-    let accepted_after = time(&field("accepted_after"), filter.accepted_after);
-    let accepted_before = time(&field("accepted_before"), filter.accepted_before);
-    let last_outcome = match filter.last_outcome {
-        0 => None,
-        value => violations.take(read_class(value).ok_or_else(|| no_value(&field("last_outcome"), value))),
-    };
-    let delivery = match filter.delivery {
-        0 => None,
-        value => violations.take(read_delivery(value).ok_or_else(|| no_value(&field("delivery"), value))),
-    };
-    let cause = match filter.cause {
-        0 => None,
-        value => violations.take(read_cause(value).ok_or_else(|| no_value(&field("cause"), value))),
-    };
-    let read = Filter {
+    let text = text.read(path, &mut violations);
+    let accepted_after = time(&format!("{path}.accepted_after"), filter.accepted_after);
+    let accepted_before = time(&format!("{path}.accepted_before"), filter.accepted_before);
+    let last_outcome = read_enum(&format!("{path}.last_outcome"), filter.last_outcome, read_class, &mut violations);
+    let delivery = read_enum(&format!("{path}.delivery"), filter.delivery, read_delivery, &mut violations);
+    let cause = read_enum(&format!("{path}.cause"), filter.cause, read_cause, &mut violations);
+
+    let filter = Filter {
         statuses,
         accepted_after: violations.take(accepted_after).flatten(),
         accepted_before: violations.take(accepted_before).flatten(),
@@ -174,30 +170,38 @@ fn read_filter(at: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, St
         cause,
         ..text
     };
-    if violations.is_empty() { Ok(read) } else { Err(violations.into()) }
+    if violations.is_empty() { Ok(filter) } else { Err(violations.into()) }
+}
+
+/// Reads an optional enum field, where 0 means "not set". An unknown value is added to `violations`.
+fn read_enum<T>(field: &str, value: i32, read: fn(i32) -> Option<T>, violations: &mut Violations) -> Option<T> {
+    if value == 0 {
+        return None;
+    }
+    violations.take(read(value).ok_or_else(|| no_value(field, value)))
 }
 
 fn read_status(value: i32) -> Option<delivery::Status> {
-    delivery::Status::ALL.into_iter().find(|&each| to_proto::status(each) as i32 == value)
+    delivery::Status::ALL.into_iter().find(|&status| to_proto::status(status) as i32 == value)
 }
 
 fn read_class(value: i32) -> Option<OutcomeClass> {
-    OutcomeClass::ALL.into_iter().find(|&each| to_proto::class(each) as i32 == value)
+    OutcomeClass::ALL.into_iter().find(|&class| to_proto::class(class) as i32 == value)
 }
 
 fn read_delivery(value: i32) -> Option<DeliveryFilter> {
-    DeliveryFilter::ALL.into_iter().find(|&each| to_proto::delivery_filter(each) as i32 == value)
+    DeliveryFilter::ALL.into_iter().find(|&filter| to_proto::delivery_filter(filter) as i32 == value)
 }
 
 /// Reads a `DeliveryEventKind`.
 fn read_kind(value: i32) -> Option<DeliveryFilter> {
-    let is_named =
-        |each: &DeliveryFilter| each.kind().is_some_and(|kind| to_proto::delivery_kind(kind) as i32 == value);
-    DeliveryFilter::ALL.into_iter().find(is_named)
+    DeliveryFilter::ALL
+        .into_iter()
+        .find(|filter| filter.kind().is_some_and(|kind| to_proto::delivery_kind(kind) as i32 == value))
 }
 
 fn read_cause(value: i32) -> Option<EventCause> {
-    EventCause::ALL.into_iter().find(|&each| to_proto::event_cause(each) as i32 == value)
+    EventCause::ALL.into_iter().find(|&cause| to_proto::event_cause(cause) as i32 == value)
 }
 
 /// The first byte of a page token is its `Phase`: this value or `EXACT`.
@@ -205,13 +209,13 @@ const REST: u8 = 1;
 const EXACT: u8 = 2;
 
 /// The length of the hash that binds a page token to its query.
-const BINDING: usize = 8;
+const QUERY_HASH_BYTES: usize = 8;
 
 /// Builds the token for the next page. It is valid only with the same `filter`, `search` and `delivery`.
 pub(super) fn write_token(list: &pb::ListMessagesRequest, cursor: PageCursor) -> String {
     let (phase, below) = cursor.into_parts();
     let first = if phase == Phase::Exact { EXACT } else { REST };
-    URL_SAFE_NO_PAD.encode([&[first][..], &below, &binding(list)].concat())
+    URL_SAFE_NO_PAD.encode([&[first][..], &below, &query_hash(list)].concat())
 }
 
 /// Reads a page token; `None` stands for the beginning of the list.
@@ -219,29 +223,36 @@ pub(super) fn read_token(list: &pb::ListMessagesRequest, token: &str) -> Result<
     if token.is_empty() {
         return Ok(None);
     }
-    let unknown = || errors::invalid_field("page_token", "is not a token from an earlier answer");
-    let bytes = URL_SAFE_NO_PAD.decode(token).map_err(|_| unknown())?;
+    let bytes = URL_SAFE_NO_PAD.decode(token).map_err(|_| unknown_token())?;
     let (phase, rest) = match bytes.split_first() {
         Some((&REST, rest)) => (Phase::Rest, rest),
         Some((&EXACT, rest)) => (Phase::Exact, rest),
-        _ => return Err(unknown()),
+        _ => return Err(unknown_token()),
     };
-    let parts = rest.split_first_chunk::<16>();
-    let (&below, bound_to) = parts.filter(|(_, bound_to)| bound_to.len() == BINDING).ok_or_else(unknown)?;
-    if bound_to != binding(list) {
+    let (&below, hash) = rest.split_first_chunk::<16>().ok_or_else(unknown_token)?;
+    if hash.len() != QUERY_HASH_BYTES {
+        return Err(unknown_token());
+    }
+    if hash != query_hash(list) {
         return Err(errors::invalid_field("page_token", "belongs to a list with another filter"));
     }
     Ok(Some(PageCursor::from_parts(phase, below)))
 }
 
+fn unknown_token() -> Status {
+    errors::invalid_field("page_token", "is not a token from an earlier answer")
+}
+
 /// Hashes the query that a page token is bound to. A missing filter equals an empty one. Without `search` and
 /// `delivery`, only the filter is hashed, so the token matches that of older versions without those fields.
-fn binding(list: &pb::ListMessagesRequest) -> [u8; BINDING] {
-    let filter = list.filter.as_ref().map(|filter| filter.encode_to_vec()).unwrap_or_default();
+fn query_hash(list: &pb::ListMessagesRequest) -> [u8; QUERY_HASH_BYTES] {
+    let mut input = list.filter.as_ref().map(|filter| filter.encode_to_vec()).unwrap_or_default();
     let search = pb::ListMessagesRequest { search: list.search.clone(), delivery: list.delivery, ..Default::default() };
     // The filter uses the same field numbers, so appending the raw bytes would be ambiguous. Append their hash.
-    let search = (search.encoded_len() > 0).then(|| sha256::hash(search.encode_to_vec()).to_vec());
-    let hash = sha256::hash([filter, search.unwrap_or_default()].concat());
+    if search.encoded_len() > 0 {
+        input.extend_from_slice(&sha256::hash(search.encode_to_vec()));
+    }
+    let hash = sha256::hash(input);
     std::array::from_fn(|index| hash[index])
 }
 
@@ -273,7 +284,7 @@ mod tests {
         let all = list("", "");
         let token = write_token(&all, PageCursor::from_parts(Phase::Rest, [7; 16]));
         let cut_off = &token[..token.len() - 2];
-        let of_another_form = URL_SAFE_NO_PAD.encode([&[3][..], &[7; 16], &binding(&all)].concat());
+        let of_another_form = URL_SAFE_NO_PAD.encode([&[3][..], &[7; 16], &query_hash(&all)].concat());
         for wrong in ["x", "not base64!", cut_off, &format!("{token}AA"), &of_another_form] {
             assert!(read_token(&all, wrong).is_err(), "{wrong}");
         }

@@ -1,6 +1,6 @@
 //! `OperatorService`. Each call reads its request, calls [`Operator`], and converts the result.
 //!
-//! To add a call, declare it in `proto/` and write it here. It needs the scope `operate`, unless `api/layers/auth.rs`
+//! To add a call, declare it in `proto/` and write it here. It needs the scope `operate`, unless `api/layers/access.rs`
 //! names another. Its rules and its entry in the audit log belong in [`crate::operator`].
 
 mod messages;
@@ -58,7 +58,7 @@ impl OperatorService for OperatorApi {
         let from = messages::read_token(&request, &request.page_token)?;
         let query = messages::read_query(&request)?;
         let page = self.operator().list_messages(&query, from, page_size).await?;
-        self.context.counted(pb::ListMessagesResponse {
+        self.context.reply_within_budget(pb::ListMessagesResponse {
             messages: page.messages.into_iter().map(messages::summary).collect(),
             next_page_token: page.next.map(|next| messages::write_token(&request, next)).unwrap_or_default(),
             searched_back_to: page.searched_back_to.map(to_proto::timestamp),
@@ -69,16 +69,19 @@ impl OperatorService for OperatorApi {
     }
 
     async fn get_message(&self, request: Request<pb::GetMessageRequest>) -> Reply<pb::GetMessageResponse> {
-        let (actor, request) = of_actor(request);
+        let (actor, request) = split_actor(request);
         let id = read_id(&request.message_id)?;
-        let (found, content) = match request.status_only {
-            true => (self.operator().message(id).await?, None),
-            false => self.operator().message_with_content(&actor, id).await?,
+        let (found, content) = if request.status_only {
+            (self.operator().message(id).await?, None)
+        } else {
+            self.operator().message_with_content(&actor, id).await?
         };
         let memory = content.as_ref().map(|content| content.memory.clone());
         let (request, mime) =
             content.map(|MessageContent { message, mime, .. }| (messages::original_request(message), mime)).unzip();
-        let (acceptance, now) = (self.operator().acceptance(&found).await?, self.context.store.outbox.clock().now());
+        let acceptance = self.operator().acceptance(&found).await?;
+        let now = self.context.store.outbox.clock().now();
+
         let answer = pb::GetMessageResponse {
             summary: self.operator().statuses.summary(&found, now, Disclosure::Full),
             idempotency_key: acceptance.idempotency_key.unwrap_or_default(),
@@ -95,45 +98,46 @@ impl OperatorService for OperatorApi {
     async fn retry_messages(&self, request: Request<pb::RetryMessagesRequest>) -> Reply<pb::RetryMessagesResponse> {
         let may_operate = may_operate(&request);
         let (actor, pb::RetryMessagesRequest { selection, dry_run, include_outcome_unknown, explain }) =
-            of_actor(request);
+            split_actor(request);
         let selection = messages::read_selection(selection)?;
         if !may_operate && !matches!(&selection, Selection::Ids(ids) if ids.len() == 1) {
             return Err(errors::scope_missing(ClientScope::Operate));
         }
         let request = BulkRequest { selection, dry_run, include_outcome_unknown, limit: None };
         let skipped = if explain { self.operator().not_retryable(&request).await? } else { Vec::new() };
-        let done = self.operator().retry(&actor, request).await?;
+        let result = self.operator().retry(&actor, request).await?;
         let skipped = skipped.into_iter().map(messages::skipped).collect();
-        Ok(Response::new(pb::RetryMessagesResponse { count: done.messages, skipped }))
+        Ok(Response::new(pb::RetryMessagesResponse { count: result.messages, skipped }))
     }
 
     async fn resend_message(&self, request: Request<pb::ResendMessageRequest>) -> Reply<pb::ResendMessageResponse> {
         let may_operate = may_operate(&request);
-        let (actor, request) = of_actor(request);
+        let (actor, request) = split_actor(request);
         let resent = self.operator().resend(&actor, resend::read_request(request, may_operate)?).await?;
         Ok(Response::new(resend::response(resent)))
     }
 
     async fn resend_messages(&self, request: Request<pb::ResendMessagesRequest>) -> Reply<pb::ResendMessagesResponse> {
-        let (actor, request) = of_actor(request);
+        let (actor, request) = split_actor(request);
         let page = self.operator().resend_matching(&actor, resend::read_bulk_request(&request)?).await?;
         Ok(Response::new(resend::bulk_response(&request, page)))
     }
 
     async fn cancel_messages(&self, request: Request<pb::CancelMessagesRequest>) -> Reply<pb::CancelMessagesResponse> {
-        let (actor, pb::CancelMessagesRequest { selection, dry_run }) = of_actor(request);
+        let (actor, pb::CancelMessagesRequest { selection, dry_run }) = split_actor(request);
         let selection = messages::read_selection(selection)?;
         let request = BulkRequest { selection, dry_run, include_outcome_unknown: false, limit: None };
-        let done = self.operator().cancel(&actor, request).await?;
+        let result = self.operator().cancel(&actor, request).await?;
         Ok(Response::new(pb::CancelMessagesResponse {
-            count: done.messages,
-            may_have_been_sent: done.may_have_been_sent,
+            count: result.messages,
+            may_have_been_sent: result.may_have_been_sent,
         }))
     }
 
     async fn erase_messages(&self, request: Request<pb::EraseMessagesRequest>) -> Reply<pb::EraseMessagesResponse> {
-        let (actor, request) = of_actor(request);
-        let (address, page_size) = (input::address("address", &request.address)?, read_page_size(request.page_size)?);
+        let (actor, request) = split_actor(request);
+        let address = input::address("address", &request.address)?;
+        let page_size = read_page_size(request.page_size)?;
         // A page token is valid for the same address only.
         let filter = Some(pb::MessageFilter { recipient: request.address, ..Default::default() });
         let list = pb::ListMessagesRequest { filter, ..Default::default() };
@@ -153,16 +157,17 @@ impl OperatorService for OperatorApi {
         request: Request<pb::ListFailedWebhooksRequest>,
     ) -> Reply<pb::ListFailedWebhooksResponse> {
         let request = request.into_inner();
-        let (client, page_size) = (webhooks::read_client(&request.client)?, read_page_size(request.page_size)?);
+        let client = webhooks::read_client(&request.client)?;
+        let page_size = read_page_size(request.page_size)?;
         let page = self.operator().failed_webhooks(client.as_ref(), &request.page_token, page_size).await?;
-        self.context.counted(pb::ListFailedWebhooksResponse {
+        self.context.reply_within_budget(pb::ListFailedWebhooksResponse {
             webhooks: page.entries.into_iter().map(webhooks::failed_webhook).collect(),
             next_page_token: page.next_token.unwrap_or_default(),
         })
     }
 
     async fn retry_webhooks(&self, request: Request<pb::RetryWebhooksRequest>) -> Reply<pb::RetryWebhooksResponse> {
-        let (actor, request) = of_actor(request);
+        let (actor, request) = split_actor(request);
         let (client, event) = webhooks::read_retry(&request)?;
         let count = self.operator().retry_webhooks(&actor, &client, event).await?;
         Ok(Response::new(pb::RetryWebhooksResponse { count: count.try_into().unwrap_or(i64::MAX) }))
@@ -173,16 +178,17 @@ impl OperatorService for OperatorApi {
         request: Request<pb::ListSuppressionsRequest>,
     ) -> Reply<pb::ListSuppressionsResponse> {
         let request = request.into_inner();
-        let (page_size, filter) = (read_page_size(request.page_size)?, suppressions::read_filter(request.filter)?);
+        let page_size = read_page_size(request.page_size)?;
+        let filter = suppressions::read_filter(request.filter)?;
         let page = self.operator().list_suppressions(&filter, &request.page_token, page_size).await?;
-        self.context.counted(pb::ListSuppressionsResponse {
+        self.context.reply_within_budget(pb::ListSuppressionsResponse {
             suppressions: page.entries.into_iter().map(suppressions::entry).collect(),
             next_page_token: page.next_token.unwrap_or_default(),
         })
     }
 
     async fn add_suppression(&self, request: Request<pb::AddSuppressionRequest>) -> Reply<pb::AddSuppressionResponse> {
-        let (actor, request) = of_actor(request);
+        let (actor, request) = split_actor(request);
         let address = input::address("address", &request.address)?;
         let reason = suppressions::read_reason("reason", request.reason)?.unwrap_or(SuppressionReason::Manual);
         let client = input::client("client", &request.client)?;
@@ -194,17 +200,17 @@ impl OperatorService for OperatorApi {
         &self,
         request: Request<pb::RemoveSuppressionRequest>,
     ) -> Reply<pb::RemoveSuppressionResponse> {
-        let (actor, request) = of_actor(request);
-        let done = self.operator().remove_suppression(&actor, suppressions::read_address_removal(request)?).await?;
-        let providers = done.providers.into_iter().map(suppressions::removal).collect();
-        Ok(Response::new(pb::RemoveSuppressionResponse { removed: done.count, providers }))
+        let (actor, request) = split_actor(request);
+        let result = self.operator().remove_suppression(&actor, suppressions::read_address_removal(request)?).await?;
+        let providers = result.providers.into_iter().map(suppressions::removal).collect();
+        Ok(Response::new(pb::RemoveSuppressionResponse { removed: result.count, providers }))
     }
 
     async fn remove_suppressions(
         &self,
         request: Request<pb::RemoveSuppressionsRequest>,
     ) -> Reply<pb::RemoveSuppressionsResponse> {
-        let (actor, request) = of_actor(request);
+        let (actor, request) = split_actor(request);
         let removal = suppressions::read_entry_removal(&request)?;
         let (removed, page) = self.operator().remove_suppressions(&actor, removal, &request.page_token).await?;
         Ok(Response::new(pb::RemoveSuppressionsResponse {
@@ -218,18 +224,17 @@ impl OperatorService for OperatorApi {
         &self,
         request: Request<pb::ImportSuppressionsRequest>,
     ) -> Reply<pb::ImportSuppressionsResponse> {
-        let (actor, request) = of_actor(request);
-        let done = self.operator().import_suppressions(&actor, suppressions::read_import(request)?).await?;
-        let Import { format, found, skipped, invalid, problems, entries: _ } = done.file;
-        let (added, format, import_id) = (done.added, format.into(), done.import_id);
+        let (actor, request) = split_actor(request);
+        let result = self.operator().import_suppressions(&actor, suppressions::read_import(request)?).await?;
+        let Import { format, found, skipped, invalid, problems, entries: _ } = result.file;
         Ok(Response::new(pb::ImportSuppressionsResponse {
             found,
-            added,
+            added: result.added,
             skipped,
             invalid,
             problems,
-            format,
-            import_id,
+            format: format.into(),
+            import_id: result.import_id,
         }))
     }
 
@@ -237,11 +242,13 @@ impl OperatorService for OperatorApi {
         &self,
         request: Request<pb::ExportSuppressionsRequest>,
     ) -> Reply<pb::ExportSuppressionsResponse> {
-        let (actor, request) = of_actor(request);
+        let (actor, request) = split_actor(request);
         let filter = suppressions::read_filter(request.filter)?;
         let (csv, next) = self.operator().export_suppressions(&actor, &filter, &request.page_token).await?;
-        self.context
-            .counted(pb::ExportSuppressionsResponse { csv: csv.into(), next_page_token: next.unwrap_or_default() })
+        self.context.reply_within_budget(pb::ExportSuppressionsResponse {
+            csv: csv.into(),
+            next_page_token: next.unwrap_or_default(),
+        })
     }
 
     async fn get_overview(&self, request: Request<pb::GetOverviewRequest>) -> Reply<pb::GetOverviewResponse> {
@@ -268,10 +275,9 @@ impl OperatorService for OperatorApi {
     async fn list_providers(&self, request: Request<pb::ListProvidersRequest>) -> Reply<pb::ListProvidersResponse> {
         let mut providers = self.operator().providers().await?;
         if request.extensions().get::<SeesNoAddresses>().is_some() {
-            providers
-                .iter_mut()
-                .flat_map(|provider| &mut provider.assessment.problem)
-                .for_each(|problem| problem.reply.clear());
+            for problem in providers.iter_mut().flat_map(|provider| &mut provider.assessment.problem) {
+                problem.reply.clear();
+            }
         }
         let chains = self.operator().chains(&providers).into_iter().map(providers::chain).collect();
         let providers = providers.into_iter().map(providers::provider).collect();
@@ -279,13 +285,13 @@ impl OperatorService for OperatorApi {
     }
 
     async fn test_provider(&self, request: Request<pb::TestProviderRequest>) -> Reply<pb::TestProviderResponse> {
-        let (actor, pb::TestProviderRequest { provider, from, to }) = of_actor(request);
+        let (actor, pb::TestProviderRequest { provider, from, to }) = split_actor(request);
         let tests = self.operator().test_providers(&actor, &provider, &from, &to).await?;
         Ok(Response::new(pb::TestProviderResponse { tests: tests.into_iter().map(providers::test).collect() }))
     }
 
     async fn test_alerts(&self, request: Request<pb::TestAlertsRequest>) -> Reply<pb::TestAlertsResponse> {
-        let (actor, _) = of_actor(request);
+        let (actor, _) = split_actor(request);
         let tests = self.operator().test_alerts(&actor).await?.into_iter().map(|test| pb::ChannelTest {
             channel: test.channel.as_str().to_owned(),
             failed: test.has_failed,
@@ -298,21 +304,21 @@ impl OperatorService for OperatorApi {
         &self,
         request: Request<pb::SetProviderModeRequest>,
     ) -> Reply<pb::SetProviderModeResponse> {
-        let (actor, request) = of_actor(request);
+        let (actor, request) = split_actor(request);
         let state = self.operator().set_provider_mode(&actor, &request.provider, parse_mode(request.mode)?).await?;
         Ok(Response::new(pb::SetProviderModeResponse { provider: Some(providers::provider(state)) }))
     }
 
     async fn list_lanes(&self, _: Request<pb::ListLanesRequest>) -> Reply<pb::ListLanesResponse> {
-        let seen = self.context.store.outbox.list_lanes().await?;
+        let lanes = self.context.store.outbox.list_lanes().await?;
         // If counting fails or times out, list the lanes anyway, so that an operator can still pause them.
         let backlog = timeout(LANE_COUNT_WAIT, self.operator().backlog.get()).await.ok().and_then(Result::ok);
-        let lanes = to_proto::lanes(seen, backlog.as_deref(), self.context.store.outbox.clock().now());
+        let lanes = to_proto::lanes(lanes, backlog.as_deref(), self.context.store.outbox.clock().now());
         Ok(Response::new(pb::ListLanesResponse { lanes }))
     }
 
     async fn set_lane_mode(&self, request: Request<pb::SetLaneModeRequest>) -> Reply<pb::SetLaneModeResponse> {
-        let (actor, pb::SetLaneModeRequest { chain, priority, client, paused }) = of_actor(request);
+        let (actor, pb::SetLaneModeRequest { chain, priority, client, paused }) = split_actor(request);
         let (priority, client) = from_proto::lane(priority, &client)?;
         let mode = if paused { LaneMode::Paused } else { LaneMode::Open };
         self.operator().set_lane_mode(&actor, LaneName { chain, priority, client }, mode).await?;
@@ -322,7 +328,7 @@ impl OperatorService for OperatorApi {
 
 /// Splits a request into the actor for the audit log and the message. Without `[clients]`, callers name themselves; an
 /// invalid name is recorded as `default`.
-fn of_actor<T>(request: Request<T>) -> (Actor, T) {
+fn split_actor<T>(request: Request<T>) -> (Actor, T) {
     let client = client_id(request.metadata().as_ref()).unwrap_or_else(|_| ClientId::new(DEFAULT_CLIENT));
     (Actor { client, source: AuditSource::Grpc }, request.into_inner())
 }
@@ -349,11 +355,11 @@ mod tests {
 
     #[test]
     fn unknown_modes_are_refused() {
-        for word in [pb::ProviderMode::On, pb::ProviderMode::Off, pb::ProviderMode::Drain] {
-            assert_eq!(parse_mode(word.into()).map(to_proto::mode).ok(), Some(word));
+        for mode in [pb::ProviderMode::On, pb::ProviderMode::Off, pb::ProviderMode::Drain] {
+            assert_eq!(parse_mode(mode.into()).map(to_proto::mode).ok(), Some(mode));
         }
-        for nonsense in [0, 4, -1] {
-            assert!(parse_mode(nonsense).is_err(), "{nonsense}");
+        for invalid in [0, 4, -1] {
+            assert!(parse_mode(invalid).is_err(), "{invalid}");
         }
     }
 }

@@ -19,15 +19,18 @@ pub(super) fn read_hours(hours: u32) -> Result<u32, Status> {
 }
 
 pub(super) fn deliveries(deliveries: &Deliveries) -> pb::DeliveryOverview {
-    let count = |figure: DeliveryFigure| pb::DeliveryCount {
+    pb::DeliveryOverview {
+        since: Some(to_proto::timestamp(deliveries.statistics.counted_since)),
+        counts: deliveries.figures.map(delivery_count).into(),
+        events_are_set_up: deliveries.events_are_set_up,
+    }
+}
+
+fn delivery_count(figure: DeliveryFigure) -> pb::DeliveryCount {
+    pb::DeliveryCount {
         kind: to_proto::delivery_kind(figure.kind).into(),
         count: figure.count,
         recipients: figure.recipients,
-    };
-    pb::DeliveryOverview {
-        since: Some(to_proto::timestamp(deliveries.statistics.counted_since)),
-        counts: deliveries.figures.map(count).into(),
-        events_are_set_up: deliveries.events_are_set_up,
     }
 }
 

@@ -37,7 +37,11 @@ pub(super) fn provider(summary: ProviderSummary) -> pb::Provider {
 }
 
 pub(super) fn demotions(provider: &str, demotions: &[Demotion]) -> Vec<pb::ProviderDemotion> {
-    let convert = |demotion: &Demotion| pb::ProviderDemotion {
+    demotions.iter().map(|each| demotion(provider, each)).collect()
+}
+
+fn demotion(provider: &str, demotion: &Demotion) -> pb::ProviderDemotion {
+    pb::ProviderDemotion {
         provider: provider.to_owned(),
         scope: demotion.scope.to_string(),
         recipient_domain: demotion.scope.recipient_domain.clone().unwrap_or_default(),
@@ -50,8 +54,7 @@ pub(super) fn demotions(provider: &str, demotions: &[Demotion]) -> Vec<pb::Provi
         hit_since: Some(to_proto::timestamp(demotion.since)),
         demoted_at: Some(to_proto::timestamp(demotion.demoted_at)),
         next_trial_at: Some(to_proto::timestamp(demotion.next_trial_at)),
-    };
-    demotions.iter().map(convert).collect()
+    }
 }
 
 pub(super) fn chain(chain: ChainCondition) -> pb::ProviderChain {
@@ -64,17 +67,18 @@ pub(super) fn chain(chain: ChainCondition) -> pb::ProviderChain {
 }
 
 pub(super) fn test(test: ProviderTest) -> pb::ProviderTest {
-    let step = |CheckStep { name, result, detail }| {
-        let result = match result {
-            StepResult::Passed => pb::TestStepResult::Passed,
-            StepResult::Failed => pb::TestStepResult::Failed,
-            StepResult::Inconclusive => pb::TestStepResult::Inconclusive,
-        };
-        pb::TestStep { name, result: result.into(), detail }
-    };
     pb::ProviderTest {
         failed: test.has_failed(),
         provider: test.provider,
-        steps: test.steps.into_iter().map(step).collect(),
+        steps: test.steps.into_iter().map(test_step).collect(),
     }
+}
+
+fn test_step(CheckStep { name, result, detail }: CheckStep) -> pb::TestStep {
+    let result = match result {
+        StepResult::Passed => pb::TestStepResult::Passed,
+        StepResult::Failed => pb::TestStepResult::Failed,
+        StepResult::Inconclusive => pb::TestStepResult::Inconclusive,
+    };
+    pb::TestStep { name, result: result.into(), detail }
 }

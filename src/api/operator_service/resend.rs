@@ -15,7 +15,7 @@ pub(super) fn read_request(request: pb::ResendMessageRequest, may_operate: bool)
     let pb::ResendMessageRequest { message_id, to, idempotency_key, remove_suppression, dry_run, not_through } =
         request;
     let id = read_id(&message_id)?;
-    let to = (!to.is_empty()).then(|| input::address("to", &to)).transpose()?;
+    let to = if to.is_empty() { None } else { Some(input::address("to", &to)?) };
     let not_through = read_provider(&not_through);
     Ok(ResendRequest { id, to, not_through, idempotency_key, remove_suppression, dry_run, may_operate })
 }
@@ -24,7 +24,7 @@ pub(super) fn read_bulk_request(request: &pb::ResendMessagesRequest) -> Result<B
     if request.filter.as_ref().is_none_or(|filter| *filter == pb::MessageFilter::default()) {
         return Err(errors::invalid_field("filter", "has no condition"));
     }
-    let list = list_of(request);
+    let list = list_request(request);
     Ok(BulkResendRequest {
         filter: messages::read_query(&list)?.filter,
         not_through: read_provider(&request.not_through),
@@ -44,12 +44,12 @@ pub(super) fn bulk_response(request: &pb::ResendMessagesRequest, page: BulkResen
         sensitive: counts.sensitive,
         other_skipped: counts.other,
         warnings,
-        next_page_token: next.map(|next| messages::write_token(&list_of(request), next)).unwrap_or_default(),
+        next_page_token: next.map(|next| messages::write_token(&list_request(request), next)).unwrap_or_default(),
     }
 }
 
 /// Builds the `ListMessages` request with the same filter. Page tokens are bound to it.
-fn list_of(request: &pb::ResendMessagesRequest) -> pb::ListMessagesRequest {
+fn list_request(request: &pb::ResendMessagesRequest) -> pb::ListMessagesRequest {
     pb::ListMessagesRequest { filter: request.filter.clone(), ..Default::default() }
 }
 
@@ -60,14 +60,17 @@ fn read_provider(name: &str) -> Option<ProviderName> {
 pub(super) fn response(
     ResendResult { copy, is_duplicate, plan, suppressions, .. }: ResendResult,
 ) -> pb::ResendMessageResponse {
-    let texts = |addresses: &[EmailAddress]| addresses.iter().map(|address| address.as_str().to_owned()).collect();
     pb::ResendMessageResponse {
         message_id: copy.map(|id| id.to_string()).unwrap_or_default(),
         deduplicated: is_duplicate,
-        recipients: texts(&plan.recipients),
-        not_reached: texts(&plan.not_reached),
+        recipients: address_strings(&plan.recipients),
+        not_reached: address_strings(&plan.not_reached),
         suppressions: suppressions.into_iter().map(suppressions::entry).collect(),
         first_canceled: plan.cancels_first,
         warnings: plan.warnings,
     }
+}
+
+fn address_strings(addresses: &[EmailAddress]) -> Vec<String> {
+    addresses.iter().map(|address| address.as_str().to_owned()).collect()
 }

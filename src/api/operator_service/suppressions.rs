@@ -1,5 +1,7 @@
 //! Reads the requests about the suppression list, and converts its entries.
 
+use prost_types::Timestamp;
+use time::OffsetDateTime;
 use tonic::Status;
 
 use crate::{
@@ -16,18 +18,19 @@ use crate::{
 pub(super) fn read_filter(filter: Option<pb::SuppressionFilter>) -> Result<SuppressionFilter, Status> {
     let filter = filter.unwrap_or_default();
     let text = input::suppression_filter(&filter.address, &filter.domain, &filter.client)?;
-    let time = |field: &str, time| {
-        from_proto::time(field, time).map_err(|violation| errors::invalid_field(field, violation.description))
-    };
     Ok(SuppressionFilter {
         reason: read_reason("filter.reason", filter.reason)?,
-        since: time("filter.created_after", filter.created_after)?,
-        before: time("filter.created_before", filter.created_before)?,
-        added_since: time("filter.added_after", filter.added_after)?,
-        added_before: time("filter.added_before", filter.added_before)?,
+        since: read_time("filter.created_after", filter.created_after)?,
+        before: read_time("filter.created_before", filter.created_before)?,
+        added_since: read_time("filter.added_after", filter.added_after)?,
+        added_before: read_time("filter.added_before", filter.added_before)?,
         import_id: input::import_id("filter.import_id", &filter.import_id)?,
         ..text
     })
+}
+
+fn read_time(field: &str, time: Option<Timestamp>) -> Result<Option<OffsetDateTime>, Status> {
+    from_proto::time(field, time).map_err(|violation| errors::invalid_field(field, violation.description))
 }
 
 pub(super) fn read_address_removal(request: pb::RemoveSuppressionRequest) -> Result<AddressRemoval, Status> {
@@ -43,10 +46,11 @@ pub(super) fn read_entry_removal(request: &pb::RemoveSuppressionsRequest) -> Res
     let mut filter = read_filter(request.filter.clone())?;
     if !request.addresses.is_empty() {
         check_count("addresses", request.addresses.len())?;
-        let key = |(index, text): (usize, &String)| {
-            input::address(&format!("addresses[{index}]"), text).map(|address| address.key())
-        };
-        filter.addresses = Some(request.addresses.iter().enumerate().map(key).collect::<Result<_, _>>()?);
+        let mut keys = Vec::new();
+        for (index, text) in request.addresses.iter().enumerate() {
+            keys.push(input::address(&format!("addresses[{index}]"), text)?.key());
+        }
+        filter.addresses = Some(keys);
     }
     Ok(EntryRemoval { filter, only_for_all_clients: request.only_for_all_clients, dry_run: request.dry_run })
 }
@@ -58,7 +62,8 @@ pub(super) fn read_import(request: pb::ImportSuppressionsRequest) -> Result<Impo
         Ok(pb::DateOrder::MonthFirst) => Some(DateOrder::MonthFirst),
         Err(_) => return Err(errors::invalid_field("date_order", format!("has no value {}", request.date_order))),
     };
-    let (client, reason) = (input::client("client", &request.client)?, read_reason("reason", request.reason)?);
+    let client = input::client("client", &request.client)?;
+    let reason = read_reason("reason", request.reason)?;
     let pb::ImportSuppressionsRequest { csv, import_id, skip_invalid, dry_run, .. } = request;
     Ok(ImportRequest { csv, options: ImportOptions { client, reason, date_order }, import_id, skip_invalid, dry_run })
 }

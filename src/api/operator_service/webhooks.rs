@@ -13,9 +13,13 @@ use crate::{
 
 pub(super) fn read_retry(request: &pb::RetryWebhooksRequest) -> Result<(ClientId, Option<EventId>), Status> {
     let client = read_client(&request.client)?.ok_or_else(|| errors::invalid_field("client", "is missing"))?;
-    let invalid = || errors::invalid_field("event_id", "is not an event ID: \"evt_\" and 48 hexadecimal digits");
-    let event = (!request.event_id.is_empty()).then(|| EventId::parse(&request.event_id).ok_or_else(invalid));
-    Ok((client, event.transpose()?))
+    if request.event_id.is_empty() {
+        return Ok((client, None));
+    }
+    let Some(event) = EventId::parse(&request.event_id) else {
+        return Err(errors::invalid_field("event_id", "is not an event ID: \"evt_\" and 48 hexadecimal digits"));
+    };
+    Ok((client, Some(event)))
 }
 
 /// Reads an optional client name. The filters have their own reader, because the released error texts differ.

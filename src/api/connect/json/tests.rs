@@ -150,7 +150,7 @@ fn any_json() -> impl Strategy<Value = Value> {
 }
 
 #[test]
-fn by_machine_an_email_is_read_as_by_sql_alone_and_in_a_batch() {
+fn generated_emails_are_read_as_by_sql_alone_and_in_a_batch() {
     generated::check(1_000, any_json(), |json| {
         let by_sql = json_request::read(json.to_string().as_bytes(), None).map_err(|error| {
             let violations = Violations::from(error);
@@ -164,7 +164,7 @@ fn by_machine_an_email_is_read_as_by_sql_alone_and_in_a_batch() {
 }
 
 #[test]
-fn by_machine_any_other_request_is_protobuf_or_a_violation() {
+fn other_generated_requests_become_protobuf_or_a_violation() {
     generated::check(1_000, (prop::sample::select(vec![LIST, RETRY, IMPORT]), any_json()), |(name, json)| {
         match read(name, json.to_string()) {
             Ok(encoded) => prop_assert!(DynamicMessage::decode(descriptors::message(name).unwrap(), &*encoded).is_ok()),
