@@ -22,14 +22,14 @@ use crate::{
 };
 
 /// How many times to try the insert if the message that owns a key is removed between two statements.
-const TRIES: u32 = 3;
+const MAX_TRIES: u32 = 3;
 
 /// Options for messages that were accepted at any time and are stored without a lease.
 const ANY_TIME: InsertOptions =
-    InsertOptions { lease: Duration::ZERO, slack: Duration::from_secs(100 * 366 * 24 * 60 * 60) };
+    InsertOptions { lease: Duration::ZERO, max_clock_skew: Duration::from_secs(100 * 366 * 24 * 60 * 60) };
 
 /// How far the time in an id may be from the database's clock before the local clock counts as wrong.
-const SLACK: Duration = Duration::from_secs(15 * 60);
+const MAX_CLOCK_SKEW: Duration = Duration::from_secs(15 * 60);
 
 #[derive(Clone, Copy)]
 pub(crate) struct NewRow<'a> {
@@ -45,7 +45,7 @@ struct InsertOptions {
     /// How long the lease of a message with a `claim` lasts.
     lease: Duration,
     /// How far the time in an id may be from the database's clock.
-    slack: Duration,
+    max_clock_skew: Duration,
 }
 
 pub(crate) type StoredMessages = HashMap<Uuid, StoredRow>;
@@ -77,30 +77,40 @@ impl Outbox {
         if messages.is_empty() {
             return Ok(Vec::new());
         }
-        let pack = |new: &NewMessage| self.pack(new.message.id, content::encode_message(&new.message));
-        let contents = try_join_all(messages.iter().map(pack)).await?;
+        let packing = messages.iter().map(|new| self.pack(new.message.id, content::encode_message(&new.message)));
+        let contents = try_join_all(packing).await?;
         let lanes = self.lanes.ids(&self.database.general, messages).await?;
-        let row = |i: usize| NewRow { new: &messages[i], content: &contents[i], lane: lanes[i], claim: None };
-        let mut answers: Vec<Option<AcceptResult>> = vec![None; messages.len()];
-        for _ in 0..TRIES {
-            let open: Vec<usize> = (0..messages.len()).filter(|&i| answers[i].is_none()).collect();
-            let rows: Vec<NewRow<'_>> = open.iter().map(|&i| row(i)).collect();
-            let fresh = self.database.frequent.with_retries("accept", || self.insert(&rows, ANY_TIME)).await?;
-            let (won, lost): (Vec<_>, Vec<_>) =
-                open.into_iter().partition(|&i| fresh.contains_key(&messages[i].message.id.as_uuid()));
-            for i in won {
-                answers[i] = Some(AcceptResult::New);
+
+        let mut results: Vec<Option<AcceptResult>> = vec![None; messages.len()];
+        for _ in 0..MAX_TRIES {
+            let unresolved: Vec<usize> = (0..messages.len()).filter(|&i| results[i].is_none()).collect();
+            let rows: Vec<NewRow<'_>> = unresolved
+                .iter()
+                .map(|&i| NewRow { new: &messages[i], content: &contents[i], lane: lanes[i], claim: None })
+                .collect();
+            let stored = self.database.frequent.with_retries("accept", || self.insert(&rows, ANY_TIME)).await?;
+
+            let mut conflicts = Vec::new();
+            for i in unresolved {
+                if stored.contains_key(&messages[i].message.id.as_uuid()) {
+                    results[i] = Some(AcceptResult::New);
+                } else {
+                    conflicts.push(i);
+                }
             }
-            if lost.is_empty() {
+            if conflicts.is_empty() {
                 break;
             }
-            let keyed: Vec<&NewMessage> = lost.iter().map(|&i| &messages[i]).collect();
-            for (i, answer) in lost.into_iter().zip(self.resolve_duplicates(&keyed).await?) {
-                answers[i] = answer;
+
+            let with_used_keys: Vec<&NewMessage> = conflicts.iter().map(|&i| &messages[i]).collect();
+            let resolved = self.resolve_duplicates(&with_used_keys).await?;
+            for (i, result) in conflicts.into_iter().zip(resolved) {
+                results[i] = result;
             }
         }
-        let answers: Option<Vec<_>> = answers.into_iter().collect();
-        answers.ok_or_else(|| {
+
+        let results: Option<Vec<_>> = results.into_iter().collect();
+        results.ok_or_else(|| {
             StoreError::Unavailable("an idempotency key changed while it was being checked; try again".into())
         })
     }
@@ -116,7 +126,8 @@ impl Outbox {
     /// Stores the messages whose idempotency keys are unused, and returns their ids. Skips messages whose id has a time
     /// far from the database's clock. One statement; a retry stores nothing twice.
     pub(crate) async fn store(&self, rows: &[NewRow<'_>], lease: Duration) -> Result<StoredMessages, CommitError> {
-        let stored = measured("accept", self.insert(rows, InsertOptions { lease, slack: SLACK })).await;
+        let stored =
+            measured("accept", self.insert(rows, InsertOptions { lease, max_clock_skew: MAX_CLOCK_SKEW })).await;
         self.write_health.record(stored.is_ok());
         stored.map_err(|error| CommitError {
             may_be_stored: is_lost_connection(&error),
@@ -138,12 +149,14 @@ impl Outbox {
     }
 
     /// Inserts the messages whose keys are unused, and returns their ids. One statement; a retry stores nothing twice.
-    async fn insert(&self, rows: &[NewRow<'_>], terms: InsertOptions) -> sqlx::Result<StoredMessages> {
+    async fn insert(&self, rows: &[NewRow<'_>], options: InsertOptions) -> sqlx::Result<StoredMessages> {
         let stored = match rows {
-            [row] if row.new.idempotency.is_none() && !row.new.message.sensitive => self.insert_one(row, terms).await?,
+            [row] if row.new.idempotency.is_none() && !row.new.message.sensitive => {
+                self.insert_one(row, options).await?
+            }
             _ => {
                 let database = self.database.frequent.for_bytes(rows.iter().map(|row| row.content.bytes.len()).sum());
-                insert_many(&database, rows, terms).await?
+                insert_many(&database, rows, options).await?
             }
         };
         self.count_accepted(rows, &stored);
@@ -160,13 +173,13 @@ impl Outbox {
 
 /// Like [`Outbox::store`], within a transaction and for messages without a claim.
 pub(super) async fn insert_unclaimed(tx: &mut Tx, rows: &[NewRow<'_>]) -> sqlx::Result<StoredMessages> {
-    insert_many(tx, rows, InsertOptions { lease: Duration::ZERO, slack: SLACK }).await
+    insert_many(tx, rows, InsertOptions { lease: Duration::ZERO, max_clock_skew: MAX_CLOCK_SKEW }).await
 }
 
 async fn insert_many<'e>(
     database: impl PgExecutor<'e>,
     rows: &[NewRow<'_>],
-    terms: InsertOptions,
+    options: InsertOptions,
 ) -> sqlx::Result<StoredMessages> {
     let mut columns = MessageColumns::default();
     for row in rows {
@@ -198,8 +211,8 @@ async fn insert_many<'e>(
         &columns.content_version,
         &columns.token as _,
         &columns.provider as _,
-        interval(terms.lease),
-        interval(terms.slack),
+        interval(options.lease),
+        interval(options.max_clock_skew),
         &columns.sensitive_ids,
         &columns.size_bytes,
         &columns.key_expires_at as _,
@@ -252,8 +265,8 @@ impl<'a> MessageColumns<'a> {
         self.priority.push(message.priority.as_str());
         self.unknown_outcome.push(unknown_outcome_word(message.unknown_outcome));
         self.sender.push(message.email.from.address.as_str());
-        self.recipients.push(lines(message.email.recipients().map(|(_, mailbox)| mailbox.address.as_str())));
-        self.tags.push(lines(message.email.tags.iter().map(String::as_str)));
+        self.recipients.push(join_lines(message.email.recipients().map(|(_, mailbox)| mailbox.address.as_str())));
+        self.tags.push(join_lines(message.email.tags.iter().map(String::as_str)));
         self.document_type.push(message.email.document_type.as_deref());
         self.correlation_id.push(&message.correlation_id);
         self.traceparent.push(&message.trace.traceparent);
@@ -272,20 +285,22 @@ impl<'a> MessageColumns<'a> {
         self.give_up_at.push(new.give_up_at);
         self.token.push(row.claim.map(|(token, _)| token));
         self.provider.push(row.claim.map(|(_, provider)| provider.as_str()));
-        self.sensitive_ids.extend(message.sensitive.then(|| message.id.as_uuid()));
+        if message.sensitive {
+            self.sensitive_ids.push(message.id.as_uuid());
+        }
     }
 }
 
 /// Joins a list into one text, one item per line: Postgres has no arrays of arrays of different lengths. Neither
 /// addresses nor tags contain control characters.
-pub(super) fn lines<'a>(list: impl Iterator<Item = &'a str>) -> String {
+pub(super) fn join_lines<'a>(list: impl Iterator<Item = &'a str>) -> String {
     list.collect::<Vec<_>>().join("\n")
 }
 
 impl Outbox {
     /// Inserts one message that has no idempotency key and is not sensitive, with a simpler statement. Returns its id
     /// if it was stored. A retry stores nothing twice.
-    async fn insert_one(&self, row: &NewRow<'_>, terms: InsertOptions) -> sqlx::Result<StoredMessages> {
+    async fn insert_one(&self, row: &NewRow<'_>, options: InsertOptions) -> sqlx::Result<StoredMessages> {
         let new = row.new;
         let message = &*new.message;
         let email = &message.email;
@@ -300,8 +315,8 @@ impl Outbox {
             message.priority.as_str(),
             unknown_outcome_word(message.unknown_outcome),
             email.from.address.as_str(),
-            lines(email.recipients().map(|(_, mailbox)| mailbox.address.as_str())),
-            lines(email.tags.iter().map(String::as_str)),
+            join_lines(email.recipients().map(|(_, mailbox)| mailbox.address.as_str())),
+            join_lines(email.tags.iter().map(String::as_str)),
             email.document_type.as_deref(),
             &message.correlation_id,
             &message.trace.traceparent,
@@ -313,8 +328,8 @@ impl Outbox {
             row.content.version,
             token,
             provider,
-            interval(terms.lease),
-            interval(terms.slack),
+            interval(options.lease),
+            interval(options.max_clock_skew),
             new.give_up_at,
             row.content.size_bytes as i64
         )

@@ -1,12 +1,11 @@
--- Stores messages, each only if its idempotency key is new; returns the ids of those, and for claimed ones which
--- recipients are suppressed.
+-- Stores each message whose idempotency key is unused. Returns their ids and, for claimed messages, which recipients
+-- are suppressed.
 --
--- The keys are inserted first, and sorted: two concurrent calls wait for each other's keys in the same order. A row
--- that exists already comes from the same call, retried after its answer was lost, or from a request by SQL that was
--- read again: nothing is stored twice.
+-- The keys are inserted first and in sorted order, so that concurrent calls cannot deadlock. Nothing is stored twice: a
+-- row already exists if the call is retried after a lost reply, or if a request by SQL is read again.
 --
--- A message with a token is stored already claimed, by the process that accepts it. A message whose `accepted_at` is too far
--- from now is not stored: a wrong clock made it, and it would belong to a wrong day.
+-- A message with a token is stored already claimed by the accepting process. A message is skipped if its `accepted_at`
+-- is too far from the current time: the clock of its process is wrong, and it would go to the wrong day's partition.
 --
 --  $1 … $21   the messages
 --  $22, $23   for claimed messages, the token and the provider to try first
@@ -17,7 +16,7 @@
 --  $28, $29   when each key expires, and its fingerprint without a sensitive body
 with input as materialized (
     select
-        nth, id, client, accepted_at, chain,
+        ordinal, id, client, accepted_at, chain,
         priority::priority as priority,
         unknown_outcome::unknown_outcome as unknown_outcome,
         sender,
@@ -33,7 +32,7 @@ with input as materialized (
     ) with ordinality as input (
         id, client, accepted_at, chain, priority, unknown_outcome, sender, recipients, tags, document_type,
         correlation_id, traceparent, tracestate, key, fingerprint, lane, send_at, expire_at, give_up_at,
-        content_version, token, provider, key_expires_at, redacted_fingerprint, nth
+        content_version, token, provider, key_expires_at, redacted_fingerprint, ordinal
     )
     where accepted_at between now() - $25::interval and now() + $25::interval
 ),
@@ -63,10 +62,10 @@ stored as (
         input.id, input.client, input.accepted_at, input.chain, input.priority, input.unknown_outcome, input.sender,
         input.recipients, input.tags, input.document_type, input.correlation_id, input.traceparent, input.tracestate,
         input.key,
-        ($27::bigint[])[input.nth],
+        ($27::bigint[])[input.ordinal],
         input.content_version,
-        -- Taken from the array at the end, so that no content is copied between the steps.
-        ($16::bytea[])[input.nth]
+        -- Read from the array only here, so that the content is not copied between the steps.
+        ($16::bytea[])[input.ordinal]
     from input
     join to_store on to_store.id = input.id
     on conflict do nothing

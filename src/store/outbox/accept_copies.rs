@@ -75,11 +75,11 @@ impl Outbox {
         copies: &[NewCopy],
         rows: &[NewRow<'_>],
     ) -> sqlx::Result<(StoredMessages, Conflicts)> {
-        let firsts: Vec<MessageId> = copies.iter().map(|copy| copy.first).collect();
+        let first_ids: Vec<MessageId> = copies.iter().map(|copy| copy.first).collect();
         let database = self.database.general.for_bytes(rows.iter().map(|row| row.content.row_bytes()).sum());
         let lock = format!("select pg_advisory_xact_lock({COPIES});");
         let mut tx = database.begin(&lock).await?;
-        let links = copy_links::read(&mut tx, &firsts).await?;
+        let links = copy_links::read(&mut tx, &first_ids).await?;
 
         let (mut allowed, mut conflicts) = (Vec::new(), Conflicts::new());
         for (copy, row) in copies.iter().zip(rows) {

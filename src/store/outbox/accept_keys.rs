@@ -19,25 +19,31 @@ impl Outbox {
     /// it has expired or its message has been removed. One statement, and a second one to delete expired keys.
     pub(crate) async fn resolve_duplicates(
         &self,
-        lost: &[&NewMessage],
+        messages: &[&NewMessage],
     ) -> Result<Vec<Option<AcceptResult>>, StoreError> {
-        let owners = self.key_owners(lost.iter().filter_map(|new| client_and_key(new))).await?;
-        let (mut answers, mut expired) = (Vec::new(), Vec::new());
-        for new in lost {
-            answers.push(match client_and_key(new).and_then(|key| owners.get(&key)) {
+        let owners = self.key_owners(messages.iter().filter_map(|new| client_and_key(new))).await?;
+        let (mut results, mut expired) = (Vec::new(), Vec::new());
+        for new in messages {
+            let owner = client_and_key(new).and_then(|key| owners.get(&key));
+            let (Some(owner), Some(key)) = (owner, &new.idempotency) else {
+                results.push(None);
+                continue;
+            };
+
+            if owner.id == new.message.id {
                 // This same call stored the message, and was retried because the reply was lost.
-                Some(owner) if owner.id == new.message.id => Some(AcceptResult::New),
-                Some(owner) if owner.is_key_expired => {
-                    expired.push(owner.id.as_uuid());
-                    None
-                }
-                owner => owner.zip(new.idempotency.as_ref()).map(|(owner, key)| owner.answer(key)),
-            });
+                results.push(Some(AcceptResult::New));
+            } else if owner.is_key_expired {
+                expired.push(owner.id.as_uuid());
+                results.push(None);
+            } else {
+                results.push(Some(owner.result_for(key)));
+            }
         }
         if !expired.is_empty() {
             self.delete_keys_of(&expired).await?;
         }
-        Ok(answers)
+        Ok(results)
     }
 
     /// Looks up idempotency keys and returns a result for each, in input order; `None` if a key is unused or has
@@ -51,7 +57,13 @@ impl Outbox {
         let distinct: HashSet<&str> = keys.iter().map(|key| key.key.as_str()).collect();
         let mut owners = self.key_owners(distinct.into_iter().map(|key| (client, key))).await?;
         owners.retain(|_, owner| !owner.is_key_expired);
-        Ok(keys.iter().map(|key| Some(owners.get(&(client, key.key.as_str()))?.answer(key))).collect())
+
+        let mut results = Vec::with_capacity(keys.len());
+        for key in keys {
+            let owner = owners.get(&(client, key.key.as_str()));
+            results.push(owner.map(|owner| owner.result_for(key)));
+        }
+        Ok(results)
     }
 
     async fn key_owners<'a>(
@@ -98,7 +110,7 @@ struct KeyOwner {
 
 impl KeyOwner {
     /// Decides whether a request with this message's key is a duplicate or reuses the key.
-    fn answer(&self, key: &IdempotencyKey) -> AcceptResult {
+    fn result_for(&self, key: &IdempotencyKey) -> AcceptResult {
         // A sensitive email that an older version accepted is left with an empty fingerprint.
         let is_same_without_body = key
             .redacted_fingerprint

@@ -1,14 +1,13 @@
--- Stores one message without an idempotency key; returns its id. It does the same as `accept.sql`, which takes any
--- number, in less time.
+-- Stores one message without an idempotency key, and returns its id. It is a faster special case of `accept.sql`.
 --
 --  $1 … $17   the message
 --  $18        the version of the content
 --  $19, $20   if it is claimed, the token and the provider to try first
 --  $21        the length of the lease
 --  $22        how far `accepted_at` may be from now
---  $23        when its longest wait ends
+--  $23        when it reaches `retry.longest_wait`
 --  $24        the size of the content before it was packed
-with timely as materialized (
+with within_clock_skew as materialized (
     select $1::uuid as id
     where $3::timestamptz between now() - $22::interval and now() + $22::interval
 ),
@@ -26,7 +25,7 @@ stored as (
         string_to_array($9::text, E'\n'),
         $10::text, $11::text, $12::text, $13::text,
         $24::bigint, $18::smallint, $14::bytea
-    from timely
+    from within_clock_skew
     on conflict do nothing
     returning id, size_bytes
 ),
@@ -59,4 +58,4 @@ select
         when $19::bigint is not null
             then array(select reason from suppression_reasons($2::text, string_to_array($8::text, E'\n')))
     end as suppression_reasons
-from timely
+from within_clock_skew

@@ -43,7 +43,8 @@ impl Outbox {
             )
             .fetch_all(&self.database.general)
         };
-        self.database.general.with_retries("query", statement).await?.into_iter().map(read_id).collect()
+        let known = self.database.general.with_retries("query", statement).await?;
+        known.into_iter().map(read_id).collect()
     }
 
     /// Stores pairs of an alias and the id of its message. At most one statement, which is idempotent.

@@ -1,25 +1,25 @@
--- Replaces the older rows of the tally by their sums, the new balance. Returns how many rows it replaced, without those of
--- the last balance.
+-- Replaces the older rows of the tally with their sums, which become the opening balance. Returns how many rows it
+-- replaced, not counting those of the previous balance.
 --
--- The balance says where reading has to begin: at the first row that is left, or that a running transaction may still
--- add. A row that is newer than every transaction of this server comes from another server, from which the database was
--- copied; it is replaced like any other.
+-- The balance's `xact` tells readers where to start: at the first row that remains, or that a running transaction may
+-- still add. A row that is newer than every transaction of this server was copied from another server with the
+-- database. It is replaced like any other.
 --
---  $1  the most rows
+--  $1  the maximum number of rows
 with bounds as materialized (
     select
         tally_from() as first,
-        pg_snapshot_xmin(pg_current_snapshot()) as under_way,
-        pg_snapshot_xmax(pg_current_snapshot()) as unborn
+        pg_snapshot_xmin(pg_current_snapshot()) as oldest_running,
+        pg_snapshot_xmax(pg_current_snapshot()) as first_unassigned
 ),
 opening as materialized (
-    select tally.ctid as place, tally.day, tally.status, tally.n, tally.xact
+    select tally.ctid as row_address, tally.day, tally.status, tally.n, tally.xact
     from bounds
     join tally on tally.xact >= bounds.first
     where tally.is_opening
 ),
 changes as materialized (
-    select tally.ctid as place, tally.day, tally.status, tally.n, tally.xact
+    select tally.ctid as row_address, tally.day, tally.status, tally.n, tally.xact
     from bounds
     join tally on tally.xact >= bounds.first
     where not tally.is_opening
@@ -27,25 +27,25 @@ changes as materialized (
     limit $1
 ),
 replaced as materialized (
-    select place, day, status, n, xact
+    select row_address, day, status, n, xact
     from opening
     union all
-    select place, day, status, n, xact
+    select row_address, day, status, n, xact
     from changes
 ),
 deleted as (
     delete from tally
     using replaced
-    where tally.ctid = replaced.place
+    where tally.ctid = replaced.row_address
 ),
 -- The rows that are left are at least as new as the last one that was replaced.
 next_start as materialized (
-    select least(bounds.under_way, last_replaced.xact) as xact
+    select least(bounds.oldest_running, last_replaced.xact) as xact
     from bounds
     left join lateral (
         select replaced.xact
         from replaced
-        where replaced.xact < bounds.unborn
+        where replaced.xact < bounds.first_unassigned
         order by replaced.xact desc
         limit 1
     ) as last_replaced on true

@@ -15,6 +15,7 @@ use crate::{
 pub(crate) struct NewCopy {
     /// The copy itself. It must have an idempotency key, because the link refers to it by that key.
     pub new: NewMessage,
+    /// The first message: the one that is copied.
     pub first: MessageId,
     /// The recipients of the first message that this copy goes to.
     pub recipients: Vec<RecipientIndex>,
@@ -49,12 +50,12 @@ pub(crate) struct CopyLinks(HashMap<Uuid, Vec<CopyLink>>);
 impl CopyLinks {
     /// Finds a copy of `first` that prevents another copy of this kind for these recipients.
     pub fn conflict(&self, first: MessageId, kind: CopyKind, recipients: &[RecipientIndex]) -> Option<&CopyLink> {
-        self.0.get(&first.as_uuid())?.iter().find(|link| link.rules_out(kind) && link.is_for_any(recipients))
+        self.0.get(&first.as_uuid())?.iter().find(|link| link.conflicts_with(kind) && link.is_for_any(recipients))
     }
 }
 
 impl CopyLink {
-    fn rules_out(&self, kind: CopyKind) -> bool {
+    fn conflicts_with(&self, kind: CopyKind) -> bool {
         match kind {
             CopyKind::Exclusive => true,
             CopyKind::Single => self.is_exclusive,
@@ -63,8 +64,8 @@ impl CopyLink {
     }
 
     fn is_for_any(&self, recipients: &[RecipientIndex]) -> bool {
-        let Some(own) = &self.recipients else { return true };
-        own.iter().any(|index| recipients.contains(&RecipientIndex(index.unsigned_abs())))
+        let Some(linked) = &self.recipients else { return true };
+        linked.iter().any(|index| recipients.contains(&RecipientIndex(index.unsigned_abs())))
     }
 }
 
@@ -72,8 +73,8 @@ impl CopyLink {
 ///
 /// A `CANCELED` copy is left out because no provider can have received it, and nothing can retry it. It is included if
 /// it was itself resent. `manage/list/summaries.sql` has the same rule.
-pub(super) async fn read<'e>(database: impl PgExecutor<'e>, firsts: &[MessageId]) -> sqlx::Result<CopyLinks> {
-    let ids: Vec<Uuid> = firsts.iter().map(|id| id.as_uuid()).collect();
+pub(super) async fn read<'e>(database: impl PgExecutor<'e>, first_ids: &[MessageId]) -> sqlx::Result<CopyLinks> {
+    let ids: Vec<Uuid> = first_ids.iter().map(|id| id.as_uuid()).collect();
     let rows = sqlx::query!(
         r#"
         select
@@ -120,8 +121,8 @@ pub(super) async fn insert(tx: &mut Tx, copies: &[&NewCopy]) -> sqlx::Result<()>
     let clients: Vec<&str> = copies.iter().map(|copy| copy.new.message.client.as_str()).collect();
     let keys: Vec<Option<&str>> =
         copies.iter().map(|copy| copy.new.idempotency.as_ref().map(|key| key.key.as_str())).collect();
-    let firsts: Vec<Uuid> = copies.iter().map(|copy| copy.first.as_uuid()).collect();
-    let recipients: Vec<String> = copies.iter().map(|copy| joined(&copy.recipients)).collect();
+    let first_ids: Vec<Uuid> = copies.iter().map(|copy| copy.first.as_uuid()).collect();
+    let recipients: Vec<String> = copies.iter().map(|copy| join_indexes(&copy.recipients)).collect();
     let are_exclusive: Vec<bool> = copies.iter().map(|copy| copy.kind == CopyKind::Exclusive).collect();
     sqlx::query!(
         "
@@ -133,7 +134,7 @@ pub(super) async fn insert(tx: &mut Tx, copies: &[&NewCopy]) -> sqlx::Result<()>
         ",
         &clients as _,
         &keys as _,
-        &firsts,
+        &first_ids,
         &recipients,
         &are_exclusive
     )
@@ -143,14 +144,14 @@ pub(super) async fn insert(tx: &mut Tx, copies: &[&NewCopy]) -> sqlx::Result<()>
 }
 
 /// Joins the indexes with commas, because Postgres has no arrays of arrays of different lengths.
-fn joined(recipients: &[RecipientIndex]) -> String {
+fn join_indexes(recipients: &[RecipientIndex]) -> String {
     recipients.iter().map(|index| index.0.to_string()).collect::<Vec<_>>().join(",")
 }
 
 impl Outbox {
     /// Reads the links to the copies of these messages, leaving out the same canceled copies as `read`. One statement.
-    pub(crate) async fn copy_links(&self, firsts: &[MessageId]) -> Result<CopyLinks, StoreError> {
-        self.database.general.with_retries("query", || read(&self.database.general, firsts)).await
+    pub(crate) async fn copy_links(&self, first_ids: &[MessageId]) -> Result<CopyLinks, StoreError> {
+        self.database.general.with_retries("query", || read(&self.database.general, first_ids)).await
     }
 
     /// Deletes, in batches, the links of that day's removed messages. If the day is `oldest`, the first one with

@@ -16,7 +16,7 @@ use crate::store::{
 };
 
 /// The timeout for building one index. A build reads the whole partition twice.
-const BUILD_LIMIT: Duration = Duration::from_secs(6 * 60 * 60);
+const BUILD_TIMEOUT: Duration = Duration::from_secs(6 * 60 * 60);
 
 /// An index on each partition of a table.
 struct Index {
@@ -69,17 +69,19 @@ impl Outbox {
     pub async fn create_indexes(&self) -> Result<(), StoreError> {
         loop {
             let missing = self.missing_indexes().await?;
-            let Some(next) = missing.first().filter(|_| !missing.iter().any(|each| each.is_busy)) else {
+            let Some(next) = missing.first() else { return Ok(()) };
+            if missing.iter().any(|index| index.is_busy) {
                 return Ok(());
-            };
+            }
+
             let mut connection = self.database.general.dedicated_connection().await?;
-            let built = within(BUILD_LIMIT, next.build(&self.database.schema, &mut connection)).await;
+            let result = within(BUILD_TIMEOUT, next.build(&self.database.schema, &mut connection)).await;
             close_connection(connection).await;
-            match built {
+            match result {
                 // Another process has begun at the same moment (a deadlock, or the name is taken), or retention has
                 // dropped the partition.
                 Err(error) if has_code(&error, &["40P01", "42P07", "23505", "42P01"]) => return Ok(()),
-                built => built?,
+                result => result?,
             }
         }
     }
@@ -105,12 +107,12 @@ impl Outbox {
                         where building.relid = day.oid
                             and building.datname = current_database()
                     ) as "is_busy!"
-                from unnest($1::text[], $2::text[]) with ordinality as wanted (parent, name, nth)
+                from unnest($1::text[], $2::text[]) with ordinality as wanted (parent, name, ordinal)
                 join pg_inherits on pg_inherits.inhparent = to_regclass(wanted.parent)
                 join pg_class as day on day.oid = pg_inherits.inhrelid
                 left join pg_index on pg_index.indexrelid = to_regclass(quote_ident(day.relname || '_' || wanted.name))
                 where pg_index.indisvalid is not true
-                order by right(day.relname, 8) desc, wanted.nth
+                order by right(day.relname, 8) desc, wanted.ordinal
                 "#,
                 &parents[..] as _,
                 &names[..] as _
@@ -129,8 +131,8 @@ impl Outbox {
 
 /// The statements that create the indexes of a day's partition of `parent`, for one that is not attached yet.
 pub(super) fn create_statements(schema: &str, parent: &str, day: Day) -> String {
-    let own = INDEXES.iter().filter(|index| index.parent == parent);
-    own.map(|index| format!("create index {};", index.on(schema, day))).collect()
+    let indexes = INDEXES.iter().filter(|index| index.parent == parent);
+    indexes.map(|index| format!("create index {};", index.definition_on(schema, day))).collect()
 }
 
 impl Index {
@@ -140,7 +142,7 @@ impl Index {
 
     /// Returns the name, table and definition for `create index`. They are schema-qualified, because a connection
     /// through a pooler does not have the schema in its search path.
-    fn on(&self, schema: &str, day: Day) -> String {
+    fn definition_on(&self, schema: &str, day: Day) -> String {
         let (schema, table) = (quoted(schema), day.table(self.parent));
         format!("{} on {schema}.{table} {}", self.name_on(day), self.definition.replace("SCHEMA", &schema))
     }
@@ -149,11 +151,12 @@ impl Index {
 impl MissingIndex {
     async fn build(&self, schema: &str, connection: &mut PgConnection) -> sqlx::Result<()> {
         let name = self.index.name_on(self.day);
-        let drop = self.is_invalid.then(|| format!("drop index concurrently if exists {}.{name}", quoted(schema)));
-        let create = format!("create index concurrently {}", self.index.on(schema, self.day));
-        for sql in drop.into_iter().chain([create]) {
-            sqlx::raw_sql(AssertSqlSafe(sql)).execute(&mut *connection).await?;
+        if self.is_invalid {
+            let drop = format!("drop index concurrently if exists {}.{name}", quoted(schema));
+            sqlx::raw_sql(AssertSqlSafe(drop)).execute(&mut *connection).await?;
         }
+        let create = format!("create index concurrently {}", self.index.definition_on(schema, self.day));
+        sqlx::raw_sql(AssertSqlSafe(create)).execute(&mut *connection).await?;
         Ok(())
     }
 }

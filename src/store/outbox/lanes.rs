@@ -39,7 +39,7 @@ impl LaneCache {
         database: &Runner,
         messages: impl IntoIterator<Item = &'a NewMessage>,
     ) -> Result<Vec<LaneId>, StoreError> {
-        let keys: Vec<LaneKey> = messages.into_iter().map(key).collect();
+        let keys: Vec<LaneKey> = messages.into_iter().map(lane_key).collect();
         self.ids_of_keys(database, &keys).await
     }
 
@@ -61,7 +61,7 @@ impl LaneCache {
 }
 
 impl Outbox {
-    /// Whether any message or process knows the chain. One statement.
+    /// Whether the chain has a lane, or a process has it in its settings. One statement.
     pub(crate) async fn knows_chain(&self, chain: &str) -> Result<bool, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
@@ -78,7 +78,7 @@ impl Outbox {
 
     /// Pauses or resumes a lane, and creates it if it does not exist. No later claim takes anything from a paused lane,
     /// but a process that has not rescanned its lanes may still immediately send the messages that it accepts itself.
-    /// Returns `false`, and does nothing, if no message and no process knows the chain. One statement.
+    /// Returns `false`, and does nothing, if the chain has no lane and is in no process's settings. One statement.
     pub async fn set_lane_mode(
         &self,
         chain: &str,
@@ -107,7 +107,7 @@ impl Outbox {
     }
 }
 
-fn key(new: &NewMessage) -> LaneKey {
+fn lane_key(new: &NewMessage) -> LaneKey {
     (new.chain.clone(), new.message.priority, new.message.client.clone())
 }
 
@@ -156,9 +156,13 @@ pub(super) async fn find_or_create(
     )
     .fetch_all(database)
     .await?;
-    rows.into_iter()
-        .map(|row| Ok(((row.chain, read_priority(&row.priority)?, ClientId::new(&row.client)), LaneId::new(row.id))))
-        .collect()
+
+    let mut lanes = Vec::with_capacity(rows.len());
+    for row in rows {
+        let key = (row.chain, read_priority(&row.priority)?, ClientId::new(&row.client));
+        lanes.push((key, LaneId::new(row.id)));
+    }
+    Ok(lanes)
 }
 
 /// A lane and its earliest due time.
@@ -199,14 +203,20 @@ impl Outbox {
             .fetch_all(&self.database.frequent)
         };
         let rows = self.database.frequent.with_retries("look", statement).await?;
-        let seen = rows.into_iter().map(|row| {
-            let priority = read_priority(&row.priority)?;
-            let (id, client) = (LaneId::new(row.id), ClientId::new(&row.client));
-            let lane =
-                Lane { id, chain: row.chain, priority, client, paused: row.paused, paused_since: row.paused_since };
-            Ok(LaneDue { lane, earliest: row.due_at })
-        });
-        seen.collect()
+
+        let mut lanes = Vec::with_capacity(rows.len());
+        for row in rows {
+            let lane = Lane {
+                id: LaneId::new(row.id),
+                chain: row.chain,
+                priority: read_priority(&row.priority)?,
+                client: ClientId::new(&row.client),
+                paused: row.paused,
+                paused_since: row.paused_since,
+            };
+            lanes.push(LaneDue { lane, earliest: row.due_at });
+        }
+        Ok(lanes)
     }
 
     /// Returns the next due time in each of these lanes, after the time given for that lane. One statement.

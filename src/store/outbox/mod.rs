@@ -90,8 +90,8 @@ impl Outbox {
         &self.statistics
     }
 
-    /// Keeps an outage from making messages give up. An overdue message that was never tried is still claimed as soon
-    /// as its chain takes messages, and may then wait for `longest_wait` once more.
+    /// Prevents an outage from causing messages to be given up. An overdue message that was never tried is still claimed
+    /// as soon as its chain is available, and may then wait for `longest_wait` once more.
     pub fn with_longest_wait(self, longest_wait: Duration) -> Self {
         Self { longest_wait: Some(longest_wait), ..self }
     }

@@ -22,7 +22,7 @@ pub(super) const TABLES: [(&str, &str); 2] = [
 /// The columns of `message` whose length varies. They get the storage MAIN: Postgres compresses a row of over 2 KB, and
 /// moves values out of line only if it still does not fit a page. A row in one piece takes less work to write and read.
 /// A column that is missing here would be moved out of line before the content is even compressed.
-const KEPT_IN_ROW: [&str; 11] = [
+const INLINE_COLUMNS: [&str; 11] = [
     "client",
     "chain",
     "sender",
@@ -39,7 +39,7 @@ const KEPT_IN_ROW: [&str; 11] = [
 /// How long a DDL statement waits for a lock before it gives up, so that the sessions queued behind it can go on.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(500);
 
-const TRIES: u32 = 20;
+const MAX_TRIES: u32 = 20;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Partition {
@@ -95,10 +95,10 @@ impl Outbox {
     /// would wait for every open transaction that has read the outbox, and everybody else would wait behind it.
     pub async fn create_partitions(&self, days_ahead: u32) -> Result<usize, StoreError> {
         let today = Day::of(self.database.clock.now());
-        let present = self.day_tables().await?;
+        let tables = self.day_tables().await?;
         let days = (-1..=i64::from(days_ahead)).map(|n| today.plus(n));
         let mut created = 0;
-        for day in days.filter(|&day| !Partition::are_attached(&present, day)) {
+        for day in days.filter(|&day| !Partition::are_attached(&tables, day)) {
             created += usize::from(self.create_partitions_of(day.date()).await?);
         }
         Ok(created)
@@ -112,8 +112,8 @@ impl Outbox {
         if days.is_empty() {
             return Ok(());
         }
-        let present = self.day_tables().await?;
-        for day in days.into_iter().filter(|&day| !Partition::are_attached(&present, day)) {
+        let tables = self.day_tables().await?;
+        for day in days.into_iter().filter(|&day| !Partition::are_attached(&tables, day)) {
             self.create_partitions_of(day.date()).await?;
         }
         Ok(())
@@ -124,7 +124,7 @@ impl Outbox {
         let mut tries = 1;
         loop {
             match create(&self.database, day.into()).await {
-                Err(error) if tries < TRIES && has_code(&error, &["55P03", "40P01"]) => tries += 1,
+                Err(error) if tries < MAX_TRIES && has_code(&error, &["55P03", "40P01"]) => tries += 1,
                 result => return Ok(result?),
             }
             tokio::time::sleep(LOCK_TIMEOUT.mul_f64(rand::random_range(0.2..1.0))).await;
@@ -169,33 +169,33 @@ impl Outbox {
 
 /// Creates the partitions of a day in one transaction; `false` if they existed.
 async fn create(database: &Database, day: Day) -> sqlx::Result<bool> {
-    let mut transaction =
-        database.general.begin(&format!("set local lock_timeout = {};", LOCK_TIMEOUT.as_millis())).await?;
-    sqlx::query!("select pg_advisory_xact_lock($1)", transaction::TABLES).execute(&mut transaction).await?;
+    let mut tx = database.general.begin(&format!("set local lock_timeout = {};", LOCK_TIMEOUT.as_millis())).await?;
+    sqlx::query!("select pg_advisory_xact_lock($1)", transaction::TABLES).execute(&mut tx).await?;
+
     let mut created = false;
     for (parent, settings) in TABLES {
         let table = day.table(parent);
-        let is_there = sqlx::query_scalar!(
+        let is_attached = sqlx::query_scalar!(
             r#"
             select exists (
                 select
                 from pg_inherits
                 where inhparent = to_regclass($1)
                     and inhrelid = to_regclass($2)
-            ) as "is_there!"
+            ) as "is_attached!"
             "#,
             parent,
             table
         )
-        .fetch_one(&mut transaction)
+        .fetch_one(&mut tx)
         .await?;
-        if is_there {
+        if is_attached {
             continue;
         }
         let attach = day.attach_statement(parent);
-        let kept = KEPT_IN_ROW.iter().filter(|_| parent == "message");
+        let columns: &[&str] = if parent == "message" { &INLINE_COLUMNS } else { &[] };
         let storage: String =
-            kept.map(|column| format!("alter table {table} alter {column} set storage main;")).collect();
+            columns.iter().map(|column| format!("alter table {table} alter {column} set storage main;")).collect();
         let indexes = indexes::create_statements(&database.schema, parent, day);
         let sql = format!(
             "create table {table} (like {parent} including all) with ({settings});
@@ -203,16 +203,16 @@ async fn create(database: &Database, day: Day) -> sqlx::Result<bool> {
              {indexes}
              {attach}"
         );
-        sqlx::raw_sql(AssertSqlSafe(sql)).execute(&mut transaction).await?;
+        sqlx::raw_sql(AssertSqlSafe(sql)).execute(&mut tx).await?;
         created = true;
     }
-    transaction.commit().await?;
+    tx.commit().await?;
     Ok(created)
 }
 
 /// Returns the advisory lock key for the content of a day's messages. Code that removes content takes it in shared
 /// mode. Retention takes it exclusively while it copies a day's messages and puts them back; otherwise it could restore
 /// content that was removed meanwhile.
-pub(in crate::store) fn contents_of(day: Day) -> i64 {
+pub(in crate::store) fn content_lock_key(day: Day) -> i64 {
     transaction::TABLES + 1000 + i64::from(day.date().to_julian_day())
 }

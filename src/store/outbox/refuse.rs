@@ -2,7 +2,7 @@
 
 use super::{
     Outbox,
-    accept::lines,
+    accept::join_lines,
     content::{self, ContentKind, unknown_outcome_word},
 };
 use crate::{
@@ -57,8 +57,8 @@ impl Outbox {
                 priority.as_str(),
                 unknown_outcome_word(unknown_outcome),
                 fields.sender.as_ref().map_or("", EmailAddress::as_str),
-                lines(fields.recipients.iter().map(EmailAddress::as_str)),
-                lines(fields.tags.iter().map(String::as_str)),
+                join_lines(fields.recipients.iter().map(EmailAddress::as_str)),
+                join_lines(fields.tags.iter().map(String::as_str)),
                 fields.document_type.as_deref(),
                 fields.correlation_id.clone().unwrap_or_else(|| id.to_string()),
                 key.map(|key| key.key.as_str()),

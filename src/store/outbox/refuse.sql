@@ -1,14 +1,14 @@
 -- Stores a refused request as a failed message, unless its id or its idempotency key is taken.
 --
--- The reason is an attempt without a provider, which every version can read. A message without content is marked as
--- canceled, like an erased one, so that no version retries it.
+-- The reason is stored as an attempt without a provider, which every version can read. A message without content is
+-- marked as canceled, like an erased one, so that no version retries it.
 --
 --  $1 … $14   the message
 --  $15, $16   its lane, and when it expires
 --  $17, $18   the code and the text of the reason
 --  $19        the time for which it was scheduled
 --  $20        whether it is sensitive
---  $21        then the fingerprint of its key without the body
+--  $21        for a sensitive message, the fingerprint of its key without the body
 with new_key as (
     insert into idempotency (client, key, message_id, fingerprint, redacted_fingerprint)
     select $2::text, $11::text, $1::uuid, $12::bytea, $21::bytea

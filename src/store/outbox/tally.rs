@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The number of deltas from which compacting is worthwhile. A query sums fewer in less than a millisecond.
-const MIN_DIFFERENCES: i64 = 1000;
+const MIN_DELTAS: i64 = 1000;
 
 /// The maximum number of deltas that one transaction compacts.
 const BATCH: i64 = 10_000;
@@ -32,9 +32,9 @@ impl Outbox {
     pub async fn compact_tally(&self) -> Result<u64, StoreError> {
         let mut compacted = 0;
         while is_worth_compacting(&self.database.slow).await? {
-            let taken = compact(&self.database.slow).await?;
-            compacted += taken;
-            if taken == 0 {
+            let in_batch = compact(&self.database.slow).await?;
+            compacted += in_batch;
+            if in_batch == 0 {
                 break;
             }
         }
@@ -55,7 +55,7 @@ async fn is_worth_compacting(database: &Runner) -> sqlx::Result<bool> {
                     where xact >= (select tally_from())
                         and not is_opening
                     limit $1
-                ) as differences
+                ) as deltas
             ) = $1
             or exists (
                 select
@@ -63,7 +63,7 @@ async fn is_worth_compacting(database: &Runner) -> sqlx::Result<bool> {
                 where xact >= pg_snapshot_xmax(pg_current_snapshot())
             ) as "is_worth_it!"
         "#,
-        MIN_DIFFERENCES
+        MIN_DELTAS
     )
     .fetch_one(&mut tx)
     .await?;
@@ -74,11 +74,11 @@ async fn is_worth_compacting(database: &Runner) -> sqlx::Result<bool> {
 /// Compacts in one transaction; does nothing if another process is compacting.
 async fn compact(database: &Runner) -> sqlx::Result<u64> {
     let mut tx = database.begin(BY_INDEX).await?;
-    let is_ours =
-        sqlx::query_scalar!(r#"select pg_try_advisory_xact_lock($1) as "is_ours!""#, transaction::COMPACT_TALLY)
+    let has_lock =
+        sqlx::query_scalar!(r#"select pg_try_advisory_xact_lock($1) as "has_lock!""#, transaction::COMPACT_TALLY)
             .fetch_one(&mut tx)
             .await?;
-    if !is_ours {
+    if !has_lock {
         return Ok(0);
     }
     let compacted = sqlx::query_file_scalar!("src/store/outbox/compact_tally.sql", BATCH).fetch_one(&mut tx).await?;
@@ -106,11 +106,13 @@ impl Outbox {
         )
         .fetch_all(&self.database.slow)
         .await?;
-        let count = |status: Status| {
+
+        let mut counts = Vec::new();
+        for status in Status::ALL {
             let row = rows.iter().find(|row| row.status == status.as_str());
-            (status, row.map_or(0, |row| u64::try_from(row.n).unwrap_or(0)))
-        };
-        Ok(Status::ALL.into_iter().map(count).collect())
+            counts.push((status, row.map_or(0, |row| u64::try_from(row.n).unwrap_or(0))));
+        }
+        Ok(counts)
     }
 
     /// For each priority, how long the oldest due message has been due; zero if none is. Paused lanes are left out,
@@ -136,12 +138,16 @@ impl Outbox {
         )
         .fetch_all(&self.database.slow)
         .await?;
-        let age = |priority: Priority| {
-            let row = rows.iter().find(|row| row.priority == priority.as_str());
-            let age = row.map_or(Ok(Duration::ZERO), |row| Duration::try_from_secs_f64(row.age_seconds));
-            Ok((priority, age.map_err(unreadable)?))
-        };
-        Priority::ALL.into_iter().map(age).collect()
+
+        let mut ages = Vec::new();
+        for priority in Priority::ALL {
+            let age = match rows.iter().find(|row| row.priority == priority.as_str()) {
+                Some(row) => Duration::try_from_secs_f64(row.age_seconds).map_err(unreadable)?,
+                None => Duration::ZERO,
+            };
+            ages.push((priority, age));
+        }
+        Ok(ages)
     }
 
     /// Counts the lanes that an operator has paused. This is cheap, since there are few lanes.
@@ -203,12 +209,12 @@ impl Outbox {
 
     /// Gives back the unused part of a reservation. One statement, which is not retried after a lost reply: if the part
     /// were given back twice, the client could exceed its quota.
-    pub async fn release_quota(&self, client: &ClientId, rest: QuotaReservation) -> Result<(), StoreError> {
-        let messages = i64::try_from(rest.messages).unwrap_or(i64::MAX);
+    pub async fn release_quota(&self, client: &ClientId, unused: QuotaReservation) -> Result<(), StoreError> {
+        let messages = i64::try_from(unused.messages).unwrap_or(i64::MAX);
         sqlx::query!(
             "update client_quota set taken = greatest(taken - $3, 0) where client = $1 and day = $2",
             client.as_str(),
-            rest.day,
+            unused.day,
             messages
         )
         .execute(&self.database.general)

@@ -46,12 +46,20 @@ pub(crate) fn encode_message(message: &Message) -> PlainContent {
 /// Strips the body from a sensitive email, and returns the resulting version and content. The result is not packed, so
 /// that every version can search and erase it. Unreadable content is removed completely.
 pub(in crate::store::outbox) fn remove_body(version: i16, content: Vec<u8>) -> (i16, Vec<u8>) {
-    let content = parse(content.into()).ok().filter(|_| version <= NEWEST_VERSION);
-    let email =
-        content.and_then(|content| into_email_without_body(content, ContentKind::of_version(version), None).ok());
+    let email = parse_without_body(version, content);
     let Some(email) = email else { return (version, Vec::new()) };
+
     let plain = encode(&email, stored::Content { sensitive: true, is_body_removed: true, ..Default::default() });
     (plain.kind.plain_version(), plain.bytes)
+}
+
+/// Returns `None` if the content is unreadable or has a newer version.
+fn parse_without_body(version: i16, content: Vec<u8>) -> Option<Email> {
+    let content = parse(content.into()).ok()?;
+    if version > NEWEST_VERSION {
+        return None;
+    }
+    into_email_without_body(content, ContentKind::of_version(version), None).ok()
 }
 
 /// Encodes an email with the flags of its message. The document type has a column of its own.
@@ -87,13 +95,12 @@ pub(super) fn encode(email: &Email, flags: stored::Content) -> PlainContent {
 
 /// Builds the head: all addresses, and everything else that [`Email::without_body`] keeps.
 fn head_of(email: &Email, flags: stored::Content) -> stored::Content {
-    let mailboxes = |list: &[Mailbox]| list.iter().map(from_mailbox).collect();
     let head = stored::Content {
         from: Some(from_mailbox(&email.from)),
-        to: mailboxes(&email.to),
-        cc: mailboxes(&email.cc),
-        bcc: mailboxes(&email.bcc),
-        reply_to: mailboxes(&email.reply_to),
+        to: from_mailboxes(&email.to),
+        cc: from_mailboxes(&email.cc),
+        bcc: from_mailboxes(&email.bcc),
+        reply_to: from_mailboxes(&email.reply_to),
         subject: email.subject.clone(),
         tags: email.tags.clone(),
         ..flags
@@ -157,7 +164,6 @@ fn take_origin(content: &mut stored::Content) -> Result<Origin, StoreError> {
     if content.original.is_empty() {
         return Ok(Origin::Fields);
     }
-    let into_address = |mailbox| into_mailbox(mailbox).map(|mailbox| mailbox.address);
     Ok(Origin::Mime(Box::new(Original {
         requirement: into_requirement(content.requirement())?,
         mime: std::mem::take(&mut content.original),
@@ -191,6 +197,14 @@ fn from_address(address: &EmailAddress) -> stored::Mailbox {
 
 fn from_mailbox(mailbox: &Mailbox) -> stored::Mailbox {
     stored::Mailbox { address: mailbox.address.as_str().to_owned(), name: mailbox.name.clone() }
+}
+
+fn from_mailboxes(mailboxes: &[Mailbox]) -> Vec<stored::Mailbox> {
+    mailboxes.iter().map(from_mailbox).collect()
+}
+
+fn into_address(mailbox: stored::Mailbox) -> Result<EmailAddress, StoreError> {
+    Ok(into_mailbox(mailbox)?.address)
 }
 
 fn into_mailbox(mailbox: stored::Mailbox) -> Result<Mailbox, StoreError> {

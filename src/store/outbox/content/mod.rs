@@ -65,8 +65,8 @@ impl ContentKind {
     }
 
     pub(super) fn of_version(version: i16) -> Self {
-        let of_mime = [Self::Mime.plain_version(), Self::Mime.packed_version()];
-        if of_mime.contains(&version) { Self::Mime } else { Self::Fields }
+        let mime_versions = [Self::Mime.plain_version(), Self::Mime.packed_version()];
+        if mime_versions.contains(&version) { Self::Mime } else { Self::Fields }
     }
 }
 
@@ -122,8 +122,10 @@ impl Outbox {
         &self,
         ids: &[MessageId],
     ) -> Result<Vec<(MessageId, Result<Message, StoreError>)>, StoreError> {
-        let read = join_all(self.read_contents(ids, Reader::Person).await?).await.into_iter();
-        Ok(ids.iter().copied().zip(read.map(|result| result.map(|(message, _)| message))).collect())
+        let reads = self.read_contents(ids, Reader::Person).await?;
+        let results = join_all(reads).await;
+        let messages = results.into_iter().map(|result| result.map(|(message, _)| message));
+        Ok(ids.iter().copied().zip(messages).collect())
     }
 
     /// Whether the message is also sent to suppressed recipients; `false` if its content is gone. One statement.
@@ -140,17 +142,24 @@ impl Outbox {
 
     async fn read_contents(&self, ids: &[MessageId], reader: Reader) -> Result<Vec<MessageRead>, StoreError> {
         let mut found: HashMap<Uuid, ContentRow> = self.rows(ids).await?.into_iter().map(|row| (row.id, row)).collect();
-        let parse = |id: &MessageId| {
-            found.remove(&id.as_uuid()).ok_or_else(|| unreadable("no content is stored for it"))?.parse(reader)
-        };
-        let rows: Vec<Result<ParsedRow, StoreError>> = ids.iter().map(parse).collect();
+        let mut rows: Vec<Result<ParsedRow, StoreError>> = Vec::with_capacity(ids.len());
+        for id in ids {
+            rows.push(match found.remove(&id.as_uuid()) {
+                Some(row) => row.parse(reader),
+                None => Err(unreadable("no content is stored for it")),
+            });
+        }
+
         let locations: Vec<Location> = rows.iter().flatten().filter_map(ParsedRow::location).cloned().collect();
         let mut parts = self.content_store().map(|store| store.read(&locations)).unwrap_or_default().into_iter();
-        let complete = |(&id, row): (&MessageId, Result<ParsedRow, StoreError>)| {
-            let part = row.as_ref().ok().and_then(ParsedRow::location).and_then(|_| parts.next());
-            async move { row?.complete(id, part).await }.boxed()
-        };
-        Ok(ids.iter().zip(rows).map(complete).collect())
+
+        let mut reads: Vec<MessageRead> = Vec::with_capacity(ids.len());
+        for (&id, row) in ids.iter().zip(rows) {
+            let is_in_store = row.as_ref().is_ok_and(|row| row.location().is_some());
+            let part = if is_in_store { parts.next() } else { None };
+            reads.push(async move { row?.complete(id, part).await }.boxed());
+        }
+        Ok(reads)
     }
 
     async fn rows(&self, ids: &[MessageId]) -> Result<Vec<ContentRow>, StoreError> {
@@ -261,8 +270,9 @@ impl ContentRow {
         body: &Body,
     ) -> Result<MessageToSend, StoreError> {
         let (ignores_suppression, sensitive) = (content.ignores_suppression, content.sensitive);
-        let read_time = |us: i64| OffsetDateTime::from_unix_timestamp_nanos(i128::from(us) * 1_000);
-        let expire_at = content.expire_at_us.map(read_time).transpose().map_err(unreadable)?;
+        let expire_at =
+            content.expire_at_us.map(|us| OffsetDateTime::from_unix_timestamp_nanos(i128::from(us) * 1_000));
+        let expire_at = expire_at.transpose().map_err(unreadable)?;
         let not_through = content.not_through.take();
         let kind = ContentKind::of_version(self.content_version);
         let email = match body {

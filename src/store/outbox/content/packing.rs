@@ -31,7 +31,7 @@ use crate::{
 const ZSTD_LEVEL: i32 = 1;
 
 /// Smaller content is not compressed. Postgres keeps it in its row as it is.
-const SMALLEST_COMPRESSED: usize = 2048;
+const MIN_COMPRESSED_BYTES: usize = 2048;
 
 /// Content stays uncompressed if compression saves less than its size divided by this (2 %).
 const MIN_GAIN_DIVISOR: usize = 50;
@@ -41,7 +41,7 @@ const BLOCKING_BYTES: usize = 1024 * 1024;
 
 /// A version that predates packed content searches only this many bytes of it during an erasure. Content with a longer
 /// head is not packed, so that no address is missed after a rollback to that version.
-const LONGEST_HEAD: usize = ((1 + MAX_OTHER_MAILBOXES) * MAX_MAILBOX_BYTES) as usize;
+const MAX_HEAD_BYTES: usize = ((1 + MAX_OTHER_MAILBOXES) * MAX_MAILBOX_BYTES) as usize;
 
 thread_local! {
     // The contexts are reused, because creating one takes longer than compressing a short email.
@@ -131,14 +131,18 @@ impl Outbox {
     /// Sets the highest content version that every running process can read. Content is packed only if that is the
     /// newest version.
     pub fn set_common_version(&self, version: i16) {
-        let before = self.packing.common_version.swap(version, Ordering::Relaxed);
-        match (before, version) {
-            _ if self.packing.is_off => {}
-            (0 | NEWEST_VERSION.., ..NEWEST_VERSION) => {
-                tracing::info!("an older version of Postrider is running; content is not compressed or uploaded");
-            }
-            (1..NEWEST_VERSION, NEWEST_VERSION..) => tracing::info!("all running processes read compressed content"),
-            _ => {}
+        let previous = self.packing.common_version.swap(version, Ordering::Relaxed);
+        if self.packing.is_off {
+            return;
+        }
+
+        let was_unknown = previous == 0;
+        let was_newest = previous >= NEWEST_VERSION;
+        let was_older = (1..NEWEST_VERSION).contains(&previous);
+        if version < NEWEST_VERSION && (was_unknown || was_newest) {
+            tracing::info!("an older version of Postrider is running; content is not compressed or uploaded");
+        } else if version >= NEWEST_VERSION && was_older {
+            tracing::info!("all running processes read compressed content");
         }
     }
 
@@ -147,7 +151,7 @@ impl Outbox {
     pub(crate) async fn pack(&self, id: MessageId, mut plain: PlainContent) -> Result<RowContent, StoreError> {
         let Packing { is_off, common_version, store } = &self.packing;
         let size_bytes = plain.bytes.len();
-        if *is_off || common_version.load(Ordering::Relaxed) < NEWEST_VERSION || plain.head.end > LONGEST_HEAD {
+        if *is_off || common_version.load(Ordering::Relaxed) < NEWEST_VERSION || plain.head.end > MAX_HEAD_BYTES {
             return Ok(plain.into());
         }
         if let Some(store) = store.as_ref().filter(|store| store.should_store(size_bytes)) {
@@ -162,10 +166,11 @@ impl Outbox {
                 Err(error) => store.record_not_uploaded(error)?,
             }
         }
-        match size_bytes {
-            ..SMALLEST_COMPRESSED => Ok(plain.into()),
-            _ => Ok(run_by_size(size_bytes, || plain.compressed()).await),
+
+        if size_bytes < MIN_COMPRESSED_BYTES {
+            return Ok(plain.into());
         }
+        Ok(run_by_size(size_bytes, || plain.compressed()).await)
     }
 }
 

@@ -7,7 +7,7 @@ use crate::delivery::{BlockReason, ProviderName, named_enum};
 use crate::store::{LaneId, Outbox, StoreError};
 
 /// The maximum size of a stored block reason in bytes. A longer one would not fit into the index.
-const LONGEST: usize = 2000;
+const MAX_BYTES: usize = 2000;
 
 /// A stored block reason. The names of the fields are part of the stored data.
 #[derive(Serialize, Deserialize)]
@@ -52,7 +52,7 @@ impl Outbox {
         let statement = || {
             sqlx::query_scalar!(
                 r#"
-                with recursive met as (
+                with recursive reasons as (
                     (
                         select obstacle
                         from pending
@@ -63,54 +63,48 @@ impl Outbox {
                     )
                     union all
                     select next.obstacle
-                    from met
+                    from reasons
                     cross join lateral (
                         select pending.obstacle
                         from pending
-                        where pending.obstacle > met.obstacle
+                        where pending.obstacle > reasons.obstacle
                             and pending.status in ('NOT_YET_SENT', 'REQUIRED_RESEND')
                         order by pending.obstacle
                         limit 1
                     ) as next
                 )
                 select obstacle as "obstacle!"
-                from met
+                from reasons
                 limit 1000
                 "#
             )
             .fetch_all(&self.database.frequent)
         };
+        let stored = self.database.frequent.with_retries("obstacles", statement).await?;
         // Another version may use a different format. It unblocks those messages itself, or they wait until they are
         // due.
-        Ok(self
-            .database
-            .frequent
-            .with_retries("obstacles", statement)
-            .await?
-            .iter()
-            .filter_map(|word| read(word))
-            .collect())
+        Ok(stored.iter().filter_map(|text| read(text)).collect())
     }
 
     /// Unblocks up to `limit` messages that are blocked for this reason, oldest first. Each becomes due as of its time
     /// of acceptance, ahead of later messages. Returns the count for each lane. One statement.
     pub async fn unblock(&self, block_reason: &BlockReason, limit: usize) -> Result<Vec<UnblockedLane>, StoreError> {
-        let Some(word) = write(block_reason) else { return Ok(Vec::new()) };
-        self.unblock_by_word(&word, limit).await
+        let Some(text) = write(block_reason) else { return Ok(Vec::new()) };
+        self.unblock_by_text(&text, limit).await
     }
 
     /// Unblocks up to `limit` messages that wait for the content store.
     pub(crate) async fn unblock_for_store(&self, limit: usize) -> Result<Vec<UnblockedLane>, StoreError> {
-        self.unblock_by_word(ContentFault::StoreUnavailable.as_str(), limit).await
+        self.unblock_by_text(ContentFault::StoreUnavailable.as_str(), limit).await
     }
 
-    async fn unblock_by_word(&self, word: &str, limit: usize) -> Result<Vec<UnblockedLane>, StoreError> {
+    async fn unblock_by_text(&self, text: &str, limit: usize) -> Result<Vec<UnblockedLane>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let statement = || {
             sqlx::query!(
 r#"
                 with found as materialized (
-                    select pending.ctid as place_in_table
+                    select pending.ctid as row_address
                     from pending
                     where pending.obstacle = $1
                         and pending.status in ('NOT_YET_SENT', 'REQUIRED_RESEND')
@@ -124,7 +118,7 @@ r#"
                         due_at = to_timestamp(('x' || left(replace(pending.id::text, '-', ''), 12))::bit(48)::bigint / 1000.0),
                         obstacle = null
                     from found
-                    where pending.ctid = found.place_in_table
+                    where pending.ctid = found.row_address
                     returning pending.lane, pending.due_at
                 )
                 select
@@ -133,7 +127,7 @@ r#"
                     min(due_at) as "due_at!"
                 from moved
                 group by lane
-                "#, word, limit).fetch_all(&self.database.general)
+                "#, text, limit).fetch_all(&self.database.general)
         };
         let rows = self.database.general.with_retries("obstacles", statement).await?;
         let unblocked = rows.into_iter().map(|row| UnblockedLane {
@@ -147,19 +141,21 @@ r#"
 
 /// Serializes a block reason. Returns `None` if it is too long; its messages then simply wait until they are due.
 pub(in crate::store) fn write(block_reason: &BlockReason) -> Option<String> {
-    let name = |provider: &ProviderName| provider.as_str().to_owned();
     let stored = StoredBlockReason {
         chain: block_reason.chain.clone(),
-        bound_to: block_reason.bound_to.as_ref().map(name),
-        unfit: block_reason.incapable.iter().map(name).collect(),
+        bound_to: block_reason.bound_to.as_ref().map(|provider| provider.as_str().to_owned()),
+        unfit: block_reason.incapable.iter().map(|provider| provider.as_str().to_owned()).collect(),
         sender_domain: block_reason.sender_domain.clone(),
     };
-    let word = serde_json::to_string(&stored).expect("texts can be written as JSON");
-    Some(word).filter(|word| word.len() <= LONGEST)
+    let json = serde_json::to_string(&stored).expect("texts can be written as JSON");
+    if json.len() > MAX_BYTES {
+        return None;
+    }
+    Some(json)
 }
 
-fn read(word: &str) -> Option<BlockReason> {
-    let stored: StoredBlockReason = serde_json::from_str(word).ok()?;
+fn read(json: &str) -> Option<BlockReason> {
+    let stored: StoredBlockReason = serde_json::from_str(json).ok()?;
     Some(BlockReason {
         chain: stored.chain,
         bound_to: stored.bound_to.as_deref().map(ProviderName::new),
@@ -183,7 +179,7 @@ mod tests {
         };
         assert_eq!(write(&plain).as_deref(), Some(r#"{"chain":"default"}"#));
         for block_reason in [plain, full] {
-            assert_eq!(write(&block_reason).and_then(|word| read(&word)), Some(block_reason));
+            assert_eq!(write(&block_reason).and_then(|json| read(&json)), Some(block_reason));
         }
     }
 }

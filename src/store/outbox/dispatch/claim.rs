@@ -20,13 +20,13 @@ use crate::{
 const LOG_TARGET: &str = "postrider::outbox::dispatch::claim";
 
 /// The maximum number of messages that one statement of [`Outbox::end_overdue`] ends.
-const END_SIZE: usize = 1000;
+const END_BATCH_SIZE: usize = 1000;
 
 /// A due message. If a claim finds none, there is one row that contains only the time.
 struct ClaimRow {
     now: OffsetDateTime,
     /// The 1-based position of the message's lane in the request.
-    lane_nth: Option<i64>,
+    lane_ordinal: Option<i64>,
     /// The lease token; `None` if the message was not claimed.
     token: Option<i64>,
     id: Option<Uuid>,
@@ -47,6 +47,7 @@ struct ClaimRow {
     provider: Option<String>,
     size_bytes: Option<i64>,
     needs_reclaim: bool,
+    /// Whether the message reached `retry.longest_wait` without a try, and waits for that time once more.
     waits_again: bool,
     is_given_up: bool,
 }
@@ -54,7 +55,7 @@ struct ClaimRow {
 /// A message that needs a reclaim.
 struct ReclaimRow {
     now: OffsetDateTime,
-    lane_nth: i64,
+    lane_ordinal: i64,
     id: Uuid,
     /// Changes with every update of the row.
     version: String,
@@ -78,11 +79,11 @@ struct LaneColumns<'a> {
 }
 
 impl<'a> LaneColumns<'a> {
-    fn of(lanes: &'a [LaneClaim]) -> Self {
+    fn new(lanes: &'a [LaneClaim]) -> Self {
         Self {
-            id: lanes.iter().map(|asked| asked.lane.as_i32()).collect(),
-            since: lanes.iter().map(|asked| asked.since.unwrap_or(OffsetDateTime::UNIX_EPOCH)).collect(),
-            provider: lanes.iter().map(|asked| asked.provider.as_str()).collect(),
+            id: lanes.iter().map(|lane_claim| lane_claim.lane.as_i32()).collect(),
+            since: lanes.iter().map(|lane_claim| lane_claim.since.unwrap_or(OffsetDateTime::UNIX_EPOCH)).collect(),
+            provider: lanes.iter().map(|lane_claim| lane_claim.provider.as_str()).collect(),
         }
     }
 }
@@ -93,13 +94,13 @@ impl Outbox {
     /// One statement; two more for lanes in which something has to be reclaimed. Lanes after the one with the last
     /// claimed message were not scanned and are not in the result.
     pub async fn claim(&self, request: &ClaimRequest) -> Result<ClaimResult, StoreError> {
-        let asked_at = self.database.clock.now();
+        let started_at = self.database.clock.now();
         let mut tries = 0;
-        let run = || {
+        let statement = || {
             tries += 1;
             self.try_claim(request)
         };
-        let mut rows = self.database.frequent.with_retries("claim", run).await?;
+        let mut rows = self.database.frequent.with_retries("claim", statement).await?;
         let at = rows.first().map(|row| row.now).ok_or_else(|| unreadable("a claim returned no rows"))?;
         rows.retain(|row| row.lane() < request.lanes.len());
         let lanes = lane_results(request, &rows);
@@ -108,7 +109,7 @@ impl Outbox {
         if !to_reclaim.is_empty() {
             // If this process or the database was suspended meanwhile, the caller's own leases may have expired too,
             // and it would reclaim its own messages. It renews its leases before the next claim.
-            let is_late = self.database.clock.now().max(at) - asked_at > request.lease / 2;
+            let is_late = self.database.clock.now().max(at) - started_at > request.lease / 2;
             let request = ClaimRequest {
                 lanes: to_reclaim,
                 limit: request.limit.saturating_sub(messages.len()),
@@ -126,9 +127,9 @@ impl Outbox {
     }
 
     async fn try_claim(&self, request: &ClaimRequest) -> sqlx::Result<Vec<ClaimRow>> {
-        let lanes = LaneColumns::of(&request.lanes);
+        let lanes = LaneColumns::new(&request.lanes);
         let limits: Vec<i32> =
-            request.lanes.iter().map(|asked| i32::try_from(asked.limit).unwrap_or(i32::MAX)).collect();
+            request.lanes.iter().map(|lane_claim| i32::try_from(lane_claim.limit).unwrap_or(i32::MAX)).collect();
         let (tokens, sent_at) = (new_tokens(request.limit), self.database.clock.now());
         let rows = sqlx::query_file_as!(
             ClaimRow,
@@ -158,9 +159,9 @@ impl Outbox {
         };
         let mut ended = 0;
         loop {
-            let found = self.read_for_reclaim(&lanes, END_SIZE, None).await?;
+            let found = self.read_for_reclaim(&lanes, END_BATCH_SIZE, None).await?;
             ended += self.settle_reclaimed(&found, &lanes, None).await?.len() as u64;
-            if found.len() < END_SIZE {
+            if found.len() < END_BATCH_SIZE {
                 return Ok(ended);
             }
         }
@@ -168,7 +169,7 @@ impl Outbox {
 
     /// Ends messages that must not be sent any more, and claims the others that need a reclaim.
     async fn reclaim(&self, request: &ClaimRequest) -> Result<Vec<ClaimedMessage>, StoreError> {
-        let lanes = LaneColumns::of(&request.lanes);
+        let lanes = LaneColumns::new(&request.lanes);
         let found = self.read_for_reclaim(&lanes, request.limit, Some(request)).await?;
         let rows = self.settle_reclaimed(&found, &lanes, Some(request)).await?;
         Ok(self.read_claimed(rows, request).await)
@@ -212,14 +213,7 @@ impl Outbox {
         if found.is_empty() {
             return Ok(Vec::new());
         }
-        let decided: Vec<ReclaimDecision> = found.iter().map(|row| row.decide(claim)).collect();
-        let event = |reason| match reason {
-            EndReason::Canceled => Some(HistoryKind::Canceled.as_str()),
-            EndReason::Expired => Some(HistoryKind::Expired.as_str()),
-            EndReason::GaveUp => Some(HistoryKind::GaveUp.as_str()),
-            // The takeover stays the last event in the history.
-            EndReason::NoRoundLeft => None,
-        };
+        let decisions: Vec<ReclaimDecision> = found.iter().map(|row| row.decide(claim)).collect();
         let lease = claim.map(|request| request.lease).unwrap_or_default();
         let statement = || async {
             let (tokens, sent_at) = (new_tokens(found.len()), self.database.clock.now());
@@ -227,13 +221,13 @@ impl Outbox {
                 ClaimRow,
                 "src/store/outbox/dispatch/settle_reclaimed.sql",
                 &column(found, |row| row.id),
-                &column(found, |row| row.lane_nth),
+                &column(found, |row| row.lane_ordinal),
                 &tokens,
-                &column(&decided, |one| i32::try_from(one.rounds).unwrap_or(i32::MAX)),
-                &column(&decided, |one| one.unknown_since) as _,
-                &column(&decided, |one| one.waits_again),
-                &column(&decided, |one| one.end.map(|(_, status)| status.as_str())) as _,
-                &column(&decided, |one| one.end.and_then(|(reason, _)| event(reason))) as _,
+                &column(&decisions, |decision| i32::try_from(decision.rounds).unwrap_or(i32::MAX)),
+                &column(&decisions, |decision| decision.unknown_since) as _,
+                &column(&decisions, |decision| decision.waits_again),
+                &column(&decisions, |decision| decision.end.map(|(_, status)| status.as_str())) as _,
+                &column(&decisions, |decision| decision.end.and_then(|(reason, _)| ending_event(reason))) as _,
                 &lanes.provider as _,
                 interval(lease),
                 self.longest_wait.map(interval),
@@ -247,8 +241,9 @@ impl Outbox {
         };
         let rows = self.database.general.with_retries("recover", statement).await?;
         self.statistics.record_status_changes(rows.len());
-        let count = |has: fn(&ClaimRow) -> bool| rows.iter().filter(|row| has(row)).count();
-        self.overdue.record(count(|row| row.waits_again), count(|row| row.is_given_up));
+        let waiting_again = rows.iter().filter(|row| row.waits_again).count();
+        let given_up = rows.iter().filter(|row| row.is_given_up).count();
+        self.overdue.record(waiting_again, given_up);
         Ok(rows)
     }
 
@@ -260,7 +255,7 @@ impl Outbox {
         for row in rows {
             let (Some(id), Some(token)) = (row.id, row.token) else { continue };
             match row.into_claimed(id, token, request) {
-                Ok(one) => claimed.push(one),
+                Ok(message) => claimed.push(message),
                 Err(error) => {
                     tracing::error!(
                         target: LOG_TARGET, message_id = %id, %error,
@@ -331,6 +326,25 @@ fn new_tokens(count: usize) -> Vec<i64> {
     (0..count).map(|_| rand::random()).collect()
 }
 
+/// The kind of the history entry that records why a message ended, if there is one.
+fn ending_event(reason: EndReason) -> Option<&'static str> {
+    match reason {
+        EndReason::Canceled => Some(HistoryKind::Canceled.as_str()),
+        EndReason::Expired => Some(HistoryKind::Expired.as_str()),
+        EndReason::GaveUp => Some(HistoryKind::GaveUp.as_str()),
+        // The takeover stays the last event in the history.
+        EndReason::NoRoundLeft => None,
+    }
+}
+
+fn missing_column() -> StoreError {
+    unreadable("a claimed message lacks a column")
+}
+
+fn count_or_zero(count: Option<i32>) -> u32 {
+    u32::try_from(count.unwrap_or(0)).unwrap_or(0)
+}
+
 fn unknown_outcome(hold: bool) -> UnknownOutcome {
     if hold { UnknownOutcome::Hold } else { UnknownOutcome::Resend }
 }
@@ -345,10 +359,10 @@ impl ReclaimRow {
             cancel_requested: self.cancel_requested,
             ..DeliveryState::new(self.expire_at, self.give_up_at, unknown_outcome(self.hold))
         };
-        let is_its_provider = |provider: &ProviderName| self.provider.as_deref() == Some(provider.as_str());
+        let idempotent = claim.map(|request| request.idempotent.as_slice()).unwrap_or_default();
         let facts = ReclaimFacts {
             interrupted_at: self.begun_at,
-            recognizes_key: claim.is_some_and(|request| request.idempotent.iter().any(is_its_provider)),
+            recognizes_key: idempotent.iter().any(|provider| self.provider.as_deref() == Some(provider.as_str())),
             may_wait_again: self.may_wait_again,
             max_rounds: claim.map_or(u32::MAX, |request| request.max_rounds),
         };
@@ -359,7 +373,7 @@ impl ReclaimRow {
 impl ClaimRow {
     /// The index of its lane in the request; out of range if no message was found.
     fn lane(&self) -> usize {
-        self.lane_nth.and_then(|index| usize::try_from(index - 1).ok()).unwrap_or(usize::MAX)
+        self.lane_ordinal.and_then(|index| usize::try_from(index - 1).ok()).unwrap_or(usize::MAX)
     }
 
     fn due_at(&self) -> OffsetDateTime {
@@ -367,29 +381,27 @@ impl ClaimRow {
     }
 
     fn into_claimed(self, id: Uuid, token: i64, request: &ClaimRequest) -> Result<ClaimedMessage, StoreError> {
-        let missing = || unreadable("a claimed message lacks a column");
-        let asked = request.lanes.get(self.lane()).ok_or_else(missing)?;
-        let number = |number: Option<i32>| number.and_then(|number| u32::try_from(number).ok()).unwrap_or(0);
+        let lane_claim = request.lanes.get(self.lane()).ok_or_else(missing_column)?;
         let deferred_by = self.deferred_by.as_deref().map(ProviderName::new);
         Ok(ClaimedMessage {
             lease: Lease { id: MessageId::from_uuid(id).map_err(unreadable)?, token },
             leased_until: self.now + request.lease,
-            lane: asked.lane,
-            chain: asked.chain.clone(),
-            provider: ProviderName::new(&self.provider.ok_or_else(missing)?),
-            ask_first: self.ask_first.ok_or_else(missing)?,
-            is_begun: self.is_begun.ok_or_else(missing)?,
+            lane: lane_claim.lane,
+            chain: lane_claim.chain.clone(),
+            provider: ProviderName::new(&self.provider.ok_or_else(missing_column)?),
+            ask_first: self.ask_first.ok_or_else(missing_column)?,
+            is_begun: self.is_begun.ok_or_else(missing_column)?,
             open: self.open_recipients.as_deref().map(recipients),
             state: DeliveryState {
                 untried: self.attempts == Some(0),
-                rounds: number(self.rounds),
-                accepted_before: self.accepted_before.ok_or_else(missing)?,
+                rounds: count_or_zero(self.rounds),
+                accepted_before: self.accepted_before.ok_or_else(missing_column)?,
                 unknown_since: self.unknown_since,
                 unknown_provider: self.unknown_provider.as_deref().map(ProviderName::new),
-                deferral: deferred_by.map(|by| Deferral { by, rounds: number(self.deferrals) }),
+                deferral: deferred_by.map(|by| Deferral { by, rounds: count_or_zero(self.deferrals) }),
                 expire_at: self.expire_at,
-                give_up_at: self.give_up_at.ok_or_else(missing)?,
-                unknown_outcome: unknown_outcome(self.hold.ok_or_else(missing)?),
+                give_up_at: self.give_up_at.ok_or_else(missing_column)?,
+                unknown_outcome: unknown_outcome(self.hold.ok_or_else(missing_column)?),
                 // Canceled messages are not claimed.
                 cancel_requested: false,
             },
@@ -404,29 +416,31 @@ fn lane_results(request: &ClaimRequest, found: &[ClaimRow]) -> Vec<LaneResult> {
     if request.limit == 0 {
         return Vec::new();
     }
-    let cut_off = (found.len() >= request.limit).then(|| found.last().map_or(0, |last| last.lane()));
-    let scanned = cut_off.map_or(request.lanes.len(), |last| last + 1);
+    let is_limit_reached = found.len() >= request.limit;
+    let partly_scanned = if is_limit_reached { found.last().map(ClaimRow::lane) } else { None };
+    let scanned = partly_scanned.map_or(request.lanes.len(), |last| last + 1);
+
     let mut lanes: Vec<LaneResult> = request.lanes[..scanned]
         .iter()
-        .map(|asked| LaneResult { lane: asked.lane, found: 0, rest: Remaining::Nothing })
+        .map(|lane_claim| LaneResult { lane: lane_claim.lane, found: 0, rest: Remaining::Nothing })
         .collect();
-    for one in found {
-        let (lane, asked) = (&mut lanes[one.lane()], &request.lanes[one.lane()]);
+    for row in found {
+        let (lane, lane_claim) = (&mut lanes[row.lane()], &request.lanes[row.lane()]);
         lane.found += 1;
-        if lane.found >= asked.limit || cut_off == Some(one.lane()) {
-            lane.rest = Remaining::From(one.due_at());
+        if lane.found >= lane_claim.limit || partly_scanned == Some(row.lane()) {
+            lane.rest = Remaining::From(row.due_at());
         }
     }
     // The next scan of a lane begins at the first message that was not claimed.
-    for one in found.iter().filter(|one| one.token.is_none()).rev() {
-        lanes[one.lane()].rest = Remaining::From(one.due_at());
+    for row in found.iter().filter(|row| row.token.is_none()).rev() {
+        lanes[row.lane()].rest = Remaining::From(row.due_at());
     }
     lanes
 }
 
 /// Returns the lanes that have messages to reclaim. Each scan starts at the due time of the first such message.
 fn lanes_to_reclaim(request: &ClaimRequest, found: &[ClaimRow]) -> Vec<LaneClaim> {
-    let mut first: Vec<&ClaimRow> = found.iter().filter(|one| one.needs_reclaim).collect();
-    first.dedup_by_key(|one| one.lane());
-    first.iter().map(|one| LaneClaim { since: Some(one.due_at()), ..request.lanes[one.lane()].clone() }).collect()
+    let mut first: Vec<&ClaimRow> = found.iter().filter(|row| row.needs_reclaim).collect();
+    first.dedup_by_key(|row| row.lane());
+    first.iter().map(|row| LaneClaim { since: Some(row.due_at()), ..request.lanes[row.lane()].clone() }).collect()
 }

@@ -1,20 +1,20 @@
--- Claims due messages from lanes, each from its position on, and returns what was found there.
+-- Claims due messages from lanes, starting in each lane at the given due time, and returns the rows that it found.
 --
--- Messages that need more than that (an expired lease, a time that is over, a requested cancellation) are only returned;
+-- Messages that need a reclaim (expired lease, past their deadline, or canceled) are returned but not claimed;
 -- `reclaim.sql` reads them. If nothing is found, one row contains the database's time.
 --
--- This runs for every batch, and its plan is made once. So there is only one way to run it: rows are found by the index
--- on `due_at`, and updated by their address. Lanes are scanned in the order given, up to the last row that is wanted.
+-- This runs for every batch with a cached plan, so it is written to allow only one plan: rows are found through the
+-- index on `due_at`, and updated by `ctid`. Lanes are scanned in the given order, until the total limit is reached.
 --
---  $1 … $4  lanes, and for each the earliest due time, the most messages, and the provider to try first
---  $5       the most messages in all
+--  $1 … $4  lanes, and for each the earliest due time, the maximum number of messages, and the provider to try first
+--  $5       the maximum number of messages over all lanes
 --  $6       the length of the lease
 --  $7       a token for each message
 --  $8       whether to return messages whose lease has expired
 with found as materialized (
     select
-        row_number() over () as nth,
-        asked.nth as lane_nth,
+        row_number() over () as ordinal,
+        asked.ordinal as lane_ordinal,
         due.row_address, due.id, due.due_at, due.status, due.rounds, due.attempts, due.open_recipients,
         due.accepted_before, due.unknown_since, due.unknown_provider, due.deferred_by, due.deferrals, due.expire_at,
         due.give_up_at, due.hold, due.ask_first,
@@ -25,7 +25,7 @@ with found as materialized (
             or due.give_up_at <= now()
             or coalesce(due.expire_at <= now(), false) as needs_reclaim
     from unnest($1::integer[], $2::timestamptz[], $3::integer[], $4::text[])
-        with ordinality as asked (lane, since, size, provider, nth)
+        with ordinality as asked (lane, since, size, provider, ordinal)
     cross join lateral (
         select
             pending.ctid as row_address,
@@ -52,14 +52,14 @@ claimed as (
     set
         status = 'IN_PROCESS',
         due_at = now() + $6::interval,
-        token = ($7::bigint[])[found.nth],
+        token = ($7::bigint[])[found.ordinal],
         -- With RESEND the first attempt may begin immediately. With HOLD its start is recorded separately.
         begun_at = case when not found.hold then now() end,
         provider = found.provider
     from found
     where pending.ctid = found.row_address
         and not found.needs_reclaim
-    returning found.nth, found.id, found.status
+    returning found.ordinal, found.id, found.status
 ),
 tallied as (
     insert into tally (day, status, n)
@@ -75,8 +75,8 @@ tallied as (
 )
 select
     now() as "now!",
-    found.lane_nth,
-    case when found.nth = any (array(select nth from claimed)) then ($7::bigint[])[found.nth] end as token,
+    found.lane_ordinal,
+    case when found.ordinal = any (array(select ordinal from claimed)) then ($7::bigint[])[found.ordinal] end as token,
     found.id, found.due_at, found.rounds, found.attempts, found.open_recipients, found.accepted_before,
     found.unknown_since, found.unknown_provider, found.deferred_by, found.deferrals, found.expire_at, found.give_up_at,
     found.hold, found.ask_first,

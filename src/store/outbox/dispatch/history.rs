@@ -40,8 +40,7 @@ pub(in crate::store) struct AttemptColumns<'a> {
 }
 
 impl<'a> AttemptColumns<'a> {
-    /// The attempts of these settlements.
-    pub(super) fn of(settlements: &[&'a Settlement]) -> Self {
+    pub(super) fn new(settlements: &[&'a Settlement]) -> Self {
         let mut columns = Self::default();
         for settlement in settlements {
             columns.push_all(settlement.lease, settlement.round, &settlement.attempts);
@@ -66,19 +65,19 @@ impl<'a> AttemptColumns<'a> {
         self.duration_us.push(i64::try_from(attempt.duration.as_micros()).unwrap_or(i64::MAX));
         // Without a verdict the message may or may not have been sent.
         let (class, scope, code, detail) = match outcome.overall_verdict() {
-            Some(verdict) => (verdict.class, verdict.scope, text(&verdict.code), text(&verdict.detail)),
+            Some(verdict) => (verdict.class, verdict.scope, replace_nul(&verdict.code), replace_nul(&verdict.detail)),
             None => (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, String::new(), String::new()),
         };
         self.class.push(class.as_str());
         self.scope.push(scope.as_str());
         self.code.push(code);
         self.detail.push(detail);
-        self.provider_message_id.push(outcome.provider_message_id.as_deref().map(text));
+        self.provider_message_id.push(outcome.provider_message_id.as_deref().map(replace_nul));
         let (offered, verdicts) = match outcome.overall_verdict() {
             Some(overall) if outcome.verdicts.iter().any(|(_, verdict)| verdict != overall) => {
                 (None, Some(verdicts_to_json(&outcome.verdicts)))
             }
-            _ => (Some(list(outcome.verdicts.iter().map(|(recipient, _)| *recipient))), None),
+            _ => (Some(join_indexes(outcome.verdicts.iter().map(|(recipient, _)| *recipient))), None),
         };
         self.offered.push(offered);
         self.verdicts.push(verdicts);
@@ -126,7 +125,7 @@ pub(super) fn column<Row, T>(rows: &[Row], value: impl Fn(&Row) -> T) -> Vec<T> 
 }
 
 /// Joins recipient indexes with commas, because Postgres has no arrays of arrays of different lengths.
-pub(in crate::store) fn list(recipients: impl IntoIterator<Item = RecipientIndex>) -> String {
+pub(in crate::store) fn join_indexes(recipients: impl IntoIterator<Item = RecipientIndex>) -> String {
     recipients.into_iter().map(|recipient| recipient.0.to_string()).collect::<Vec<_>>().join(",")
 }
 
@@ -135,8 +134,8 @@ pub(in crate::store) fn recipients(numbers: &[i16]) -> Vec<RecipientIndex> {
 }
 
 /// Replaces NUL characters in a provider's text, because Postgres does not allow them.
-fn text(words: &str) -> String {
-    words.replace('\0', "\u{fffd}")
+fn replace_nul(text: &str) -> String {
+    text.replace('\0', "\u{fffd}")
 }
 
 /// A stored verdict. The names of the fields are part of the stored data.
@@ -156,8 +155,8 @@ fn verdicts_to_json(verdicts: &[(RecipientIndex, Verdict)]) -> String {
             recipient: recipient.0,
             class: verdict.class.as_str().to_owned(),
             scope: verdict.scope.as_str().to_owned(),
-            code: text(&verdict.code),
-            detail: text(&verdict.detail),
+            code: replace_nul(&verdict.code),
+            detail: replace_nul(&verdict.detail),
         })
         .collect();
     serde_json::to_string(&stored).expect("texts and numbers can be written as JSON")
@@ -192,10 +191,12 @@ impl VerdictColumns<'_> {
 
 fn verdicts_from_json(json: serde_json::Value) -> Result<Vec<(RecipientIndex, Verdict)>, StoreError> {
     let stored: Vec<StoredVerdict> = serde_json::from_value(json).map_err(unreadable)?;
-    let read = |StoredVerdict { recipient, class, scope, code, detail }| {
-        Ok((RecipientIndex(recipient), Verdict::new(parse_class(&class)?, parse_scope(&scope)?, code, &detail)))
-    };
-    stored.into_iter().map(read).collect()
+    let mut verdicts = Vec::with_capacity(stored.len());
+    for StoredVerdict { recipient, class, scope, code, detail } in stored {
+        let verdict = Verdict::new(parse_class(&class)?, parse_scope(&scope)?, code, &detail);
+        verdicts.push((RecipientIndex(recipient), verdict));
+    }
+    Ok(verdicts)
 }
 
 pub(in crate::store) fn parse_class(word: &str) -> Result<OutcomeClass, StoreError> {
@@ -230,7 +231,7 @@ pub(in crate::store) fn skips_to_json(skipped: &[Skip]) -> Option<String> {
         .iter()
         .map(|skip| StoredSkip {
             provider: skip.provider.as_str().to_owned(),
-            reason: text(&skip.reason),
+            reason: replace_nul(&skip.reason),
             // A time that cannot be formatted is never reached.
             until: skip.until.time().and_then(|until| rfc3339::exact(until.to_utc().into()).ok()),
             until_unknown: skip.until == SkipEnd::Unknown,

@@ -32,39 +32,40 @@ impl Outbox {
         round: u32,
         finished: &[Attempt],
         open: &[RecipientIndex],
-        to: &ProviderName,
+        provider: &ProviderName,
         account: Option<&[u8]>,
     ) -> Result<LeaseStatus, StoreError> {
-        let recorded = self.record_as_given(lease, round, finished, open, to, account).await;
-        let again = |kept: TextFallback| async move {
-            self.record_as_given(lease, round, &kept.of_attempts(finished), open, to, account).await
+        let recorded = self.try_record_attempt_start(lease, round, finished, open, provider, account).await;
+        let retry = |fallback: TextFallback| async move {
+            self.try_record_attempt_start(lease, round, &fallback.reduce_attempts(finished), open, provider, account)
+                .await
         };
-        retry_if_refused(*lease, recorded, again).await
+        retry_if_refused(*lease, recorded, retry).await
     }
 
-    async fn record_as_given(
+    async fn try_record_attempt_start(
         &self,
         lease: &Lease,
         round: u32,
         finished: &[Attempt],
         open: &[RecipientIndex],
-        to: &ProviderName,
+        provider: &ProviderName,
         account: Option<&[u8]>,
     ) -> Result<LeaseStatus, StoreError> {
         let mut columns = AttemptColumns::default();
         columns.push_all(*lease, round, finished);
-        let listed = history::list(open.iter().copied());
+        let open_indexes = history::join_indexes(open.iter().copied());
         let accepted = history::accepted(finished).next().is_some();
         let unknown_since = delivery::unknown_since(finished);
         let (id, token) = (lease.id.as_uuid(), lease.token);
-        let written = || {
+        let query = || {
             query_with_attempts!(
                 "src/store/outbox/dispatch/record_attempt.sql",
                 columns,
                 id,
                 token,
-                to.as_str(),
-                &listed,
+                provider.as_str(),
+                &open_indexes,
                 accepted,
                 unknown_since,
                 account
@@ -73,19 +74,23 @@ impl Outbox {
         let statement = || async {
             // This adds nothing to the history, so it is safe to retry without a lock on the message.
             if finished.is_empty() {
-                return written().fetch_optional(&self.database.general).await;
+                return query().fetch_optional(&self.database.general).await;
             }
-            let mut tx = self.begin_on(&[id]).await?;
-            let held = written().fetch_optional(&mut tx).await?;
+            let mut tx = self.begin_with_message_locks(&[id]).await?;
+            let held = query().fetch_optional(&mut tx).await?;
             tx.commit().await?;
             Ok(held)
         };
         match self.database.general.with_retries("hand_over", statement).await? {
             // One of the recipients was accepted meanwhile, and nothing was written.
             Some(held) if held.is_narrowed => {
-                let so_far = Round { attempts: finished.to_vec(), ..Round::default() };
-                let settlement =
-                    Settlement::new(*lease, round, so_far, Next::resume(open, to, self.database.clock.now()));
+                let partial_round = Round { attempts: finished.to_vec(), ..Round::default() };
+                let settlement = Settlement::new(
+                    *lease,
+                    round,
+                    partial_round,
+                    Next::resume(open, provider, self.database.clock.now()),
+                );
                 // The round goes on, so it does not count yet.
                 self.settle(&[Settlement { round_spent: false, ..settlement }]).await?;
                 Ok(LeaseStatus::Lost)
@@ -142,11 +147,16 @@ impl Outbox {
         let rows = self.database.frequent.with_retries("lease", statement).await?;
         let held: HashMap<(Uuid, i64), bool> =
             rows.into_iter().map(|row| ((row.id, row.token), row.cancel_requested)).collect();
-        let holding = |lease: &Lease| match held.get(&(lease.id.as_uuid(), lease.token)) {
-            Some(&cancel_requested) => (*lease, LeaseStatus::Held { cancel_requested }),
-            None => (*lease, LeaseStatus::Lost),
-        };
-        Ok(leases.iter().map(holding).collect())
+
+        let mut statuses = Vec::with_capacity(leases.len());
+        for lease in leases {
+            let status = match held.get(&(lease.id.as_uuid(), lease.token)) {
+                Some(&cancel_requested) => LeaseStatus::Held { cancel_requested },
+                None => LeaseStatus::Lost,
+            };
+            statuses.push((*lease, status));
+        }
+        Ok(statuses)
     }
 
     /// Releases messages whose sending has not begun. They are due immediately, as before the claim, and no round is

@@ -42,7 +42,6 @@ pub struct ClaimRequest {
 /// What to claim from one lane.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LaneClaim {
-    /// The lane to scan.
     pub lane: LaneId,
     /// The name of the lane's chain.
     pub chain: String,
@@ -57,7 +56,6 @@ pub struct LaneClaim {
 /// The result of a claim.
 #[derive(Clone, Debug)]
 pub struct ClaimResult {
-    /// The claimed messages.
     pub messages: Vec<ClaimedMessage>,
     /// What was found in each scanned lane, in the order of the request.
     pub lanes: Vec<LaneResult>,
@@ -78,7 +76,6 @@ impl ClaimResult {
 /// What was found in one lane.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LaneResult {
-    /// The lane that was scanned.
     pub lane: LaneId,
     /// How many messages were found.
     pub found: usize,
@@ -102,7 +99,6 @@ pub struct ClaimedMessage {
     pub lease: Lease,
     /// When the lease expires, by the database's clock.
     pub leased_until: OffsetDateTime,
-    /// The lane it waited in.
     pub lane: LaneId,
     /// The chain whose providers are tried.
     pub chain: String,
@@ -143,7 +139,6 @@ pub struct NewMessage {
 /// The exclusive right to send one message for a limited time. While it is held, nobody else can settle the message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Lease {
-    /// The leased message.
     pub id: MessageId,
     /// Identifies the claim. It is random, so that no two claims share it.
     pub token: i64,
@@ -152,7 +147,6 @@ pub struct Lease {
 /// Whether a lease is still held.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeaseStatus {
-    /// The lease is still held.
     Held {
         /// Whether somebody asked to cancel the message.
         cancel_requested: bool,
@@ -213,11 +207,9 @@ pub enum SettleResult {
 /// The status and the history of a message.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MessageStatus {
-    /// The id of the message.
     pub id: MessageId,
     /// The client that sent it.
     pub client: ClientId,
-    /// The current status of the message.
     pub status: Status,
     /// When it was accepted.
     pub accepted_at: OffsetDateTime,
@@ -263,7 +255,6 @@ pub struct MessageStatus {
 /// An entry in the history of a message.
 #[derive(Clone, Debug, PartialEq)]
 pub struct HistoryEntry {
-    /// What happened.
     pub kind: HistoryKind,
     /// When it happened. For an attempt, this is the start time.
     pub at: OffsetDateTime,
@@ -335,11 +326,9 @@ impl fmt::Display for LaneId {
 /// The queue for messages of one chain, priority and client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lane {
-    /// The key of the lane in the database.
     pub id: LaneId,
     /// The chain whose providers are tried.
     pub chain: String,
-    /// The priority of the lane's messages.
     pub priority: Priority,
     /// The client that sent the lane's messages.
     pub client: ClientId,

@@ -16,13 +16,12 @@ pub(in crate::store) struct OverdueLog(Arc<Mutex<Counts>>);
 
 #[derive(Debug, Default)]
 struct Counts {
-    /// Messages that still get their first try.
+    /// Messages that were never tried, and get a first try instead of being given up.
     tried: usize,
     given_up: usize,
 }
 
 impl OverdueLog {
-    /// Counts messages that still get their first try, and messages that were given up.
     pub(in crate::store) fn record(&self, tried: usize, given_up: usize) {
         if tried + given_up == 0 {
             return;

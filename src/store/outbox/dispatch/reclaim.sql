@@ -1,20 +1,20 @@
--- Reads due messages whose lease has expired, whose time is over, or that were canceled. It changes nothing:
--- `delivery::reclaim` decides what happens to each, and `settle_reclaimed.sql` stores that.
+-- Reads due messages whose lease has expired, that are past their deadline, or that were canceled. It changes nothing:
+-- `delivery::reclaim` decides what happens to each, and `settle_reclaimed.sql` stores the decisions.
 --
--- The lock ends with the statement. It only serves to skip rows that others are changing.
+-- The row locks end with the statement. They only serve to skip rows that other transactions are changing.
 --
 --  $1, $2  lanes, and for each the earliest due time
---  $3      the most messages
---  $4      whether nothing will be claimed: only messages that end are read, also in paused lanes
+--  $3      the maximum number of messages
+--  $4      whether to read only messages that must be ended; paused lanes are then included
 --  $5      whether to take over messages whose lease has expired
---  $6      whether a message that was never tried may wait once more after its longest wait
+--  $6      whether a message that was never tried may wait once more after `retry.longest_wait`
 select
     now() as "now!",
-    asked.nth as "lane_nth!",
+    asked.ordinal as "lane_ordinal!",
     due.id, due.version as "version!", due.rounds, due.accepted_before, due.unknown_since, due.cancel_requested,
     due.expire_at, due.give_up_at, due.hold, due.begun_at, due.provider,
     $6 and not due.waits_again as "may_wait_again!"
-from unnest($1::integer[], $2::timestamptz[]) with ordinality as asked (lane, since, nth)
+from unnest($1::integer[], $2::timestamptz[]) with ordinality as asked (lane, since, ordinal)
 cross join lateral (
     select
         pending.id,

@@ -1,5 +1,7 @@
--- Stores the finished attempts of a round and the provider that is tried next, if the lease holds. Stores nothing if a late
--- outcome has shown meanwhile that one of the recipients was accepted: the row then has fewer open ones.
+-- Stores the finished attempts of a round and the provider that is tried next, if the lease is still held.
+--
+-- Stores nothing if a late outcome has shown meanwhile that one of the recipients was accepted. The row then has fewer
+-- open recipients than the caller knows of, and `is_narrowed` is true.
 --
 --  $1 … $15  the attempts
 --  $16, $17  message and token
@@ -28,7 +30,7 @@ new_attempts as materialized (
         attempt.skipped
     from not_narrowed
     cross join attempts($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) as attempt
-    -- Attempts that are already stored are not stored again: the answer to that may have been lost.
+    -- Skips attempts that are already stored, because this may be a retry after a lost reply.
     where not_narrowed.attempts = 0
         or not exists (
             select

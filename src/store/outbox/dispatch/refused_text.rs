@@ -17,29 +17,29 @@ pub(super) enum TextFallback {
     Nothing,
 }
 
-/// As long as the database refuses an outcome, calls `again` to write it with less text. Returns the last result.
+/// As long as the database refuses an outcome, calls `retry` to write it with less text. Returns the last result.
 pub(super) async fn retry_if_refused<T, Write>(
     lease: Lease,
     mut result: Result<T, StoreError>,
-    again: impl Fn(TextFallback) -> Write,
+    retry: impl Fn(TextFallback) -> Write,
 ) -> Result<T, StoreError>
 where
     Write: Future<Output = Result<T, StoreError>>,
 {
-    for kept in [TextFallback::Ascii, TextFallback::Nothing] {
+    for fallback in [TextFallback::Ascii, TextFallback::Nothing] {
         let Some(error) = result.as_ref().err().filter(|error| error.is_refusal()) else { break };
         tracing::warn!(
-            target: LOG_TARGET, message_id = %lease.id, %error, ?kept,
+            target: LOG_TARGET, message_id = %lease.id, %error, kept = ?fallback,
             "an outcome is written with less of its text"
         );
-        result = again(kept).await;
+        result = retry(fallback).await;
     }
     result
 }
 
 impl TextFallback {
-    pub(super) fn of_settlement(self, settlement: &Settlement) -> Settlement {
-        let mut reduced = Settlement { attempts: self.of_attempts(&settlement.attempts), ..settlement.clone() };
+    pub(super) fn reduce_settlement(self, settlement: &Settlement) -> Settlement {
+        let mut reduced = Settlement { attempts: self.reduce_attempts(&settlement.attempts), ..settlement.clone() };
         self.reduce_skips(&mut reduced.skipped);
         // A block reason contains text too. Without it, the message simply waits until it is due.
         if let (Self::Nothing, Next::Retry { block_reason, .. }) = (self, &mut reduced.next) {
@@ -48,14 +48,14 @@ impl TextFallback {
         reduced
     }
 
-    pub(super) fn of_attempts(self, attempts: &[Attempt]) -> Vec<Attempt> {
+    pub(super) fn reduce_attempts(self, attempts: &[Attempt]) -> Vec<Attempt> {
         let mut reduced = attempts.to_vec();
         for Attempt { outcome, skipped, .. } in &mut reduced {
             for (_, verdict) in &mut outcome.verdicts {
-                (verdict.code, verdict.detail) = (self.of(&verdict.code), self.of(&verdict.detail));
+                (verdict.code, verdict.detail) = (self.reduce(&verdict.code), self.reduce(&verdict.detail));
             }
             // An ID that stripping would change is useless, so it is dropped.
-            outcome.provider_message_id.take_if(|id| self.of(id) != *id);
+            outcome.provider_message_id.take_if(|id| self.reduce(id) != *id);
             self.reduce_skips(skipped);
         }
         reduced
@@ -63,11 +63,11 @@ impl TextFallback {
 
     fn reduce_skips(self, skipped: &mut [Skip]) {
         for skip in skipped {
-            skip.reason = self.of(&skip.reason);
+            skip.reason = self.reduce(&skip.reason);
         }
     }
 
-    fn of(self, text: &str) -> String {
+    fn reduce(self, text: &str) -> String {
         match self {
             Self::Ascii => text.chars().map(|c| if matches!(c, ' '..='~') { c } else { '?' }).collect(),
             Self::Nothing => String::new(),

@@ -1,7 +1,7 @@
--- Releases messages whose sending has not begun, if their leases hold; returns how many.
+-- Releases messages whose sending has not begun, if their leases are still held. Returns how many it released.
 --
 --  $1, $2  messages and tokens
---  $3      after what time they are due
+--  $3      the delay until they are due
 --  $4      why their content was not read, if that is the reason
 with held as materialized (
     select pending.id

@@ -12,7 +12,7 @@ use super::{
     refused_text::{TextFallback, retry_if_refused},
 };
 use crate::{
-    delivery::{BlockReason, Deferral, Next, OutcomeClass, ProviderName, Status, Verdict},
+    delivery::{BlockReason, Deferral, Next, OutcomeClass, ProviderName, Status},
     message::RecipientIndex,
     store::{Lease, Outbox, SettleResult, Settlement, StoreError, database::Tx, day::id_range},
 };
@@ -25,25 +25,30 @@ impl Outbox {
     ///
     /// If there is only one settlement and the database refuses it, it is stored with less of the provider's text.
     pub async fn settle(&self, settlements: &[Settlement]) -> Result<Vec<SettleResult>, StoreError> {
-        let settled = self.settle_as_given(settlements).await;
+        let settled = self.try_settle(settlements).await;
         let [only] = settlements else { return settled };
-        let again = |kept: TextFallback| async move { self.settle_as_given(&[kept.of_settlement(only)]).await };
-        retry_if_refused(only.lease, settled, again).await
+        let retry = |fallback: TextFallback| async move { self.try_settle(&[fallback.reduce_settlement(only)]).await };
+        retry_if_refused(only.lease, settled, retry).await
     }
 
-    async fn settle_as_given(&self, settlements: &[Settlement]) -> Result<Vec<SettleResult>, StoreError> {
+    async fn try_settle(&self, settlements: &[Settlement]) -> Result<Vec<SettleResult>, StoreError> {
         let mut held = self.settle_sent(settlements).await?;
-        let rest: Vec<&Settlement> = settlements.iter().filter(|s| !held.contains(&lease_key(s.lease))).collect();
-        held.extend(self.settle_held(&rest).await?);
-        let is_held = |settlement: &&Settlement| held.contains(&lease_key(settlement.lease));
-        let late: Vec<&Settlement> = settlements.iter().filter(|s| !is_held(s)).collect();
-        let late = self.settle_late(&late).await?;
+        let others: Vec<&Settlement> = settlements.iter().filter(|s| !held.contains(&lease_key(s.lease))).collect();
+        held.extend(self.settle_held(&others).await?);
+
+        let late: Vec<&Settlement> = settlements.iter().filter(|s| !held.contains(&lease_key(s.lease))).collect();
+        let late_results = self.settle_late(&late).await?;
         self.statistics.record_status_changes(settlements.len());
-        let settled = |settlement: &Settlement| match is_held(&settlement) {
-            true => SettleResult::Done,
-            false => late.get(&settlement.lease).copied().unwrap_or(SettleResult::Gone),
-        };
-        Ok(settlements.iter().map(settled).collect())
+
+        let mut results = Vec::with_capacity(settlements.len());
+        for settlement in settlements {
+            if held.contains(&lease_key(settlement.lease)) {
+                results.push(SettleResult::Done);
+            } else {
+                results.push(late_results.get(&settlement.lease).copied().unwrap_or(SettleResult::Gone));
+            }
+        }
+        Ok(results)
     }
 
     /// Settles messages that were sent at the first try, and returns their leases. Usually these are nearly all, and
@@ -55,7 +60,7 @@ impl Outbox {
         if sent.is_empty() {
             return Ok(HashSet::new());
         }
-        let columns = AttemptColumns::of(&sent);
+        let columns = AttemptColumns::new(&sent);
         let statement = || {
             query_with_attempts!("src/store/outbox/dispatch/settle_sent.sql", columns)
                 .fetch_all(&self.database.frequent)
@@ -67,7 +72,7 @@ impl Outbox {
     /// Begins a transaction that locks the history of these messages. The lock makes retries safe: a statement sees
     /// only what was committed before it began, so a retry would write everything twice if the first try were still
     /// running on a server that has not noticed the lost connection.
-    pub(in crate::store) async fn begin_on(&self, ids: &[Uuid]) -> sqlx::Result<Tx> {
+    pub(in crate::store) async fn begin_with_message_locks(&self, ids: &[Uuid]) -> sqlx::Result<Tx> {
         let mut tx = self.database.general.begin("").await?;
         lock_messages(&mut tx, ids).await?;
         Ok(tx)
@@ -75,31 +80,32 @@ impl Outbox {
 
     /// Settles the messages whose lease is still held, and returns their leases.
     async fn settle_held(&self, settlements: &[&Settlement]) -> Result<HashSet<(Uuid, i64)>, StoreError> {
-        let mut seen = HashSet::new();
-        let all: Vec<&Settlement> = settlements.iter().copied().filter(|one| seen.insert(one.lease)).collect();
-        if all.is_empty() {
+        let mut leases = HashSet::new();
+        let distinct: Vec<&Settlement> =
+            settlements.iter().copied().filter(|settlement| leases.insert(settlement.lease)).collect();
+        if distinct.is_empty() {
             return Ok(HashSet::new());
         }
-        let columns = AttemptColumns::of(&all);
-        let ids = column(&all, |one| one.lease.id.as_uuid());
-        let next = column(&all, |one| NextRow::of(&one.next));
+        let columns = AttemptColumns::new(&distinct);
+        let ids = column(&distinct, |settlement| settlement.lease.id.as_uuid());
+        let next = column(&distinct, |settlement| NextRow::new(&settlement.next));
         let (min_id, max_id) = id_range(&ids);
         let statement = || async {
-            let mut tx = self.begin_on(&ids).await?;
+            let mut tx = self.begin_with_message_locks(&ids).await?;
             let held = query_with_attempts!(
                 "src/store/outbox/dispatch/settle.sql",
                 columns,
                 &ids,
-                &column(&all, |one| one.lease.token),
+                &column(&distinct, |settlement| settlement.lease.token),
                 &column(&next, |next| next.status) as _,
                 &column(&next, |next| next.due_at) as _,
-                &column(&next, |next| history::list(next.open.iter().copied())),
+                &column(&next, |next| history::join_indexes(next.open.iter().copied())),
                 &column(&next, |next| next.ask_first) as _,
-                &column(&all, |one| one.round_spent),
-                &column(&all, |one| one.accepted),
-                &column(&all, |one| one.unknown_since) as _,
-                &column(&all, |one| closes(one)),
-                &column(&all, |one| history::skips_to_json(&one.skipped)) as _,
+                &column(&distinct, |settlement| settlement.round_spent),
+                &column(&distinct, |settlement| settlement.accepted),
+                &column(&distinct, |settlement| settlement.unknown_since) as _,
+                &column(&distinct, |settlement| closes_all_recipients(settlement)),
+                &column(&distinct, |settlement| history::skips_to_json(&settlement.skipped)) as _,
                 &column(&next, |next| Some(next.deferral?.by.as_str())) as _,
                 &column(&next, |next| Some(i32::try_from(next.deferral?.rounds).unwrap_or(i32::MAX))) as _,
                 &column(&next, |next| block_reasons::write(next.block_reason?)) as _,
@@ -118,23 +124,23 @@ impl Outbox {
     /// Adds late outcomes to the history, one at a time for each message.
     async fn settle_late(&self, late: &[&Settlement]) -> Result<HashMap<Lease, SettleResult>, StoreError> {
         let mut settled = HashMap::new();
-        let mut rest = late.to_vec();
-        while !rest.is_empty() {
-            let mut seen = HashSet::new();
-            let (now, later): (Vec<_>, Vec<_>) = rest.into_iter().partition(|s| seen.insert(s.lease.id));
-            settled.extend(self.add_late(&now).await?);
-            rest = later;
+        let mut remaining = late.to_vec();
+        while !remaining.is_empty() {
+            let mut ids = HashSet::new();
+            let (batch, later): (Vec<_>, Vec<_>) = remaining.into_iter().partition(|s| ids.insert(s.lease.id));
+            settled.extend(self.add_late(&batch).await?);
+            remaining = later;
         }
         Ok(settled)
     }
 
     async fn add_late(&self, late: &[&Settlement]) -> Result<Vec<(Lease, SettleResult)>, StoreError> {
-        let ids = column(late, |one| one.lease.id.as_uuid());
-        let accepted = column(late, |one| history::list(history::accepted(&one.attempts)));
-        let columns = AttemptColumns::of(late);
+        let ids = column(late, |settlement| settlement.lease.id.as_uuid());
+        let accepted = column(late, |settlement| history::join_indexes(history::accepted(&settlement.attempts)));
+        let columns = AttemptColumns::new(late);
         let (min_id, max_id) = id_range(&ids);
         let statement = || async {
-            let mut tx = self.begin_on(&ids).await?;
+            let mut tx = self.begin_with_message_locks(&ids).await?;
             let rows = query_with_attempts!(
                 "src/store/outbox/dispatch/settle_late.sql",
                 columns,
@@ -150,26 +156,31 @@ impl Outbox {
         };
         let rows = self.database.general.with_retries("settle", statement).await?;
         let added: HashMap<Uuid, bool> = rows.into_iter().map(|row| (row.id, row.is_new)).collect();
-        let result = |settlement: &Settlement| match added.get(&settlement.lease.id.as_uuid()) {
-            None => SettleResult::Gone,
-            // Its attempts are already in the history: it was stored, and only the answer was lost.
-            Some(false) if !settlement.attempts.is_empty() => SettleResult::Done,
-            Some(_) => SettleResult::Late,
-        };
-        Ok(late.iter().map(|settlement| (settlement.lease, result(settlement))).collect())
+
+        let mut results = Vec::with_capacity(late.len());
+        for settlement in late {
+            let result = match added.get(&settlement.lease.id.as_uuid()) {
+                None => SettleResult::Gone,
+                // Its attempts are already in the history: it was stored, and only the reply was lost.
+                Some(false) if !settlement.attempts.is_empty() => SettleResult::Done,
+                Some(_) => SettleResult::Late,
+            };
+            results.push((settlement.lease, result));
+        }
+        Ok(results)
     }
 }
 
 /// Locks the history of these messages until the transaction ends.
 pub(in crate::store) async fn lock_messages(tx: &mut Tx, ids: &[Uuid]) -> sqlx::Result<()> {
-    let mut keys: Vec<i64> = ids.iter().map(|id| key_of(*id)).collect();
+    let mut keys: Vec<i64> = ids.iter().map(|id| lock_key(*id)).collect();
     keys.sort_unstable();
     sqlx::query!("select pg_advisory_xact_lock(key) from unnest($1::bigint[]) as key", &keys).execute(tx).await?;
     Ok(())
 }
 
 /// Returns the advisory lock key of a message. If two messages share a key, they merely wait for each other.
-fn key_of(id: Uuid) -> i64 {
+fn lock_key(id: Uuid) -> i64 {
     let (_, random) = id.as_u64_pair();
     random.cast_signed()
 }
@@ -181,8 +192,8 @@ fn lease_key(lease: Lease) -> (Uuid, i64) {
 /// Whether the first provider that was tried accepted the message for all its recipients.
 fn is_simple_success(settlement: &Settlement) -> bool {
     let [attempt] = &settlement.attempts[..] else { return false };
-    let is_accepted = |(_, verdict): &(_, Verdict)| verdict.class == OutcomeClass::Accepted;
-    settlement.next == Next::Finished(Status::SuccessSent) && attempt.outcome.verdicts.iter().all(is_accepted)
+    settlement.next == Next::Finished(Status::SuccessSent)
+        && attempt.outcome.verdicts.iter().all(|(_, verdict)| verdict.class == OutcomeClass::Accepted)
 }
 
 /// The stored columns of a [`Next`].
@@ -197,7 +208,7 @@ struct NextRow<'a> {
 }
 
 impl<'a> NextRow<'a> {
-    fn of(next: &'a Next) -> Self {
+    fn new(next: &'a Next) -> Self {
         match next {
             Next::Finished(status) => Self { status: status.as_str(), ..Self::default() },
             Next::Failed { status, open } => Self { status: status.as_str(), open, ..Self::default() },
@@ -215,8 +226,9 @@ impl<'a> NextRow<'a> {
 
 /// Whether the last attempt left none of its recipients open. A recipient that every provider refused counts as closed
 /// if the message was sent to other recipients.
-fn closes(settlement: &Settlement) -> bool {
+fn closes_all_recipients(settlement: &Settlement) -> bool {
+    let Some(last_attempt) = settlement.attempts.last() else { return false };
     let is_sent = settlement.next == Next::Finished(Status::SuccessSent);
-    let is_closed = |verdict: &Verdict| verdict.class.is_final() || (is_sent && verdict.refuses_recipient_here());
-    settlement.attempts.last().is_some_and(|last| last.outcome.verdicts.iter().all(|(_, verdict)| is_closed(verdict)))
+    let mut verdicts = last_attempt.outcome.verdicts.iter();
+    verdicts.all(|(_, verdict)| verdict.class.is_final() || (is_sent && verdict.refuses_recipient_here()))
 }

@@ -1,10 +1,11 @@
--- Stores the results of rounds whose lease holds; returns their leases.
+-- Stores the results of rounds whose lease is still held, and returns their leases.
 --
--- Rows are locked in the order of their ids, so that there are no deadlocks. Finished messages move from `pending` to their
--- last event, and the others are updated, all in one statement: every reader sees each message exactly once.
+-- Rows are locked in the order of their ids, to avoid deadlocks. A finished message is deleted from `pending`, and its
+-- final status goes into its last event. The others are updated. It is all one statement, so every reader sees each
+-- message exactly once.
 --
--- A late outcome may have shown during the round that a recipient was accepted. It is then no longer open in the row, and
--- is not opened again. A message without open recipients is sent.
+-- A late outcome may have shown during the round that a recipient was accepted. The row then does not list it as open,
+-- and it is not reopened. A message without open recipients counts as sent.
 --
 --  $1 … $15   the attempts that are not stored yet
 --  $16 … $29  the outcomes
@@ -54,7 +55,7 @@ new_attempts as materialized (
     join held
         on held.id = attempt.id
         and held.token = attempt.token
-    -- Attempts that are already stored are not stored again: the answer to that may have been lost.
+    -- Skips attempts that are already stored, because this may be a retry after a lost reply.
     where held.attempts = 0
         or not exists (
             select
@@ -118,7 +119,8 @@ next_state as materialized (
         end as provider_message_id,
         last_attempt.nth as last_nth,
         decided.next_status in ('EXPIRED', 'CANCELED', 'SUCCESS_SENT') as is_finished,
-        -- What ended it, if not the last attempt. A message with open recipients only counts as sent if it was canceled.
+        -- The event that ended the message, unless the last attempt did. A message that still has open recipients
+        -- becomes SUCCESS_SENT only through a cancellation.
         case
             when decided.next_status = 'SUCCESS_SENT'
                 and last_attempt.id is not null

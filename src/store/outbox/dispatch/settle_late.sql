@@ -1,9 +1,9 @@
--- Adds late outcomes to the history of messages that have gone on without them; each message at most once. Returns the
--- messages that still exist.
+-- Adds late outcomes, which arrived after their lease was lost, to the history. Each message may occur only once in the
+-- input. Returns the messages that still exist.
 --
--- Nothing newer is overwritten. But recipients that were accepted are no longer open, and a message without open recipients
--- is sent. If another process is sending it, that process loses its lease, and its outcome will be late as well. Since that
--- may never arrive, its attempt is recorded immediately, as a takeover.
+-- Newer state is never overwritten. But accepted recipients are closed, and a message without open recipients counts as
+-- sent. If another process is sending such a message, it loses its lease, and its outcome will be late too. That
+-- outcome may never arrive, so its attempt is recorded here as a takeover.
 --
 --  $1 … $15   the attempts
 --  $16, $17   messages, and for each the accepted recipients
@@ -41,7 +41,7 @@ new_attempts as materialized (
     select
         attempt.id, attempt.nth, attempt.round, attempt.provider, attempt.started_at, attempt.duration_us,
         attempt.class, attempt.scope, attempt.code,
-        -- The answers of providers must not come back after the message was erased.
+        -- The provider's text is not stored for a message that was erased.
         case when stored_message.has_content then attempt.detail end as detail,
         attempt.provider_message_id, attempt.offered,
         case
@@ -55,7 +55,7 @@ new_attempts as materialized (
         max(attempt.nth) over (partition by attempt.id) as last_nth
     from attempts($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) as attempt
     join stored_message on stored_message.id = attempt.id
-    -- Attempts that are already stored are not stored again: the answer to that may have been lost.
+    -- Skips attempts that are already stored, because this may be a retry after a lost reply.
     where not exists (
         select
         from event

@@ -1,20 +1,20 @@
 -- Stores what `delivery::reclaim` has decided for the messages of `reclaim.sql`, and adds takeovers to the history.
 -- Returns the messages that it changed; those without a token have ended.
 --
--- A row that has changed since it was read is left alone: its lease was renewed, it was settled or canceled, or it was
--- reclaimed already. So no takeover is recorded twice. Rows are locked in the order of their ids, against deadlocks.
+-- A row that has changed since it was read is left alone: its lease was renewed, or it was settled, canceled or
+-- already reclaimed. So no takeover is recorded twice. Rows are locked in the order of their ids, to avoid deadlocks.
 --
---  $1 … $3  messages, and for each the number of its lane in the request, and a token
---  $4 … $6  for each its rounds, since when its outcome is unknown, and whether it waits once more
---  $7, $8   for each that ends its status, and the event that ends it, if there is one
---  $9       for each lane the provider to try first
+--  $1 … $3  messages, and for each the position of its lane in the request, and a token
+--  $4 … $6  for each message: its rounds, since when its outcome is unknown, and whether it waits once more
+--  $7, $8   for each message that ends: its status, and the event that ends it, if there is one
+--  $9       for each lane: the provider to try first
 --  $10      the length of the lease
---  $11      how much longer a message waits that waits once more
---  $12      for each message the version of the row that was read
+--  $11      the extra time for a message that waits once more
+--  $12      for each message: the version of the row that was read
 with decided as materialized (
     select
-        decision.lane_nth, decision.token,
-        ($9::text[])[decision.lane_nth] as first_provider,
+        decision.lane_ordinal, decision.token,
+        ($9::text[])[decision.lane_ordinal] as first_provider,
         locked.message, locked.row_address, message.id,
         message.status as status_before,
         message.begun_at, message.provider, decision.unknown_since, decision.rounds,
@@ -29,11 +29,11 @@ with decided as materialized (
         decision.ended_by::event_kind,
         decision.status::status as new_status
     from (
-        select id, lane_nth, token, rounds, unknown_since, waits_again, status, ended_by, version
+        select id, lane_ordinal, token, rounds, unknown_since, waits_again, status, ended_by, version
         from unnest(
             $1::uuid[], $2::bigint[], $3::bigint[], $4::integer[], $5::timestamptz[], $6::boolean[], $7::text[],
             $8::text[], $12::text[]
-        ) as decision (id, lane_nth, token, rounds, unknown_since, waits_again, status, ended_by, version)
+        ) as decision (id, lane_ordinal, token, rounds, unknown_since, waits_again, status, ended_by, version)
         order by id
     ) as decision
     -- Finds each row by its id, whatever the planner expects of the size of the table.
@@ -67,8 +67,8 @@ updated as (
         waits_again = pending.waits_again or decided.waits_again,
         failed_at = case when decided.new_status is not null then now() end,
         token = case when decided.new_status is null then decided.token end,
-        -- The start of an attempt is recorded separately. Otherwise, if one message crashes its process again and again,
-        -- the others claimed with it would each time count as perhaps sent.
+        -- The start of an attempt is recorded separately. Otherwise, if one message keeps crashing its process, every
+        -- crash would give the others in its batch an unknown outcome.
         begun_at = null,
         provider = case
             when decided.new_status = 'FAILED_OUTCOME_UNKNOWN' then coalesce(decided.provider, decided.last_provider)
@@ -129,7 +129,7 @@ history as (
         end as status
     ) as final
     where decided.ended_by is not null
-    -- A takeover comes before the end, in the order of the kinds.
+    -- The order of `event_kind` puts a takeover before the event that ends the message.
     order by message_id, kind
 ),
 tallied as (
@@ -147,7 +147,7 @@ tallied as (
 )
 select
     now() as "now!",
-    decided.lane_nth, updated.token, decided.id, (decided.message).due_at, decided.rounds, decided.attempts,
+    decided.lane_ordinal, updated.token, decided.id, (decided.message).due_at, decided.rounds, decided.attempts,
     (decided.message).open_recipients, (decided.message).accepted_before, decided.unknown_since,
     case when decided.last_class = 'OUTCOME_UNKNOWN' then decided.last_provider end as unknown_provider,
     (decided.message).deferred_by, (decided.message).deferrals, (decided.message).expire_at,
@@ -159,4 +159,4 @@ select
     coalesce(decided.ended_by = 'GAVE_UP', false) as "is_given_up!"
 from decided
 left join updated on updated.id = decided.id
-order by decided.lane_nth, (decided.message).due_at
+order by decided.lane_ordinal, (decided.message).due_at

@@ -1,7 +1,7 @@
--- Stores the results of messages that the first provider accepted for every recipient at the first try. Returns the leases
--- of those that it stored; `settle.sql` handles all others.
+-- Stores the results of messages that the first provider accepted for every recipient at the first try. Returns the
+-- leases that it settled; `settle.sql` handles all others.
 --
--- Rows are locked in the order of their ids, so that there are no deadlocks.
+-- Rows are locked in the order of their ids, to avoid deadlocks.
 --
 --  $1, $2    messages and tokens
 --  $3 … $15  the attempt of each

@@ -70,14 +70,17 @@ impl Outbox {
         self.unconfirmed.0.lock().iter().map(|claim| claim.check_at).min()
     }
 
-    /// Releases messages that this process has claimed without knowing it, because the answer was lost. Returns how many
+    /// Releases messages that this process has claimed without knowing it, because the reply was lost. Returns how many
     /// there were. Two statements for each such claim, none otherwise.
     pub async fn release_unconfirmed(&self) -> Result<u64, StoreError> {
         let mut released = 0;
         while let Some(mut claim) = self.unconfirmed.take_due() {
             let result = self.release_claim(&claim).await;
             // If there was no connection, nothing was looked up.
-            let is_checked = result.as_ref().map_or_else(is_timeout, |_| true);
+            let is_checked = match &result {
+                Ok(_) => true,
+                Err(error) => is_timeout(error),
+            };
             if is_checked {
                 claim.check_at = Instant::now() + claim.delay;
                 claim.delay *= 2;
@@ -113,8 +116,12 @@ impl Outbox {
             .fetch_all(&self.database.general)
         };
         let rows = self.database.general.with_retries("lease", statement).await?;
-        let lease = |id, token| Some(Lease { id: MessageId::from_uuid(id).ok()?, token });
-        let leases: Vec<Lease> = rows.into_iter().filter_map(|row| lease(row.id, row.token)).collect();
+        let mut leases = Vec::new();
+        for row in rows {
+            if let Ok(id) = MessageId::from_uuid(row.id) {
+                leases.push(Lease { id, token: row.token });
+            }
+        }
         if leases.is_empty() {
             return Ok(0);
         }

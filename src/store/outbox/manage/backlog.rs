@@ -134,11 +134,13 @@ impl Backlog {
     }
 
     fn add(&mut self, row: BacklogRow, longest_wait: Duration) {
-        let (lane, count) = (self.lanes.entry(LaneId::new(row.lane)).or_default(), row.count.unsigned_abs());
+        let lane = self.lanes.entry(LaneId::new(row.lane)).or_default();
+        let count = row.count.unsigned_abs();
         if let Some((provider, since)) = row.called_provider.clone().zip(row.begun_at) {
             let calls = self.calls.entry(provider).or_insert(CallsInProgress { count: 0, since });
             *calls = CallsInProgress { count: calls.count + count, since: calls.since.min(since) };
         }
+
         if let (Some(status), Some(since)) = (row.failed_status.as_deref().and_then(Status::parse), row.failed_at) {
             lane.failed += count;
             let last_outcome = row.last_class.as_deref().and_then(OutcomeClass::parse);
@@ -161,14 +163,12 @@ impl Backlog {
             lane.waiting += count;
             // The wait began `retry.longest_wait` before `give_up_at`. If that setting has changed and the result is
             // impossible, use the time of acceptance.
-            let since =
-                Some(row.give_up_at - longest_wait).filter(|since| (id.time()..=self.counted_at).contains(since));
-            let oldest = OldestWaiting { id, since: since.unwrap_or(id.time()) };
-            let older =
-                |other: Option<OldestWaiting>| other.filter(|other| other.since < oldest.since).or(Some(oldest));
-            lane.oldest = older(lane.oldest);
+            let wait_start = row.give_up_at - longest_wait;
+            let is_possible = (id.time()..=self.counted_at).contains(&wait_start);
+            let oldest = OldestWaiting { id, since: if is_possible { wait_start } else { id.time() } };
+            lane.oldest = Some(oldest.or_older(lane.oldest));
             if !row.is_deferred {
-                lane.oldest_not_deferred = older(lane.oldest_not_deferred);
+                lane.oldest_not_deferred = Some(oldest.or_older(lane.oldest_not_deferred));
             }
         }
     }
@@ -200,6 +200,16 @@ impl Backlog {
     }
 }
 
+impl OldestWaiting {
+    /// Returns `other` if it has waited longer, and otherwise `self`.
+    fn or_older(self, other: Option<Self>) -> Self {
+        match other {
+            Some(other) if other.since < self.since => other,
+            _ => self,
+        }
+    }
+}
+
 impl FailedGroup {
     fn key(&self) -> (&str, Status, Option<&ProviderName>, Option<OutcomeClass>) {
         (&self.client, self.status, self.last_provider.as_ref(), self.last_outcome)
@@ -224,6 +234,16 @@ struct Cached {
     cleared_at: Option<Instant>,
 }
 
+impl Cached {
+    fn is_valid_at(&self, now: Instant) -> bool {
+        self.valid_until.is_some_and(|valid_until| valid_until > now)
+    }
+
+    fn was_cleared_since(&self, start: Instant) -> bool {
+        self.cleared_at.is_some_and(|cleared_at| cleared_at >= start)
+    }
+}
+
 impl BacklogCache {
     pub fn new(outbox: Outbox) -> Self {
         Self { outbox, counting: Arc::default(), cached: Arc::default() }
@@ -238,30 +258,40 @@ impl BacklogCache {
     /// Makes the next page count again, so that it shows the effect of an action.
     pub fn clear(&self) {
         let mut cached = self.cached.lock();
-        (cached.valid_until, cached.cleared_at) = (None, Some(Instant::now()));
+        cached.valid_until = None;
+        cached.cleared_at = Some(Instant::now());
     }
 
     async fn current(&self) -> Result<Arc<Backlog>, StoreError> {
         let counting = self.counting.clone().lock_owned().await;
-        let (Cached { backlog, valid_until, .. }, began) = (self.cached.lock().clone(), Instant::now());
-        if let Some(backlog) = backlog.filter(|_| valid_until > Some(began)) {
+        let previous = self.cached.lock().clone();
+        let started_at = Instant::now();
+        if previous.is_valid_at(started_at)
+            && let Some(backlog) = previous.backlog
+        {
             return Ok(backlog);
         }
+
         // The count runs in its own task, so that later pages get the result even if this one stops waiting.
         let cache = self.clone();
         let count = tokio::spawn(async move {
-            let (_counting, backlog) = (counting, Arc::new(cache.count().await?));
+            let _counting = counting;
+            let backlog = Arc::new(cache.count().await?);
+
             let mut cached = cache.cached.lock();
-            cached.backlog = (backlog.total() >= MIN_MESSAGES_TO_CACHE).then(|| backlog.clone());
-            cached.valid_until = (cached.cleared_at < Some(began)).then(|| began + began.elapsed() * CACHE_FACTOR);
+            let is_large = backlog.total() >= MIN_MESSAGES_TO_CACHE;
+            cached.backlog = if is_large { Some(backlog.clone()) } else { None };
+            let valid_until = started_at + started_at.elapsed() * CACHE_FACTOR;
+            cached.valid_until = if cached.was_cleared_since(started_at) { None } else { Some(valid_until) };
             Ok(backlog)
         });
         count.await.map_err(unreadable)?
     }
 
     async fn count(&self) -> Result<Backlog, StoreError> {
-        let (Database { slow, clock, .. }, longest_wait) = (&*self.outbox.database, &self.outbox.longest_wait);
-        let [yesterday, week] = [Day::of(clock.now()).plus(-1), first_day_of_week(clock.now())].map(Day::first_id);
+        let Database { slow, clock, .. } = &*self.outbox.database;
+        let yesterday = Day::of(clock.now()).plus(-1).first_id();
+        let week = first_day_of_week(clock.now()).first_id();
         let statement =
             || sqlx::query_file_as!(BacklogRow, "src/store/outbox/manage/backlog.sql", yesterday, week).fetch_all(slow);
         let rows: Vec<BacklogRow> = slow.with_retries("backlog", statement).await?;
@@ -272,7 +302,10 @@ impl BacklogCache {
             failed: Vec::new(),
             wrong_addresses: Vec::new(),
         };
-        rows.into_iter().for_each(|row| backlog.add(row, longest_wait.unwrap_or_default()));
+        let longest_wait = self.outbox.longest_wait.unwrap_or_default();
+        for row in rows {
+            backlog.add(row, longest_wait);
+        }
         backlog.failed.sort_by_key(|group| Reverse(group.count));
         Ok(backlog)
     }

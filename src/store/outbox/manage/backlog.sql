@@ -1,12 +1,12 @@
--- Counts the unfinished messages of each lane: those that wait, those that are scheduled, and the failed ones by their
--- status and last attempt. Those that are being sent are counted by provider. It reads all of `pending`.
+-- Counts the unfinished messages of each lane: waiting, scheduled and failed. Failed messages are grouped by status and
+-- last attempt, and messages that are being sent by provider. It scans all of `pending`.
 --
 --  $1, $2  the lowest ids of yesterday, and of the first of the last 7 days
 with counted as (
     select
         lane,
         status = 'NOT_YET_SENT' and due_at > now() and obstacle is null and skipped is null as is_scheduled,
-        -- It waits only because its recipient's server has asked for that. A claim may be a little late.
+        -- The message waits only because the recipient's server deferred it. The minute allows for a late claim.
         coalesce(last_class = 'DEFERRED' and obstacle is null and due_at > now() - interval '1 minute', false)
             as is_deferred,
         case when failed_at is not null then status end as failed_status,
@@ -24,7 +24,8 @@ with counted as (
         min(failed_at) as failed_at,
         max(failed_at) as last_failed_at,
         min(give_up_at) as give_up_at,
-        -- Finds the id of that row in the same pass. The bytes of times after 2000 sort as the times do.
+        -- Finds the id of the row with the earliest `give_up_at` in the same pass. The binary form of times after 2000
+        -- sorts in time order.
         min(array[timestamptz_send(give_up_at), uuid_send(id)]) filter (where failed_at is null) as oldest
     from pending
     group by 1, 2, 3, 4, 5, 6, 7

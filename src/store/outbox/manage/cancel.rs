@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// How many times to try, in case a message is stored between the two statements.
-const TRIES: u32 = 3;
+const MAX_TRIES: u32 = 3;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum DryRun {
@@ -40,31 +40,35 @@ impl Outbox {
         ids: &[MessageId],
         client: Option<&ClientId>,
     ) -> Result<Vec<Option<Status>>, StoreError> {
-        let mut states: HashMap<MessageId, Status> = HashMap::new();
-        let mut open: BTreeSet<MessageId> = ids.iter().copied().collect();
-        for _ in 0..TRIES {
-            if open.is_empty() {
+        let mut statuses: HashMap<MessageId, Status> = HashMap::new();
+        let mut unresolved: BTreeSet<MessageId> = ids.iter().copied().collect();
+        for _ in 0..MAX_TRIES {
+            if unresolved.is_empty() {
                 break;
             }
-            let asked: Vec<MessageId> = open.iter().copied().collect();
-            let found = self.cancel_unfinished(&asked, client, DryRun::No).await?;
-            states.extend(found.into_iter().map(|found| (found.id, found.status)));
-            open.retain(|id| !states.contains_key(id));
-            if open.is_empty() {
+            let to_cancel: Vec<MessageId> = unresolved.iter().copied().collect();
+            let found = self.cancel_unfinished(&to_cancel, client, DryRun::No).await?;
+            statuses.extend(found.into_iter().map(|found| (found.id, found.status)));
+            unresolved.retain(|id| !statuses.contains_key(id));
+            if unresolved.is_empty() {
                 break;
             }
+
             // This needs a separate statement: a message that finished a moment ago is gone from `pending`, but the
             // previous statement could not see its event yet.
-            let rest: Vec<MessageId> = open.into_iter().collect();
-            let rest = self.status(&rest, client).await?;
-            let (finished, new): (Vec<_>, Vec<_>) = rest.into_iter().partition(|one| one.status.is_finished());
-            states.extend(finished.into_iter().map(|one| (one.id, one.status)));
-            open = new.into_iter().map(|one| one.id).collect();
+            let not_found: Vec<MessageId> = std::mem::take(&mut unresolved).into_iter().collect();
+            for message in self.status(&not_found, client).await? {
+                if message.status.is_finished() {
+                    statuses.insert(message.id, message.status);
+                } else {
+                    unresolved.insert(message.id);
+                }
+            }
         }
-        if !open.is_empty() {
+        if !unresolved.is_empty() {
             return Err(StoreError::Unavailable("a message changed while it was being canceled; try again".into()));
         }
-        Ok(ids.iter().map(|id| states.get(id).copied()).collect())
+        Ok(ids.iter().map(|id| statuses.get(id).copied()).collect())
     }
 
     /// Cancels messages of any client, and returns the resulting status of those that it changed. One statement. A
@@ -97,10 +101,15 @@ impl Outbox {
         };
         let rows = self.database.general.with_retries("cancel", statement).await?;
         self.statistics.record_status_changes(if is_dry_run { 0 } else { rows.len() });
-        let read = |id: Uuid, status: &str, is_canceled: bool| {
-            let status = Status::parse(status).ok_or_else(|| unreadable(format_args!("unknown status {status}")))?;
-            Ok(CanceledMessage { id: MessageId::from_uuid(id).map_err(unreadable)?, status, is_canceled })
-        };
-        rows.into_iter().map(|row| read(row.id, &row.status, row.is_canceled)).collect()
+
+        let mut messages = Vec::with_capacity(rows.len());
+        for row in rows {
+            let Some(status) = Status::parse(&row.status) else {
+                return Err(unreadable(format_args!("unknown status {}", row.status)));
+            };
+            let id = MessageId::from_uuid(row.id).map_err(unreadable)?;
+            messages.push(CanceledMessage { id, status, is_canceled: row.is_canceled });
+        }
+        Ok(messages)
     }
 }

@@ -1,10 +1,10 @@
--- Cancels messages that are not finished; returns the status of each afterwards. Waiting and failed messages end here. For
--- messages that are being sent, the request is recorded for the process that sends them.
+-- Cancels unfinished messages, and returns the resulting status of each. Waiting and failed messages end here. For a
+-- message that is being sent, the request is recorded for the process that sends it.
 --
 -- The rules are those of the transition function in `delivery/transition.rs` for a canceled message.
 -- `count_matching.sql` depends on them too.
 --
--- Rows are locked in the order of their ids, so that there are no deadlocks. The statement is idempotent.
+-- Rows are locked in the order of their ids, to avoid deadlocks. The statement is idempotent.
 --
 --  $1      the messages
 --  $2      the client that sent them; null: any
@@ -79,8 +79,8 @@ failed_unknown as (
         due_at = null,
         -- A message that has failed before keeps that time.
         failed_at = coalesce(pending.failed_at, now()),
-        -- Both are null by now. But the row may have been leased when the statement began, and Postgres checks the
-        -- constraints for that version as well.
+        -- Both are already null in the latest version of the row. But it may have been leased when the statement
+        -- began, and Postgres checks the constraints against that version too.
         token = null,
         begun_at = null,
         ask_first = false,

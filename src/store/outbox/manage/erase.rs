@@ -15,19 +15,19 @@ use crate::{
         outbox::{
             content,
             dispatch::settle::lock_messages,
-            partitions::{PartitionState, contents_of},
+            partitions::{PartitionState, content_lock_key},
         },
     },
 };
 
-/// The most messages that one statement examines.
+/// The maximum number of messages that one statement examines.
 const WINDOW: usize = 2_000;
 
-/// The most messages that one transaction erases.
+/// The maximum number of messages that one transaction erases.
 const BATCH: usize = 500;
 
 /// Planner settings that force index lookups, whatever Postgres estimates the size of a table to be.
-const ONE_BY_ONE: &str =
+const FORCE_INDEX_LOOKUPS: &str =
     "set local enable_seqscan = off; set local enable_hashjoin = off; set local enable_mergejoin = off;";
 
 /// Replaces an erased address. Nobody can have this one (RFC 2606, section 2).
@@ -63,10 +63,10 @@ struct ErasureCandidates {
     examined: usize,
     last: Option<Uuid>,
     to_be_sent: u64,
-    rest: Vec<Uuid>,
+    to_erase: Vec<Uuid>,
     /// Those that have the address as their sender.
     from_address: BTreeSet<Uuid>,
-    /// Messages of any day that share their content with one in `rest`, through a resend to another address.
+    /// Messages of any day that share their content with one in `to_erase`, through a resend to another address.
     linked: BTreeSet<Uuid>,
 }
 
@@ -74,14 +74,14 @@ impl ErasureCandidates {
     /// Adds the linked messages. A message counts as still to be sent if a linked one is, so that a later erasure finds
     /// both.
     async fn add_linked(&mut self, tx: &mut Tx, pattern: &AddressPattern) -> sqlx::Result<()> {
-        if self.rest.is_empty() {
+        if self.to_erase.is_empty() {
             return Ok(());
         }
-        let rows = sqlx::query_file!("src/store/outbox/manage/erase_linked.sql", &self.rest, pattern.exact());
+        let rows = sqlx::query_file!("src/store/outbox/manage/erase_linked.sql", &self.to_erase, pattern.exact());
         let rows = rows.fetch_all(tx).await?;
         let waiting: BTreeSet<Uuid> = rows.iter().filter(|row| row.is_to_be_sent).map(|row| row.origin).collect();
         self.linked = rows.iter().filter(|row| !waiting.contains(&row.origin)).map(|row| row.id).collect();
-        self.rest.retain(|id| !waiting.contains(id));
+        self.to_erase.retain(|id| !waiting.contains(id));
         self.to_be_sent += waiting.len() as u64;
         Ok(())
     }
@@ -102,27 +102,35 @@ impl Outbox {
         &self,
         address: &EmailAddress,
         from: Option<PageCursor>,
-        erasure: ErasureMode,
+        mode: ErasureMode,
     ) -> Result<ErasureResult, StoreError> {
         let below = from.map_or(Uuid::max(), |cursor| cursor.below);
         let Some(day) = self.day_below(below).await? else { return Ok(ErasureResult::default()) };
-        let (min_id, next) = day.ids();
+        let (min_id, next_day_id) = day.ids();
+        let below = below.min(next_day_id);
         let candidates =
-            self.database.slow.with_retries("erase", || self.find_candidates(address, min_id, below.min(next))).await?;
-        let is_more = candidates.examined == WINDOW;
-        let end = candidates.last.filter(|_| is_more).unwrap_or(min_id);
+            self.database.slow.with_retries("erase", || self.find_candidates(address, min_id, below)).await?;
+
+        let has_more = candidates.examined == WINDOW;
+        let end = if has_more { candidates.last.unwrap_or(min_id) } else { min_id };
         let mut erased = ErasureResult {
             examined: candidates.examined,
             count: 0,
-            as_sender: candidates.rest.iter().filter(|id| candidates.from_address.contains(id)).count() as u64,
+            as_sender: candidates.to_erase.iter().filter(|id| candidates.from_address.contains(id)).count() as u64,
             to_be_sent: candidates.to_be_sent,
             next: Some(PageCursor { phase: Phase::Rest, below: end }),
         };
+
         // Erase the linked messages first: they can be found only while the others still contain the address.
-        let linked = candidates.linked.iter().map(|id| (Day::of_id(*id), std::slice::from_ref(id)));
-        let batches: Vec<(Day, &[Uuid])> = linked.chain(candidates.rest.chunks(BATCH).map(|ids| (day, ids))).collect();
+        let mut batches: Vec<(Day, &[Uuid])> = Vec::new();
+        for id in &candidates.linked {
+            batches.push((Day::of_id(*id), std::slice::from_ref(id)));
+        }
+        for ids in candidates.to_erase.chunks(BATCH) {
+            batches.push((day, ids));
+        }
         for (day, ids) in batches {
-            let (count, to_be_sent) = match erasure {
+            let (count, to_be_sent) = match mode {
                 ErasureMode::DryRun => (ids.len() as u64, 0),
                 ErasureMode::Erase => {
                     self.database.slow.with_retries("erase", || self.erase_messages(address, day, ids)).await?
@@ -131,8 +139,8 @@ impl Outbox {
             erased.count += count;
             erased.to_be_sent += to_be_sent;
         }
-        if erasure == ErasureMode::Erase {
-            self.events.erase_events_without_message(address, end, below.min(next)).await?;
+        if mode == ErasureMode::Erase {
+            self.events.erase_events_without_message(address, end, below).await?;
         }
         Ok(erased)
     }
@@ -142,8 +150,8 @@ impl Outbox {
         let tables = self.day_tables().await?;
         let attached =
             tables.iter().filter(|table| table.parent == "message" && table.state == PartitionState::Attached);
-        let of_messages = attached.map(|table| table.day).filter(|day| day.first_id() < id).max();
-        Ok(of_messages.max(self.events.day_of_events_below(id).await?))
+        let day_of_messages = attached.map(|table| table.day).filter(|day| day.first_id() < id).max();
+        Ok(day_of_messages.max(self.events.day_of_events_below(id).await?))
     }
 
     async fn find_candidates(
@@ -169,11 +177,16 @@ impl Outbox {
         .await?;
         let mut candidates = ErasureCandidates::default();
         for row in rows {
-            (candidates.examined, candidates.last) = (usize::try_from(row.examined).unwrap_or(0), row.last);
-            candidates.from_address.extend(row.id.filter(|_| row.is_sender));
-            match row.id {
-                Some(_) if row.is_to_be_sent => candidates.to_be_sent += 1,
-                id => candidates.rest.extend(id),
+            candidates.examined = usize::try_from(row.examined).unwrap_or(0);
+            candidates.last = row.last;
+            let Some(id) = row.id else { continue };
+            if row.is_sender {
+                candidates.from_address.insert(id);
+            }
+            if row.is_to_be_sent {
+                candidates.to_be_sent += 1;
+            } else {
+                candidates.to_erase.push(id);
             }
         }
         candidates.add_linked(&mut tx, &pattern).await?;
@@ -184,8 +197,9 @@ impl Outbox {
     /// Erases messages of one day. Returns how many it erased, and how many it skipped because they are to be sent
     /// after all.
     async fn erase_messages(&self, address: &EmailAddress, day: Day, ids: &[Uuid]) -> sqlx::Result<(u64, u64)> {
-        let ((min_id, max_id), pattern) = (id_range(ids), AddressPattern::of(address.as_str()));
-        let mut tx = self.begin_on_contents_of([day]).await?;
+        let (min_id, max_id) = id_range(ids);
+        let pattern = AddressPattern::of(address.as_str());
+        let mut tx = self.begin_with_content_locks([day]).await?;
         // The lock makes a late outcome either commit before the erasure, or run after it and see the message erased.
         lock_messages(&mut tx, ids).await?;
         // Rows are locked in the order of their ids everywhere, so that there are no deadlocks.
@@ -220,15 +234,17 @@ impl Outbox {
         .fetch_one(&mut tx)
         .await?;
         tx.commit().await?;
-        let count = |n: i64| u64::try_from(n).unwrap_or(0);
-        Ok((count(row.erased), count(row.to_be_sent)))
+        Ok((u64::try_from(row.erased).unwrap_or(0), u64::try_from(row.to_be_sent).unwrap_or(0)))
     }
 
     /// Begins a transaction for removing content from messages of these days. Waits while retention is emptying one of
     /// the days, because retention would put back copies that it made before the removal.
-    pub(in crate::store) async fn begin_on_contents_of(&self, days: impl IntoIterator<Item = Day>) -> sqlx::Result<Tx> {
-        let keys: Vec<i64> = days.into_iter().map(contents_of).collect();
-        let mut tx = self.database.slow.begin(ONE_BY_ONE).await?;
+    pub(in crate::store) async fn begin_with_content_locks(
+        &self,
+        days: impl IntoIterator<Item = Day>,
+    ) -> sqlx::Result<Tx> {
+        let keys: Vec<i64> = days.into_iter().map(content_lock_key).collect();
+        let mut tx = self.database.slow.begin(FORCE_INDEX_LOOKUPS).await?;
         sqlx::query!("select pg_advisory_xact_lock_shared(key) from unnest($1::bigint[]) as key", &keys)
             .execute(&mut tx)
             .await?;

@@ -1,6 +1,6 @@
--- Erases messages that contain an address: their content, the address in every column, and the answers of providers. The
--- record stays: when something happened, the provider, the class and the code. Returns how many were erased, and how many
--- were left because they are still to be sent.
+-- Erases messages that contain an address. It removes their content, the address in every column, and the providers'
+-- replies. It keeps the record of each attempt: the time, the provider, the class and the code. Returns how many
+-- messages were erased, and how many were skipped because they are still to be sent.
 --
 -- The rows of `pending` are locked before this statement begins, so that it sees the latest state of each message. A
 -- failed message is canceled, so that no version retries it.
@@ -33,13 +33,13 @@ erased as (
     update message
     set
         sender = case when message.sender ~ $4 then $5 else message.sender end,
-        -- Their number stays, since verdicts refer to recipients by their position.
+        -- The number of recipients stays the same, because verdicts refer to them by position.
         recipients = array(
             select case when each.recipient ~ $4 then $5 else each.recipient end
-            from unnest(message.recipients) with ordinality as each (recipient, nth)
-            order by each.nth
+            from unnest(message.recipients) with ordinality as each (recipient, ordinal)
+            order by each.ordinal
         ),
-        -- Chosen by the caller: they may identify the person.
+        -- The caller chooses these values, so they may identify the person.
         tags = '{}',
         tracestate = '',
         correlation_id = case
@@ -63,8 +63,8 @@ cleared_history as (
     set
         detail = null,
         verdicts = (
-            select jsonb_agg(each.verdict || '{"detail": ""}' order by each.nth)
-            from jsonb_array_elements(event.verdicts) with ordinality as each (verdict, nth)
+            select jsonb_agg(each.verdict || '{"detail": ""}' order by each.ordinal)
+            from jsonb_array_elements(event.verdicts) with ordinality as each (verdict, ordinal)
         ),
         provider_message_id = case
             when event.provider_message_id ~ $6 then null

@@ -1,16 +1,16 @@
--- The newest messages below an id that contain an address, and how many were examined: a limited number of one day, by the
--- index on their ids, however few of them match.
+-- Examines the newest messages of one day below an id. Returns those that contain an address, and how many were
+-- examined. The number examined is limited, however few of them match.
 --
--- The address may be the sender, a recipient, or in the header Reply-To. That header is only in the content, in the part
--- before the subject, as a field of its own: a longer address does not match. A MIME email has such fields for its
--- envelope sender and for all other addresses in its headers too. Its content, like all packed content,
--- begins with the length of that part.
+-- The address may be the sender, a recipient, or in Reply-To. Reply-To has no column, so it is searched for in the head
+-- of the content. There each address is a protobuf field, so a longer address does not match. The head of a MIME email
+-- also has the envelope sender and all other addresses from its headers. MIME content and packed content begin with
+-- the length of the head; for other content an upper bound is used.
 --
---  $1, $2  the first id, and the first that is too new; both of one day
---  $3      how many are examined
+--  $1, $2  the range of ids, within one day; the end is exclusive
+--  $3      the maximum number of messages to examine
 --  $4      the pattern of the address
 --  $5, $6  its domain, and its pattern in the content
---  $7, $8  the most bytes of a mailbox in the content, and the most mailboxes besides the recipients
+--  $7, $8  the maximum size of a mailbox in the content, and the maximum number of mailboxes besides the recipients
 with examined as materialized (
     select
         id,
@@ -38,7 +38,7 @@ with examined as materialized (
     limit $3
 )
 select
-    seen.examined as "examined!", seen.last as "last?", matched.id as "id?",
+    totals.examined as "examined!", totals.last as "last?", matched.id as "id?",
     coalesce(matched.is_to_be_sent, false) as "is_to_be_sent!",
     coalesce(matched.sender ~ $4, false) as "is_sender!"
 from (
@@ -51,7 +51,7 @@ from (
             limit 1
         ) as last
     from examined
-) as seen
+) as totals
 left join (
     select
         examined.id, examined.sender,

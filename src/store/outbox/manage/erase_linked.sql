@@ -1,5 +1,5 @@
--- The messages that have the same content as the given ones but not their address: copies that went to another address,
--- the messages that those were made of, and so on. Those without content are left out.
+-- Finds the messages that share their content with the given ones but do not contain the address. It follows the links
+-- between messages and their copies recursively, in both directions. Messages without content are left out.
 --
 --  $1  the messages that contain the address
 --  $2  the pattern of the address

@@ -90,8 +90,8 @@ impl Outbox {
         ids: &[MessageId],
         client: Option<&ClientId>,
     ) -> Result<Vec<StatusSnapshot>, StoreError> {
-        let unseen: Vec<(MessageId, Option<StatusVersion>)> = ids.iter().map(|id| (*id, None)).collect();
-        self.load(&unseen, client).await
+        let without_versions: Vec<(MessageId, Option<StatusVersion>)> = ids.iter().map(|id| (*id, None)).collect();
+        self.load(&without_versions, client).await
     }
 
     /// Returns the watched messages that have changed since the given version, whichever process changed them. A
@@ -109,7 +109,8 @@ impl Outbox {
         client: Option<&ClientId>,
     ) -> Result<Vec<StatusSnapshot>, StoreError> {
         let uuids: Vec<Uuid> = watched.iter().map(|(id, _)| id.as_uuid()).collect();
-        let seen: Vec<Option<&str>> = watched.iter().map(|(_, seen)| seen.as_ref().map(|seen| &*seen.0)).collect();
+        let known_versions: Vec<Option<&str>> =
+            watched.iter().map(|(_, version)| version.as_ref().map(|version| &*version.0)).collect();
         let (min_id, max_id) = id_range(&uuids);
         let client = client.map(ClientId::as_str);
         let statement = || {
@@ -120,32 +121,36 @@ impl Outbox {
                 client,
                 min_id,
                 max_id,
-                &seen as _,
+                &known_versions as _,
                 interval(HEARTBEAT_TIMEOUT)
             )
             .fetch_all(&self.database.general)
         };
         let rows = self.database.general.with_retries("query", statement).await?;
         let last_position = rows.iter().filter_map(|row| row.last_position).max();
-        let mut all: Vec<StatusSnapshot> = Vec::new();
+        let mut snapshots: Vec<StatusSnapshot> = Vec::new();
         for row in rows {
-            match all.last_mut() {
+            match snapshots.last_mut() {
                 Some(last) if last.id.as_uuid() == row.id => {
                     last.add(row.history_entry(), |status, event| status.events.extend(event))
                 }
-                _ => all.push(row.into_snapshot()?),
+                _ => snapshots.push(row.into_snapshot()?),
             }
         }
         if let Some(last_position) = last_position {
-            self.add_delivery_events(&mut all, last_position).await?;
+            self.add_delivery_events(&mut snapshots, last_position).await?;
         }
-        Ok(all)
+        Ok(snapshots)
     }
 
     /// Adds the delivery events up to `last_position`. Later ones were committed after the messages were read.
-    async fn add_delivery_events(&self, all: &mut [StatusSnapshot], last_position: i64) -> Result<(), StoreError> {
+    async fn add_delivery_events(
+        &self,
+        snapshots: &mut [StatusSnapshot],
+        last_position: i64,
+    ) -> Result<(), StoreError> {
         let mut by_id: HashMap<Uuid, &mut StatusSnapshot> =
-            all.iter_mut().map(|snapshot| (snapshot.id.as_uuid(), snapshot)).collect();
+            snapshots.iter_mut().map(|snapshot| (snapshot.id.as_uuid(), snapshot)).collect();
         let ids: Vec<Uuid> = by_id.keys().copied().collect();
         for (id, event) in self.events.events_of(&ids, last_position).await? {
             if let Some(snapshot) = by_id.get_mut(&id) {
@@ -159,7 +164,6 @@ impl Outbox {
 /// A message as it was read.
 #[derive(Debug)]
 pub struct StatusSnapshot {
-    /// The id of the message.
     pub id: MessageId,
     /// Its version, to ask for later changes.
     pub version: StatusVersion,
@@ -186,10 +190,10 @@ impl StatusRow {
     }
 
     fn into_status(self, id: MessageId, event: Option<HistoryEntry>) -> Result<MessageStatus, StoreError> {
-        let address = |text: &String| EmailAddress::parse(text).map_err(|why| unreadable(format!("an address {why}")));
-        let read_id = |id: Uuid| MessageId::from_uuid(id).map_err(unreadable);
-        let mut copies = self.copies.into_iter().flatten().flatten().map(read_id).collect::<Result<Vec<_>, _>>()?;
+        let copy_ids = self.copies.into_iter().flatten().flatten();
+        let mut copies = copy_ids.map(read_id).collect::<Result<Vec<_>, _>>()?;
         copies.sort_unstable();
+
         Ok(MessageStatus {
             id,
             client: ClientId::new(&self.client),
@@ -209,7 +213,7 @@ impl StatusRow {
             provider: self.provider.as_deref().map(ProviderName::new),
             correlation_id: self.correlation_id,
             document_type: self.document_type,
-            recipients: self.recipients.iter().flatten().map(address).collect::<Result<_, _>>()?,
+            recipients: self.recipients.iter().flatten().map(|text| read_address(text)).collect::<Result<_, _>>()?,
             copy_of: self.copy_of.map(read_id).transpose()?,
             copies,
             events: event.into_iter().collect(),
@@ -247,4 +251,12 @@ impl StatusRow {
         };
         columns.read(usize::try_from(self.recipient_count).unwrap_or(0))
     }
+}
+
+fn read_id(id: Uuid) -> Result<MessageId, StoreError> {
+    MessageId::from_uuid(id).map_err(unreadable)
+}
+
+fn read_address(text: &str) -> Result<EmailAddress, StoreError> {
+    EmailAddress::parse(text).map_err(|error| unreadable(format!("an address {error}")))
 }

@@ -15,7 +15,7 @@ use crate::{
     },
 };
 
-/// The most messages that one statement moves.
+/// The maximum number of messages that one statement moves.
 const BATCH: i64 = 1000;
 
 impl Outbox {
@@ -29,8 +29,8 @@ impl Outbox {
         let mut moved = 0;
         for (orphan, priority, client) in self.orphaned_lanes().await? {
             let default = (DEFAULT_CHAIN.to_owned(), priority, client);
-            let made = find_or_create(&self.database.slow, &[&default].into()).await?;
-            let Some((_, default)) = made.into_iter().next() else { continue };
+            let lanes = find_or_create(&self.database.slow, &[&default].into()).await?;
+            let Some((_, default)) = lanes.into_iter().next() else { continue };
             moved += self.move_lane(orphan, default).await?;
         }
         Ok(moved)
@@ -73,7 +73,7 @@ impl Outbox {
     }
 
     async fn move_lane(&self, from: LaneId, to: LaneId) -> Result<u64, StoreError> {
-        let mut all = 0;
+        let mut total = 0;
         loop {
             let statement = || {
                 sqlx::query!(
@@ -103,9 +103,9 @@ impl Outbox {
                 .execute(&self.database.slow)
             };
             let moved = self.database.slow.with_retries("adopt", statement).await?.rows_affected();
-            all += moved;
+            total += moved;
             if moved < BATCH.unsigned_abs() {
-                return Ok(all);
+                return Ok(total);
             }
         }
     }

@@ -1,13 +1,13 @@
--- Starts the count of rounds again for failed messages; returns how many there are in each lane. The same message is sent
--- to those recipients that are not finished.
+-- Requeues failed messages with a fresh count of rounds, and returns how many there are in each lane. Each message is
+-- sent to its open recipients.
 --
--- Left out are messages of unknown outcome unless they are asked for, canceled ones, and those whose `expire_at` has
--- passed: nothing may send them. `count_matching.sql` and `backlog.sql` have the same conditions.
+-- It skips canceled messages and those past their `expire_at`, which must not be sent. It skips messages with an unknown
+-- outcome unless $2 is true. `count_matching.sql` and `backlog.sql` have the same conditions.
 --
--- A message of unknown outcome goes first to the provider that may have it, which may recognize its key. Whoever retries it
--- accepts a duplicate, so it is not held any more.
+-- A message with an unknown outcome goes first to the provider that may have it, which may deduplicate it by its key.
+-- The operator who retries it accepts a duplicate, so HOLD is turned off.
 --
--- Rows are locked in the order of their ids, so that there are no deadlocks.
+-- Rows are locked in the order of their ids, to avoid deadlocks.
 --
 --  $1  the messages
 --  $2  whether to include those of unknown outcome

@@ -1,10 +1,10 @@
--- Messages with their history: one row for each entry, and one for a message without any. Each row is found by its id.
+-- Reads messages with their history: one row for each entry, or a single row for a message without entries.
 --
 -- Only the partitions between the first and the last id are opened, because these bounds are known when the statement is
 -- planned. So it never waits for a change of another day's tables.
 --
--- Messages that have not changed since the version given are left out. The version contains the status and the length of
--- the history, but not the end of a lease, since a renewal is no change.
+-- Messages that have not changed since the given version are left out. The version contains the status and the length
+-- of the history. It leaves out the end of a lease, so that a renewal does not count as a change.
 --
 --  $1      the messages
 --  $2      the client that sent them; null: any
@@ -12,7 +12,7 @@
 --  $5      for each the version that the caller knows; null: none
 --  $6      how long a process counts as running after its last heartbeat
 select
-    message.id as "id!", present.version as "version!", message.client as "client!",
+    message.id as "id!", latest_version.version as "version!", message.client as "client!",
     coalesce(pending.status, final.status)::text as "status!",
     message.accepted_at as "accepted_at!",
     -- A message that is blocked continues when the reason is gone, not at this time.
@@ -41,14 +41,14 @@ select
     pending.provider as "provider?", message.correlation_id as "correlation_id!",
     message.document_type as "document_type?",
     cardinality(message.recipients) as "recipient_count!",
-    case when history.nth is null or history.nth = 1 then message.recipients end as recipients,
-    case when history.nth is null or history.nth = 1 then (
+    case when history.row_index is null or history.row_index = 1 then message.recipients end as recipients,
+    case when history.row_index is null or history.row_index = 1 then (
         select first_id
         from copy_link
         where copy_link.client = message.client
             and copy_link.idempotency_key = message.idempotency_key
     ) end as "copy_of?",
-    case when history.nth is null or history.nth = 1 then array(
+    case when history.row_index is null or history.row_index = 1 then array(
         select (
             select message_id
             from idempotency
@@ -69,7 +69,7 @@ select
     reported.position as "last_position?",
     pending.skipped as "skipped?",
     case when pending.hold and pending.unknown_since is not null then pending.provider end as "bound_to?"
-from unnest($1::uuid[], $5::text[]) with ordinality as wanted (id, seen, nth)
+from unnest($1::uuid[], $5::text[]) with ordinality as wanted (id, known_version, row_index)
 cross join lateral (
     select id, client, accepted_at, chain, correlation_id, document_type, recipients, idempotency_key
     from message
@@ -120,10 +120,10 @@ cross join lateral (
         pending.rounds::text, pending.provider,
         case when pending.status <> 'IN_PROCESS' then extract(epoch from pending.due_at)::text end
     ) as version
-) as present
+) as latest_version
 left join lateral (
     select
-        row_number() over (order by ordinal) as nth,
+        row_number() over (order by ordinal) as row_index,
         ordinal, kind, at, round, provider, class, scope, code, detail, provider_message_id, duration_us, offered,
         verdicts, skipped
     from event
@@ -131,7 +131,7 @@ left join lateral (
         and event.message_id >= $3
         and event.message_id <= $4
         -- The history of an unchanged message is not read.
-        and present.version is distinct from wanted.seen
+        and latest_version.version is distinct from wanted.known_version
 ) as history on true
-where present.version is distinct from wanted.seen
-order by wanted.nth, history.ordinal
+where latest_version.version is distinct from wanted.known_version
+order by wanted.row_index, history.ordinal

@@ -1,8 +1,8 @@
--- Copies the messages of a day that have to be kept, before the day is locked: reading them takes longest. A message
--- never changes except that its content is removed, and that waits until the day is back.
+-- Copies the messages of a day that must be kept. This is the slowest step, so it runs before the partitions are locked.
+-- The copies stay valid: the only change to a message is the removal of its content, which waits for this transaction.
 --
--- The words in capitals are replaced: by the tables of the day, its first id and that of the next day, and the time since
--- when finished messages are kept. All columns are copied, so that those of later migrations are included.
+-- The placeholders in capitals stand for the two partitions of the day, the first ids of this day and the next, and
+-- the time since when finished messages are kept. `day.*` includes the columns of later migrations.
 create temporary table staying_message on commit drop as
 select day.*
 from (

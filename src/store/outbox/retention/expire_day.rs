@@ -8,7 +8,7 @@ use crate::store::{
     database::{LONG_TIMEOUT, Tx, close_connection, transaction, within},
     day::Day,
     error::has_code,
-    outbox::partitions::{Partition, PartitionState, TABLES, contents_of},
+    outbox::partitions::{Partition, PartitionState, TABLES, content_lock_key},
 };
 
 /// The released name of this module in logs and log filters.
@@ -25,14 +25,13 @@ impl Outbox {
         if is_attached && !self.is_empty(day).await? {
             return Ok(false);
         }
-        let dropped = match self.database.general.keeps_sessions() {
-            true => {
-                let mut connection = self.database.general.dedicated_connection().await?;
-                let dropped = within(LONG_TIMEOUT, drop_concurrently(&mut connection, day, tables)).await;
-                close_connection(connection).await;
-                dropped
-            }
-            false => self.drop_immediately(day, tables).await,
+        let dropped = if self.database.general.keeps_sessions() {
+            let mut connection = self.database.general.dedicated_connection().await?;
+            let dropped = within(LONG_TIMEOUT, drop_concurrently(&mut connection, day, tables)).await;
+            close_connection(connection).await;
+            dropped
+        } else {
+            self.drop_immediately(day, tables).await
         };
         match dropped {
             // Lock not available, deadlock, no such table, not attached (any more), already being detached.
@@ -67,15 +66,20 @@ async fn drop_concurrently(connection: &mut PgConnection, day: Day, tables: &[Pa
     detach_and_drop(connection, day, tables, "concurrently").await
 }
 
-async fn detach_and_drop(connection: &mut PgConnection, day: Day, tables: &[Partition], how: &str) -> sqlx::Result<()> {
+async fn detach_and_drop(
+    connection: &mut PgConnection,
+    day: Day,
+    tables: &[Partition],
+    mode: &str,
+) -> sqlx::Result<()> {
     for table in tables {
-        let how = match table.state {
-            PartitionState::Attached => how,
+        let mode = match table.state {
+            PartitionState::Attached => mode,
             PartitionState::Detaching => "finalize",
             PartitionState::Detached => continue,
         };
         let (parent, table) = (table.parent, day.table(table.parent));
-        execute(connection, format!("alter table {parent} detach partition {table} {how}")).await?;
+        execute(connection, format!("alter table {parent} detach partition {table} {mode}")).await?;
     }
     // Check again after detaching, when no more rows can arrive: an SQL request with an old id may have been stored
     // since the first check.
@@ -134,10 +138,15 @@ pub(in crate::store) enum ExpiryResult {
 
 impl Outbox {
     /// Removes the messages of a day that were finished before `kept_since`, provided that at most half of the day's
-    /// messages, or at most `few`, must be kept. One transaction, which blocks other sessions only for a limited time.
-    pub(in crate::store) async fn expire_day(&self, day: Day, kept_since: Day, few: u32) -> sqlx::Result<ExpiryResult> {
+    /// messages, or at most `batch`, must be kept. One transaction, which blocks other sessions only for a limited time.
+    pub(in crate::store) async fn expire_day(
+        &self,
+        day: Day,
+        kept_since: Day,
+        batch: u32,
+    ) -> sqlx::Result<ExpiryResult> {
         let mut tx = self.database.slow.begin(SETTINGS).await?;
-        match expire_day(&mut tx, day, kept_since, few).await {
+        match expire_day(&mut tx, day, kept_since, batch).await {
             Ok(result) => tx.commit().await.map(|()| result),
             // Lock not available, or a deadlock.
             Err(error) if has_code(&error, &["55P03", "40P01"]) => Ok(ExpiryResult::LockTimedOut),
@@ -147,29 +156,30 @@ impl Outbox {
         }
     }
 
-    pub(in crate::store) async fn finished_of(&self, day: Day) -> sqlx::Result<u64> {
+    pub(in crate::store) async fn count_finished(&self, day: Day) -> sqlx::Result<u64> {
         let (all, pending) = tally_of(&self.database.slow, day).await?;
         Ok(u64::try_from(all - pending).unwrap_or(0))
     }
 }
 
-async fn expire_day(tx: &mut Tx, day: Day, kept_since: Day, few: u32) -> sqlx::Result<ExpiryResult> {
-    let is_ours = sqlx::query_scalar!(r#"select pg_try_advisory_xact_lock($1) as "is_ours!""#, transaction::EMPTY_DAY)
-        .fetch_one(&mut *tx)
-        .await?;
-    if !is_ours {
+async fn expire_day(tx: &mut Tx, day: Day, kept_since: Day, batch: u32) -> sqlx::Result<ExpiryResult> {
+    let has_lock =
+        sqlx::query_scalar!(r#"select pg_try_advisory_xact_lock($1) as "has_lock!""#, transaction::EMPTY_DAY)
+            .fetch_one(&mut *tx)
+            .await?;
+    if !has_lock {
         return Ok(ExpiryResult::Busy);
     }
     if !has_any_past_retention(tx, day, kept_since).await? {
         return Ok(ExpiryResult::Nothing);
     }
-    let (all, staying) = count(tx, day, kept_since).await?;
-    if staying > i64::from(few) && staying > all / 2 {
+    let (all, staying) = count_staying(tx, day, kept_since).await?;
+    if staying > i64::from(batch) && staying > all / 2 {
         return Ok(ExpiryResult::Postponed { staying, all });
     }
-    sqlx::query!("select pg_advisory_xact_lock($1)", contents_of(day)).execute(&mut *tx).await?;
-    run(tx, day, kept_since, include_str!("copy.sql")).await?;
-    match empty(tx, day, kept_since).await {
+    sqlx::query!("select pg_advisory_xact_lock($1)", content_lock_key(day)).execute(&mut *tx).await?;
+    run_template(tx, day, kept_since, include_str!("copy.sql")).await?;
+    match empty_partitions(tx, day, kept_since).await {
         Ok(dropped) => Ok(ExpiryResult::Dropped(dropped)),
         // The statement timed out: more rows had to be put back than expected.
         Err(error) if has_code(&error, &["57014"]) => Ok(ExpiryResult::Postponed { staying, all }),
@@ -178,12 +188,12 @@ async fn expire_day(tx: &mut Tx, day: Day, kept_since: Day, few: u32) -> sqlx::R
 }
 
 /// Locks the day's partitions exclusively and empties them. Returns how many messages were removed.
-async fn empty(tx: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<u64> {
+async fn empty_partitions(tx: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<u64> {
     let [(messages, _), (events, _)] = TABLES;
     let (messages, events) = (day.table(messages), day.table(events));
     let lock = format!("lock table only {messages}, only {events} in access exclusive mode; {STEP_TIMEOUT}");
     sqlx::raw_sql(AssertSqlSafe(lock)).execute(&mut *tx).await?;
-    let rows = run(tx, day, kept_since, include_str!("expire_day.sql")).await?;
+    let rows = run_template(tx, day, kept_since, include_str!("expire_day.sql")).await?;
     let dropped: i64 = rows.last().ok_or(sqlx::Error::RowNotFound)?.try_get("dropped")?;
     Ok(u64::try_from(dropped).unwrap_or(0))
 }
@@ -196,7 +206,7 @@ async fn has_any_past_retention(tx: &mut Tx, day: Day, kept_since: Day) -> sqlx:
 
 /// Returns how many messages the day has, and how many of them must be kept. The latter count is capped at a value that
 /// already shows them to be the majority.
-async fn count(tx: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<(i64, i64)> {
+async fn count_staying(tx: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<(i64, i64)> {
     let (all, pending) = tally_of(&mut *tx, day).await?;
     let sql =
         format!("select count(*) from (select from {} where finished_at >= $1 limit $2) as recent", day.table("event"));
@@ -229,17 +239,15 @@ async fn tally_of<'c>(database: impl Executor<'c, Database = Postgres>, day: Day
     Ok((counts.all, counts.pending))
 }
 
-async fn run(tx: &mut Tx, day: Day, kept_since: Day, statements: &str) -> sqlx::Result<Vec<PgRow>> {
+/// Replaces the placeholders that `copy.sql` describes, and runs the statements.
+async fn run_template(tx: &mut Tx, day: Day, kept_since: Day, statements: &str) -> sqlx::Result<Vec<PgRow>> {
     let (first, next) = day.ids();
-    let sql = [
-        ("MESSAGES", day.table("message")),
-        ("EVENTS", day.table("event")),
-        ("FIRST", first.to_string()),
-        ("NEXT", next.to_string()),
-        ("DAY", day.date().to_string()),
-        ("KEPT_SINCE", format!("{} 00:00+00", kept_since.date())),
-    ]
-    .into_iter()
-    .fold(statements.to_owned(), |sql, (name, value)| sql.replace(name, &value));
+    let sql = statements
+        .replace("MESSAGES", &day.table("message"))
+        .replace("EVENTS", &day.table("event"))
+        .replace("FIRST", &first.to_string())
+        .replace("NEXT", &next.to_string())
+        .replace("DAY", &day.date().to_string())
+        .replace("KEPT_SINCE", &format!("{} 00:00+00", kept_since.date()));
     sqlx::raw_sql(AssertSqlSafe(sql)).fetch_all(tx).await
 }

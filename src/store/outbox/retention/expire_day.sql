@@ -1,10 +1,10 @@
 -- Empties the tables of a day and puts back what has to be kept: unfinished messages, and those finished too recently.
 -- Both are found by an index; the rest is not read. Returns how many messages were removed.
 --
--- These statements run while both tables are locked. Until then no message of the day can be added or finished. One that
--- waits for the lock in order to be finished is still in `pending`, and is kept.
+-- These statements run while both tables are locked, so no message of the day can be added or finished meanwhile. A
+-- message whose settlement waits for the lock is still in `pending`, and is kept.
 --
--- The words in capitals are replaced as in `copy.sql`.
+-- The placeholders in capitals are those of `copy.sql`, and the day's date.
 create temporary table staying on commit drop as
 select id
 from pending

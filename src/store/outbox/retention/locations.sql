@@ -1,11 +1,12 @@
--- The first messages of a range of ids, each with the field `location` of its content, or no bytes if it has none.
+-- Returns the first messages in a range of ids, each with the encoded field `location` of its content. The value is
+-- empty if the content has no location.
 --
--- Packed content begins with the length of its head. After the head comes a location, which has less than 128 bytes, or a
--- compressed body.
+-- Packed content begins with the length of its head. After the head comes a location, which is shorter than 128 bytes,
+-- or a compressed body.
 --
---  $1, $2  the first id, and the first that is too new
+--  $1, $2  the range of ids; the end is exclusive
 --  $3      the lowest version of packed content
---  $4      how many
+--  $4      the maximum number of messages
 select
     id as "id!",
     content_version as "content_version!",

@@ -31,12 +31,12 @@ pub struct RetentionJob {
     outbox: Outbox,
     settings: config::Retention,
     /// The days from which everything past retention was removed, and the `kept_since` that applied.
-    ended: BTreeMap<Day, Day>,
-    /// Like `ended`, for the days whose objects were swept.
+    processed: BTreeMap<Day, Day>,
+    /// Like `processed`, for the days whose objects were swept.
     swept: BTreeMap<Day, Day>,
     /// The postponed days. This and the next two fields remember what was logged, so that it is logged once.
     postponed: BTreeSet<Day>,
-    held_up: BTreeSet<Day>,
+    locked: BTreeSet<Day>,
     copy_warning: Option<&'static str>,
     oldest: Option<Day>,
     /// The time that the last run used as the current time.
@@ -76,8 +76,17 @@ impl Outbox {
 impl RetentionJob {
     /// Creates the job. It removes nothing until it is run.
     pub fn new(outbox: Outbox, settings: config::Retention) -> Self {
-        let (ended, swept, postponed, held_up, copy_warning, oldest) = Default::default();
-        Self { outbox, settings, ended, swept, postponed, held_up, copy_warning, oldest, ran_at: None }
+        Self {
+            outbox,
+            settings,
+            processed: BTreeMap::new(),
+            swept: BTreeMap::new(),
+            postponed: BTreeSet::new(),
+            locked: BTreeSet::new(),
+            copy_warning: None,
+            oldest: None,
+            ran_at: None,
+        }
     }
 
     /// Removes what is past retention by the database's time. Days that other sessions use are left to the next run.
@@ -101,24 +110,26 @@ impl RetentionJob {
         for table in tables.into_iter().filter(|table| table.day < kept_since) {
             days.entry(table.day).or_default().push(table);
         }
-        for set in [&mut self.postponed, &mut self.held_up] {
+        for set in [&mut self.postponed, &mut self.locked] {
             set.retain(|day| days.contains_key(day));
         }
         // No further messages pass retention before midnight, so a processed day is skipped until then. The exception
         // is when failed messages were removed, which may have emptied it.
-        self.ended.retain(|_, until| *until == kept_since && removed.unresolved == 0);
-        for (day, tables) in days.into_iter().filter(|(day, _)| !self.ended.contains_key(day)).collect::<Vec<_>>() {
-            removed.finished += self.end(day, kept_since, &tables).await?;
+        self.processed.retain(|_, applied| *applied == kept_since && removed.unresolved == 0);
+
+        days.retain(|day, _| !self.processed.contains_key(day));
+        for (day, tables) in days {
+            removed.finished += self.process_day(day, kept_since, &tables).await?;
         }
-        Ok(RetentionResult { days_postponed: self.postponed.len(), days_locked: self.held_up.len(), ..removed })
+        Ok(RetentionResult { days_postponed: self.postponed.len(), days_locked: self.locked.len(), ..removed })
     }
 
     /// Reports what is still stored after the last run. Only days that other sessions are using count as overdue. What
     /// remains of other days finished later, is unfinished, or was postponed because most of its day must be kept.
     pub async fn backlog(&self) -> Result<RetentionBacklog, StoreError> {
         let mut overdue = 0;
-        for day in &self.held_up {
-            overdue += self.outbox.finished_of(*day).await?;
+        for day in &self.locked {
+            overdue += self.outbox.count_finished(*day).await?;
         }
         let age = self.oldest.map(|day| self.outbox.database.clock.now() - day.start());
         Ok(RetentionBacklog { overdue, oldest: age.and_then(|age| age.try_into().ok()).unwrap_or_default() })
@@ -137,10 +148,11 @@ impl RetentionJob {
     }
 
     /// Removes a day's data that is past retention, and returns the number of removed messages.
-    async fn end(&mut self, day: Day, kept_since: Day, tables: &[Partition]) -> Result<u64, StoreError> {
-        let result = match Partition::are_attached(tables, day) {
-            true => self.outbox.expire_day(day, kept_since, self.settings.batch).await?,
-            false => ExpiryResult::Nothing,
+    async fn process_day(&mut self, day: Day, kept_since: Day, tables: &[Partition]) -> Result<u64, StoreError> {
+        let result = if Partition::are_attached(tables, day) {
+            self.outbox.expire_day(day, kept_since, self.settings.batch).await?
+        } else {
+            ExpiryResult::Nothing
         };
         self.log_reason(day, result);
         let dropped = match result {
@@ -153,7 +165,7 @@ impl RetentionJob {
         self.outbox.trim_aliases(day, self.oldest, self.settings.batch).await?;
         self.outbox.trim_copy_links(day, self.oldest, self.settings.batch).await?;
         if !self.outbox.drop_if_empty(day, tables).await? {
-            self.ended.insert(day, kept_since);
+            self.processed.insert(day, kept_since);
         }
         Ok(dropped)
     }
@@ -162,8 +174,8 @@ impl RetentionJob {
     fn log_reason(&mut self, day: Day, result: ExpiryResult) {
         let table = day.table("message");
         if result != ExpiryResult::LockTimedOut {
-            self.held_up.remove(&day);
-        } else if self.held_up.insert(day) {
+            self.locked.remove(&day);
+        } else if self.locked.insert(day) {
             tracing::warn!(target: LOG_TARGET, table, "partition kept: other sessions are using it; will retry");
         }
         let ExpiryResult::Postponed { staying, all } = result else {

@@ -31,7 +31,8 @@ impl RetentionJob {
     /// Marks the folder if this database owns it, and returns whether it may delete objects. Logs once if it is a copy
     /// or has one.
     pub(super) async fn may_sweep(&mut self, store: &ContentStore) -> Result<bool, StoreError> {
-        let (database, wait) = (&self.outbox.database.general, WAIT_ON_NEW_SERVER + self.settings.interval);
+        let database = &self.outbox.database.general;
+        let wait = WAIT_ON_NEW_SERVER + self.settings.interval;
         let statement =
             || sqlx::query_file!("src/store/outbox/retention/owns_folder.sql", interval(wait)).fetch_one(database);
         let folder = database.with_retries("remove", statement).await?;
@@ -73,7 +74,8 @@ impl RetentionJob {
 impl Outbox {
     /// Replaces this database's mark in the folder, and returns the marks of other databases.
     async fn mark_folder(&self, store: &ContentStore) -> Result<Vec<Mark>, StoreError> {
-        let (database, id) = (&self.database.general, store.new_object());
+        let database = &self.database.general;
+        let id = store.new_object();
         // Record the mark before writing it, so that no other process of this database mistakes it for a copy's.
         let record =
             || sqlx::query!("insert into content_mark (id) values ($1) on conflict do nothing", id).execute(database);
@@ -82,11 +84,11 @@ impl Outbox {
 
         let marks = store.marks().await?;
         let recorded = self.recorded_marks(&marks).await?;
-        let (mut own, foreign): (Vec<Mark>, Vec<Mark>) =
+        let (mut own_marks, foreign): (Vec<Mark>, Vec<Mark>) =
             marks.into_iter().partition(|mark| recorded.contains(&mark.id));
         // Delete only older marks, so that the newest one survives when processes do this concurrently.
-        own.retain(|mark| mark.id < id);
-        store.delete_marks(&own).await?;
+        own_marks.retain(|mark| mark.id < id);
+        store.delete_marks(&own_marks).await?;
         Ok(foreign)
     }
 

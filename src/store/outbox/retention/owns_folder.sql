@@ -1,8 +1,8 @@
--- Whether this database owns the outbox's folder, and whether it has run long enough to delete objects in it. The first
--- that asks becomes the owner, and need not wait.
+-- Returns whether this database owns the outbox's folder, and whether its server has run long enough to delete objects
+-- in it. The first database to run this becomes the owner, and need not wait.
 --
--- A database is known by the identifier of its cluster, its OID and that of a table. A copy that was made from a dump or a
--- template differs in at least one. A standby or a copy of the files differs only in when its server was started.
+-- A database is identified by its cluster's system identifier, its OID and the OID of a table. A copy from a dump or a
+-- template differs in at least one of them. A standby or a copy of the files differs only in its server's start time.
 --
 --  $1  how long the owner waits after its server has changed
 with this as (

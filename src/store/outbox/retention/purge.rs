@@ -17,8 +17,8 @@ use crate::store::{
 const OLDEST_READ: i64 = 10_000;
 
 impl Outbox {
-    /// Removes messages that failed longer than `longest` ago, in batches; returns how many.
-    pub(in crate::store) async fn purge_failed(&self, longest: Duration, batch: u32) -> Result<u64, StoreError> {
+    /// Removes, in batches, the messages that failed more than `max_age` ago. Returns how many it removed.
+    pub(in crate::store) async fn purge_failed(&self, max_age: Duration, batch: u32) -> Result<u64, StoreError> {
         let days = sqlx::query_scalar!(
             r#"
             select distinct day_of(id) as "day!"
@@ -30,24 +30,24 @@ impl Outbox {
                 limit $2
             ) as oldest
             "#,
-            interval(longest),
+            interval(max_age),
             OLDEST_READ
         )
         .fetch_all(&self.database.slow)
         .await?;
         let mut removed = 0;
         for day in days {
-            removed += self.remove_unresolved_of(Day::from(day), longest, i64::from(batch)).await?;
+            removed += self.remove_unresolved_of(Day::from(day), max_age, i64::from(batch)).await?;
         }
         Ok(removed)
     }
 
-    async fn remove_unresolved_of(&self, day: Day, longest: Duration, batch: i64) -> Result<u64, StoreError> {
+    async fn remove_unresolved_of(&self, day: Day, max_age: Duration, batch: i64) -> Result<u64, StoreError> {
         let (from, to) = day.ids();
         let mut removed = 0;
         loop {
             let statement = || {
-                sqlx::query_file_scalar!("src/store/outbox/retention/remove.sql", from, to, interval(longest), batch)
+                sqlx::query_file_scalar!("src/store/outbox/retention/remove.sql", from, to, interval(max_age), batch)
                     .fetch_one(&self.database.slow)
             };
             let count = self.database.slow.with_retries("remove", statement).await?;
@@ -116,10 +116,11 @@ pub struct ContentPurge {
     outbox: Outbox,
     /// How many messages one statement reads.
     batch: u32,
-    reached: OffsetDateTime,
+    /// The finish time of the last message that was examined.
+    examined_until: OffsetDateTime,
 }
 
-struct Row {
+struct FinishedRow {
     id: Uuid,
     finished_at: OffsetDateTime,
     is_sent: bool,
@@ -128,7 +129,7 @@ struct Row {
 impl ContentPurge {
     /// A job that begins at the oldest message.
     pub fn new(outbox: Outbox, batch: u32) -> Self {
-        Self { outbox, batch, reached: OffsetDateTime::UNIX_EPOCH }
+        Self { outbox, batch, examined_until: OffsetDateTime::UNIX_EPOCH }
     }
 
     /// Removes the bodies of finished sensitive emails, in batches. Returns the number of emails.
@@ -140,14 +141,14 @@ impl ContentPurge {
     /// finished message that is stored.
     pub async fn drop_sent(&mut self) -> Result<u64, StoreError> {
         let mut dropped = 0;
-        let mut last = (self.reached - OVERLAP, Uuid::nil());
+        let mut last = (self.examined_until - OVERLAP, Uuid::nil());
         loop {
             let finished = self.finished_after(last).await?;
             let sent: Vec<Uuid> = finished.iter().filter(|row| row.is_sent).map(|row| row.id).collect();
             dropped += self.outbox.drop_contents(&sent).await?;
             if let Some(row) = finished.last() {
                 last = (row.finished_at, row.id);
-                self.reached = row.finished_at;
+                self.examined_until = row.finished_at;
             }
             if finished.len() < usize::try_from(self.batch).unwrap_or(usize::MAX) {
                 return Ok(dropped);
@@ -155,12 +156,12 @@ impl ContentPurge {
         }
     }
 
-    async fn finished_after(&self, (time, id): (OffsetDateTime, Uuid)) -> Result<Vec<Row>, StoreError> {
+    async fn finished_after(&self, (time, id): (OffsetDateTime, Uuid)) -> Result<Vec<FinishedRow>, StoreError> {
         let database = &self.outbox.database.slow;
         let statement = || async {
             let mut tx = database.begin(BY_INDEX).await?;
             let rows = sqlx::query_as!(
-                Row,
+                FinishedRow,
                 r#"
                 select
                     message_id as "id!",
@@ -192,8 +193,8 @@ impl Outbox {
         }
         let (min_id, max_id) = id_range(ids);
         let days: BTreeSet<Day> = ids.iter().map(|id| Day::of_id(*id)).collect();
-        let drop = || async {
-            let mut tx = self.begin_on_contents_of(days.iter().copied()).await?;
+        let statement = || async {
+            let mut tx = self.begin_with_content_locks(days.iter().copied()).await?;
             let dropped = sqlx::query!(
                 r#"
                 update message
@@ -227,6 +228,6 @@ impl Outbox {
             tx.commit().await?;
             Ok(dropped)
         };
-        self.database.slow.with_retries("spent", drop).await
+        self.database.slow.with_retries("spent", statement).await
     }
 }

@@ -2,7 +2,7 @@
 --
 --  $1, $2  the first id of the day and of the next
 --  $3      how long failed messages are kept
---  $4      the most messages
+--  $4      the maximum number of messages
 with past_retention as materialized (
     select id, status
     from pending

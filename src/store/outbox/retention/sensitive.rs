@@ -21,11 +21,11 @@ impl Outbox {
     pub(super) async fn remove_sensitive_bodies(&self) -> Result<u64, StoreError> {
         let (database, mut removed) = (&self.database.slow, 0);
         loop {
-            let finished = || {
+            let statement = || {
                 sqlx::query_file_scalar!("src/store/outbox/retention/sensitive_finished.sql", BATCH, BATCH_BYTES)
                     .fetch_all(database)
             };
-            let ids = database.with_retries("spent", finished).await?;
+            let ids = database.with_retries("spent", statement).await?;
             if ids.is_empty() {
                 return Ok(removed);
             }
@@ -38,14 +38,21 @@ impl Outbox {
     async fn remove_bodies(&self, ids: &[Uuid]) -> sqlx::Result<u64> {
         let (min_id, max_id) = id_range(ids);
         let days: BTreeSet<Day> = ids.iter().map(|id| Day::of_id(*id)).collect();
-        let mut tx = self.begin_on_contents_of(days).await?;
+        let mut tx = self.begin_with_content_locks(days).await?;
         // An erasure takes the same locks, so it runs before the content is read or after it is written.
         lock_messages(&mut tx, ids).await?;
         let rows = sqlx::query_file!("src/store/outbox/retention/sensitive_take.sql", ids, min_id, max_id)
             .fetch_all(&mut tx)
             .await?;
-        let (found, (versions, contents)): (Vec<_>, (Vec<_>, Vec<_>)) =
-            rows.into_iter().map(|row| (row.id, content::remove_body(row.content_version, row.content))).unzip();
+
+        let (mut found, mut versions, mut contents) = (Vec::new(), Vec::new(), Vec::new());
+        for row in rows {
+            let (version, content) = content::remove_body(row.content_version, row.content);
+            found.push(row.id);
+            versions.push(version);
+            contents.push(content);
+        }
+
         let replace = sqlx::query_file!(
             "src/store/outbox/retention/sensitive_replace.sql",
             &found,

@@ -1,7 +1,7 @@
--- The oldest sensitive messages that still have their body, though nothing can send it any more: they are finished, or
--- have failed and are left out by `manage/retry.sql`. Neither state ever ends.
+-- Finds the oldest sensitive messages that still have their body but can never be sent again. They are finished, or they
+-- have failed and `manage/retry.sql` skips them. Both states are permanent.
 --
---  $1  the most messages
+--  $1  the maximum number of messages
 --  $2  the size of content after which no further message is returned
 with finished as materialized (
     select id, size_bytes

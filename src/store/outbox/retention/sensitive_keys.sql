@@ -1,8 +1,8 @@
--- Removes the hashes of the bodies of sensitive emails from their idempotency keys. With such a hash one can test
--- guesses of a short code. The statement is idempotent.
+-- Removes the hashes of sensitive emails' bodies from their idempotency keys, because such a hash lets an attacker test
+-- guesses of a short code in the body. The statement is idempotent.
 --
--- A client's key stays, with the fingerprint that leaves the body out; an older version has stored none. A key that was
--- derived from a MIME email is itself such a hash, so it is removed.
+-- A key that the client gave is kept, with the fingerprint that leaves out the body. If an older version stored no such
+-- fingerprint, it becomes empty. A key that was derived from a MIME email is itself such a hash, so it is removed.
 --
 --  $1      the messages
 --  $2, $3  the lowest and the highest id, so that only the partitions between them are read
@@ -28,7 +28,7 @@ deleted as (
         and idempotency.message_id = keys.message_id
         and keys.is_derived
 )
--- A derived key that has expired may have left `idempotency` before.
+-- This also covers a derived key that has expired and was already deleted from `idempotency`.
 update message
 set idempotency_key = null
 where message.id = any ($1::uuid[])

@@ -12,7 +12,7 @@ use crate::store::{
 };
 
 /// Objects younger than this are kept, because the rows of their messages may not be committed yet.
-const YOUNGEST: time::Duration = time::Duration::DAY;
+const MIN_OBJECT_AGE: time::Duration = time::Duration::DAY;
 
 impl RetentionJob {
     /// Deletes unneeded objects of the days that [`run_once`](Self::run_once) has emptied, and returns how many. It
@@ -24,19 +24,19 @@ impl RetentionJob {
         }
         let Some(now) = self.ran_at else { return Ok(0) };
         let kept_since = Day::of(now - self.settings.finished);
-        self.swept.retain(|_, until| *until == kept_since);
+        self.swept.retain(|_, applied| *applied == kept_since);
         let days = store.days().await?.into_iter().map(Day::from);
         let mut days: Vec<Day> = days.filter(|day| *day < kept_since && !self.swept.contains_key(day)).collect();
         if !days.is_empty() {
             // Skip other days: they are still full, or their partitions are being detached, which hides their rows.
             let tables = self.outbox.day_tables().await?;
-            days.retain(|day| self.ended.contains_key(day) || tables.iter().all(|table| table.day != *day));
+            days.retain(|day| self.processed.contains_key(day) || tables.iter().all(|table| table.day != *day));
         }
         let (mut deleted, mut failure) = (0, None);
         for day in days {
             let sweep = async {
                 let needed = self.outbox.objects_of(day, self.settings.batch).await?;
-                Ok(store.delete_unneeded(day.date(), &needed, now - YOUNGEST).await?)
+                Ok(store.delete_unneeded(day.date(), &needed, now - MIN_OBJECT_AGE).await?)
             };
             match sweep.await {
                 Ok(objects) => {
@@ -54,11 +54,12 @@ impl RetentionJob {
 impl Outbox {
     /// Returns the objects that a day's messages refer to, reading in batches. Fails if any message is unreadable.
     async fn objects_of(&self, day: Day, batch: u32) -> Result<HashSet<Uuid>, StoreError> {
-        let ((mut from, to), mut objects) = (day.ids(), HashSet::new());
+        let (mut from, to) = day.ids();
+        let mut objects = HashSet::new();
         loop {
             let statement = || async {
                 // Wait while the day is being emptied, because the rows that are put back would not be visible.
-                let mut tx = self.begin_on_contents_of([day]).await?;
+                let mut tx = self.begin_with_content_locks([day]).await?;
                 let packed = ContentKind::Fields.packed_version();
                 let rows =
                     sqlx::query_file!("src/store/outbox/retention/locations.sql", from, to, packed, i64::from(batch));

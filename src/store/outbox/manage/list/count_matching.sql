@@ -3,9 +3,9 @@
 -- The filter is that of `summaries.sql`, without the conditions on delivery events. The conditions of the counts are those
 -- of `retry.sql` and `cancel.sql`.
 --
---  $1, $2  the first id, and the first that is too new
+--  $1, $2  the range of ids; the end is exclusive
 --  $3      the statuses
---  $4 …    what else they have to match; null: anything
+--  $4 …    the other conditions of the filter; null matches anything
 with matched as (
     select
         pending.status = 'FAILED_OUTCOME_UNKNOWN' as is_unknown,

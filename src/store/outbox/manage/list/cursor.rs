@@ -37,19 +37,29 @@ impl PageCursor {
 
     /// Formats the cursor for use in a link.
     pub fn token(self) -> String {
-        format!("{}{}", if self.phase == Phase::Exact { EXACT } else { "" }, self.below)
+        match self.phase {
+            Phase::Exact => format!("{EXACT}{}", self.below),
+            Phase::Rest => self.below.to_string(),
+        }
     }
 
     /// Parses a [`token`](Self::token). A message ID is also a valid token.
     pub fn parse(token: &str) -> Option<Self> {
-        let (phase, id) = token.strip_prefix(EXACT).map_or((Phase::Rest, token), |id| (Phase::Exact, id));
+        let (phase, id) = match token.strip_prefix(EXACT) {
+            Some(id) => (Phase::Exact, id),
+            None => (Phase::Rest, token),
+        };
         Some(Self { phase, below: Uuid::parse_str(id).ok()? })
     }
 
     /// Returns the time of the cursor's id: all newer matches were already listed. `None` in the phase of exact
     /// matches.
     pub(super) fn time(self) -> Option<OffsetDateTime> {
-        let ms = i128::try_from(self.below.as_u128() >> 80).ok().filter(|_| self.phase == Phase::Rest)?;
+        if self.phase == Phase::Exact {
+            return None;
+        }
+        // The first 48 bits of a UUIDv7 are its time in milliseconds.
+        let ms = i128::try_from(self.below.as_u128() >> 80).ok()?;
         OffsetDateTime::from_unix_timestamp_nanos(ms * 1_000_000).ok()
     }
 }

@@ -25,7 +25,6 @@ pub struct Filter {
     pub recipient: Option<String>,
     /// One of its tags.
     pub tag: Option<String>,
-    /// The correlation id of the message.
     pub correlation_id: Option<String>,
     /// The document type that the caller gave.
     pub document_type: Option<String>,
@@ -140,7 +139,10 @@ impl Filter {
 
     /// The names of the statuses; `None` for any status.
     pub(super) fn status_names(&self) -> Option<Vec<String>> {
-        (!self.statuses.is_empty()).then(|| self.statuses.iter().map(|status| status.as_str().to_owned()).collect())
+        if self.statuses.is_empty() {
+            return None;
+        }
+        Some(self.statuses.iter().map(|status| status.as_str().to_owned()).collect())
     }
 
     /// Returns the range of ids that the time conditions allow. The upper bound is exclusive.

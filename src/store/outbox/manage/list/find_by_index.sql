@@ -1,42 +1,42 @@
--- The newest messages of a day below an id that may be exact matches, found by the indexes of `outbox/indexes.rs`.
--- `summaries.sql` checks them. Two indexes do not give their rows in order; if one of them has too many, the result is
--- not complete.
+-- Finds the newest messages of a day below an id that may be exact matches, through the indexes of `outbox/indexes.rs`.
+-- `summaries.sql` verifies them. Two of the indexes return their rows unordered; if they return too many, the result is
+-- marked as incomplete.
 --
--- The statement names the partitions. With a range of ids for the parent table, the planner could choose the primary
--- key and read the whole day.
+-- The table names in capitals are replaced with partitions. With a range of ids on the parent table, the planner could
+-- choose the primary key and read the whole day.
 --
---  $1, $2  the first id, and the first that is too new
---  $3      how many are returned at most
+--  $1, $2  the range of ids; the end is exclusive
+--  $3      the maximum number of messages
 --  $4      the spellings of an address
 --  $5      correlation IDs and providers' IDs, in lower case
 --  $6      idempotency keys
 --  $7      message IDs
---  $8      how many rows without an order are too many
+--  $8      the number of unordered rows from which the result is incomplete
 --
--- The index of providers' IDs is sensitive to case. So each is spelled letter by letter in both cases, and a spelling
--- is given up as soon as no entry begins with it.
-with recursive spelling (rest, begun) as (
+-- The index of providers' IDs is case-sensitive. So `spelling` extends a prefix letter by letter, in both cases, and
+-- drops a prefix as soon as no index entry begins with it.
+with recursive spelling (rest, prefix) as (
     select left(name, 200) collate "C", '' collate "C"
     from unnest($5::text[]) as name
     union all
-    select substr(spelling.rest, 2), longer.begun
+    select substr(spelling.rest, 2), longer.prefix
     from spelling
     cross join lateral (
-        select spelling.begun || left(spelling.rest, 1)
+        select spelling.prefix || left(spelling.rest, 1)
         union
-        select spelling.begun || upper(left(spelling.rest, 1))
-    ) as longer (begun)
+        select spelling.prefix || upper(left(spelling.rest, 1))
+    ) as longer (prefix)
     where spelling.rest <> ''
         and starts_with(
             (
                 select left(provider_message_id, 200) collate "C"
                 from EVENTS
                 where provider_message_id is not null
-                    and left(provider_message_id, 200) collate "C" >= longer.begun
+                    and left(provider_message_id, 200) collate "C" >= longer.prefix
                 order by 1
                 limit 1
             ),
-            longer.begun
+            longer.prefix
         )
 ),
 address (hash) as materialized (
@@ -50,7 +50,7 @@ unordered (id) as materialized (
         select message_id
         from EVENTS
         where provider_message_id is not null
-            and left(provider_message_id, 200) collate "C" = spelling.begun
+            and left(provider_message_id, 200) collate "C" = spelling.prefix
         limit $8
     ) as found
     where spelling.rest = ''

@@ -35,10 +35,10 @@ use crate::{
 };
 
 /// The maximum number of messages that are examined for one page. If few of them match, the page is short.
-const EXAMINED: usize = 20_000;
+const MAX_EXAMINED: usize = 20_000;
 
 /// One lookup in a day's indexes counts as much work as examining this many messages.
-const LOOK_UP_WORK: usize = 50;
+const LOOKUP_WORK: usize = 50;
 
 /// After this time a page ends with its current window, but only once it has done a full window's work. This lets one
 /// call search a small outbox completely, even on a busy machine.
@@ -102,27 +102,30 @@ impl Outbox {
         limit: usize,
     ) -> Result<Page, StoreError> {
         let mut page = PageBuilder::new(limit);
-        let (exact, of_filter) = (self.exact_lookup(query).await?, Lookup::of(&query.filter));
-        let has_lookup = query.search.is_some() || of_filter.is_some();
+        let exact = self.exact_lookup(query).await?;
+        let filter_lookup = Lookup::for_filter(&query.filter);
+        let has_lookup = query.search.is_some() || filter_lookup.is_some();
         let without_indexes = if has_lookup { self.days_without_indexes().await? } else { BTreeSet::new() };
-        let days = self.days_holding(&query.filter).await?;
+        let days = self.days_with_messages(&query.filter).await?;
         let from = from.unwrap_or(PageCursor { phase: Phase::Exact, below: Uuid::max() });
+
         let mut phases = Vec::new();
         if query.search.is_some() && from.phase == Phase::Exact {
             phases.push((Phase::Exact, Some(&exact)));
         }
         // A search by message ID skips the subject scan.
-        let named = exact.ids.first();
-        if named.is_none() {
-            phases.push((Phase::Rest, of_filter.as_ref()));
+        let searched_id = exact.ids.first();
+        if searched_id.is_none() {
+            phases.push((Phase::Rest, filter_lookup.as_ref()));
         }
+
         let (min_id, below) = query.filter.ids();
         for (phase, lookup) in phases {
             let criteria = Criteria { query, phase, exact: &exact, subjects };
             let below = if phase == from.phase { below.min(from.below) } else { below };
             for &day in &days {
-                let lookup = lookup.filter(|_| !without_indexes.contains(&day));
-                let (first, next) = match (named, lookup) {
+                let lookup = if without_indexes.contains(&day) { None } else { lookup };
+                let (first, next) = match (searched_id, lookup) {
                     // A search by message ID also skips the scan of a day that lacks its indexes.
                     (Some(id), None) if Day::of_id(*id) == day => (*id, Uuid::from_u128(id.as_u128() + 1)),
                     (Some(_), None) => continue,
@@ -134,8 +137,14 @@ impl Outbox {
                 }
             }
         }
-        let oldest = days.last().filter(|_| query.search.is_some()).map(|day| day.start());
-        let searched_since = oldest.map(|oldest| query.filter.accepted_after.map_or(oldest, |after| after.max(oldest)));
+
+        let mut searched_since = None;
+        if query.search.is_some()
+            && let Some(oldest_day) = days.last()
+        {
+            let start = oldest_day.start();
+            searched_since = Some(query.filter.accepted_after.map_or(start, |after| after.max(start)));
+        }
         Ok(Page { searched_since, ..page.finish(None) })
     }
 
@@ -148,23 +157,27 @@ impl Outbox {
         mut bounds: Bounds,
     ) -> Result<ControlFlow<PageCursor>, StoreError> {
         while bounds.min_id < bounds.below {
-            if page.is_spent() {
+            if page.is_budget_used_up() {
                 return Ok(ControlFlow::Break(PageCursor { phase: criteria.phase, below: bounds.below }));
             }
-            bounds.size = bounds.size.min(WINDOW).min(EXAMINED - page.work);
+            bounds.size = bounds.size.min(WINDOW).min(MAX_EXAMINED - page.work);
             let found = match lookup {
                 Some(lookup) => self.find_by_index(lookup, bounds).await?,
                 None => None,
             };
-            lookup = lookup.filter(|_| found.is_some());
             let window = match found {
                 Some(window) => window,
-                None => self.scan(&criteria.query.filter, bounds).await?,
+                None => {
+                    // The rest of the day is scanned too.
+                    lookup = None;
+                    self.scan(&criteria.query.filter, bounds).await?
+                }
             };
+
             // Ask for one extra message, to learn whether there is a next page.
             let wanted = page.limit + 1 - page.messages.len();
             let (matches, window) = self.examine(criteria, window, wanted).await?;
-            page.work += window.ids.len() + window.reading + if lookup.is_some() { LOOK_UP_WORK } else { 0 };
+            page.work += window.ids.len() + window.read_work + if lookup.is_some() { LOOKUP_WORK } else { 0 };
             let added = matches.into_iter().try_for_each(|message| page.add(criteria.phase, message));
             match window.ids.last() {
                 Some(&last) if added.is_continue() && !window.is_last => bounds.below = last,
@@ -190,7 +203,7 @@ impl Outbox {
     }
 
     /// The days with messages in one of the filter's statuses, newest first, according to the tally.
-    async fn days_holding(&self, filter: &Filter) -> Result<Vec<Day>, StoreError> {
+    async fn days_with_messages(&self, filter: &Filter) -> Result<Vec<Day>, StoreError> {
         let names = filter.status_names();
         let statement = || {
             sqlx::query_scalar!(
@@ -220,7 +233,7 @@ struct PageBuilder {
     bytes: usize,
     /// The work done so far, in the unit of [`WINDOW`].
     work: usize,
-    began: Instant,
+    started_at: Instant,
 }
 
 impl PageBuilder {
@@ -232,13 +245,14 @@ impl PageBuilder {
             limit: limit.max(1),
             bytes: 0,
             work: 0,
-            began: Instant::now(),
+            started_at: Instant::now(),
         }
     }
 
     /// Adds a message, or breaks with where to continue if the page is full.
     fn add(&mut self, phase: Phase, message: Summary) -> ControlFlow<PageCursor> {
-        if let Some(end) = self.end.filter(|_| self.messages.len() == self.limit || self.bytes > PAGE_BYTES) {
+        let is_full = self.messages.len() == self.limit || self.bytes > PAGE_BYTES;
+        if is_full && let Some(end) = self.end {
             return ControlFlow::Break(end);
         }
         let reply = message.delivery.as_ref().map(|event| &event.detail);
@@ -261,7 +275,7 @@ impl PageBuilder {
     }
 
     /// Whether the page may not examine any more messages.
-    fn is_spent(&self) -> bool {
-        self.work >= EXAMINED || (self.work >= WINDOW && self.began.elapsed() > PAGE_TIME)
+    fn is_budget_used_up(&self) -> bool {
+        self.work >= MAX_EXAMINED || (self.work >= WINDOW && self.started_at.elapsed() > PAGE_TIME)
     }
 }

@@ -1,10 +1,9 @@
--- The newest messages below an id, with the sizes of their contents: a limited number of one day, by the index on their
--- ids.
+-- Returns the newest messages of one day below an id, with the sizes of their contents. It reads the index on their ids.
 --
---  $1, $2  the first id, and the first that is too new; both of one day
---  $3      how many
---  $4      whether only unfinished messages are read
---  $5      whether only failed ones are, by an index of their own
+--  $1, $2  the range of ids, within one day; the end is exclusive
+--  $3      the maximum number of messages
+--  $4      whether to read only unfinished messages
+--  $5      whether to read only failed messages, which have a separate index
 select
     coalesce(array_agg(id order by id desc), '{}') as "ids!",
     coalesce(array_agg(size_bytes order by id desc), '{}') as "sizes!"

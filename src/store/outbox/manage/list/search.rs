@@ -14,7 +14,7 @@ use crate::{
 const MAX_BYTES: usize = 1_000;
 
 /// The minimum number of hexadecimal digits for a match on the end of a message ID. Fewer would match by chance.
-const SHORTEST_ID_END: usize = 6;
+const MIN_ID_SUFFIX_DIGITS: usize = 6;
 
 /// What somebody searches for. No `Debug`, since it may be an address or a subject.
 #[derive(Clone)]
@@ -28,7 +28,7 @@ pub struct SearchText {
     /// The case-folded words. The list is never empty.
     words: Vec<String>,
     /// If the text could be the end of a message ID: the value of its digits, and their bit mask.
-    id_end: Option<(u128, u128)>,
+    id_suffix: Option<(u128, u128)>,
 }
 
 impl SearchText {
@@ -41,17 +41,16 @@ impl SearchText {
         if whole.contains('\0') {
             return Err("contains a null character".to_owned());
         }
-        let unquoted = whole.strip_prefix(['"', '“', '„']).and_then(|rest| rest.strip_suffix(['"', '”', '“']));
-        let text = unquoted.filter(|text| !text.trim().is_empty()).unwrap_or(whole);
+        let text = unquote(whole);
         let folded = fold(text);
         if folded.trim().is_empty() {
             return Err("is empty".to_owned());
         }
         let text = if text.contains('@') { trim_address(text) } else { text };
-        let inner = text.strip_suffix('>').and_then(|rest| rest.rsplit_once('<')).map(|(_, inner)| inner.trim());
-        let bare = inner.or_else(|| text.strip_prefix("mailto:")).filter(|bare| !bare.is_empty()).unwrap_or(text);
-        let (words, folded_bare) = (words(&folded), fold(bare));
-        Ok(Self { whole: whole.into(), bare: bare.into(), folded, folded_bare, words, id_end: id_end(whole) })
+        let bare = bare_address(text);
+        let words = words(&folded);
+        let folded_bare = fold(bare);
+        Ok(Self { whole: whole.into(), bare: bare.into(), folded, folded_bare, words, id_suffix: id_suffix(whole) })
     }
 
     /// The text as it was written.
@@ -85,8 +84,8 @@ impl SearchText {
 
     /// Returns the first address that contains the whole text, or else the first that contains one of its words.
     pub fn find_address<'a>(&self, addresses: &'a [String]) -> Option<&'a String> {
-        let containing = |part: &String| addresses.iter().find(|address| fold_address(address).contains(part.as_str()));
-        containing(&self.folded_bare).or_else(|| self.words.iter().find_map(containing))
+        let mut parts = std::iter::once(&self.folded_bare).chain(&self.words);
+        parts.find_map(|part| addresses.iter().find(|address| fold_address(address).contains(part.as_str())))
     }
 
     /// Whether the message is a partial match. It may be an exact one too.
@@ -97,13 +96,31 @@ impl SearchText {
         self.words.iter().all(has_word)
             || (self.bare.contains('@') && addresses.iter().any(|address| address.contains(&self.folded_bare)))
             || message.labels.iter().any(|label| self.is_label(&fold(label.trim())))
-            || self.id_end.is_some_and(|(end, mask)| message.id.as_u128() & mask == end)
+            || self.id_suffix.is_some_and(|(end, mask)| message.id.as_u128() & mask == end)
     }
 
     /// Whether the text is this folded label, with or without punctuation around it.
     fn is_label(&self, label: &str) -> bool {
         label == self.folded || matches!(self.words.as_slice(), [word] if word == label)
     }
+}
+
+/// Removes the quotation marks around a text, unless there is only whitespace between them.
+fn unquote(text: &str) -> &str {
+    let unquoted = text.strip_prefix(['"', '“', '„']).and_then(|rest| rest.strip_suffix(['"', '”', '“']));
+    match unquoted {
+        Some(unquoted) if !unquoted.trim().is_empty() => unquoted,
+        _ => text,
+    }
+}
+
+/// Returns the address of `Name <address>` or `mailto:address`, and any other text unchanged.
+fn bare_address(text: &str) -> &str {
+    let address = match text.strip_suffix('>').and_then(|rest| rest.rsplit_once('<')) {
+        Some((_, address)) => address.trim(),
+        None => text.strip_prefix("mailto:").unwrap_or(text),
+    };
+    if address.is_empty() { text } else { address }
 }
 
 /// Splits a text into words and trims their punctuation. "@" is kept, since it anchors a word within an address. A text
@@ -144,9 +161,9 @@ fn fold(text: &str) -> String {
 }
 
 /// Parses the last digits of a message ID, with or without the ellipsis that the console puts before them.
-fn id_end(text: &str) -> Option<(u128, u128)> {
+fn id_suffix(text: &str) -> Option<(u128, u128)> {
     let digits = text.trim_start_matches(['…', '.']).replace('-', "");
-    if !(SHORTEST_ID_END..=32).contains(&digits.len()) || !digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {
+    if !(MIN_ID_SUFFIX_DIGITS..=32).contains(&digits.len()) || !digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {
         return None;
     }
     Some((u128::from_str_radix(&digits, 16).ok()?, u128::MAX >> (128 - 4 * digits.len())))

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use super::{
     DeliveryFilter, LastProvider, ListQuery, Phase, texts,
-    window::{Lookup, Window, count},
+    window::{Lookup, Window, sql_limit},
 };
 use crate::{
     delivery::{DeliveryEvent, EventCause, OutcomeClass, ProviderName, Status},
@@ -26,7 +26,6 @@ use crate::{
 /// A message in a list. No `Debug`, since it has addresses and a subject.
 #[derive(Clone, PartialEq)]
 pub struct Summary {
-    /// The id of the message.
     pub id: MessageId,
     /// The client that sent it.
     pub client: ClientId,
@@ -121,27 +120,32 @@ impl Outbox {
         }
         let statement = || async {
             let mut tx = self.database.slow.begin(BY_INDEX).await?;
-            let (mut window, mut read) = (window.clone(), Vec::new());
+            let mut window = window.clone();
             let mut ids = window.ids.clone();
+            let mut message_texts = Vec::new();
+
+            // Partial matches are found by comparing the texts here, not in SQL.
             if let (Some(search), Phase::Rest) = (&criteria.query.search, criteria.phase) {
                 window.truncate_to_read_limit(|_| true);
-                read = texts::read(&mut tx, window.ids.clone()).await?;
-                read.retain(|message| search.matches(message));
-                ids = read.iter().map(|message| message.id).collect();
+                message_texts = texts::read(&mut tx, window.ids.clone()).await?;
+                message_texts.retain(|message| search.matches(message));
+                ids = message_texts.iter().map(|message| message.id).collect();
                 ids.sort_unstable_by(|one, other| other.cmp(one));
             }
+
             let mut rows = matching(&mut tx, criteria, &ids, wanted).await?;
-            if read.is_empty() && criteria.subjects == Subjects::Read {
+            if message_texts.is_empty() && criteria.subjects == Subjects::Read {
                 let matched: HashSet<Uuid> = rows.iter().map(|row| row.id).collect();
                 window.truncate_to_read_limit(|id| matched.contains(id));
                 rows.retain(|row| window.ids.last().is_some_and(|oldest| row.id >= *oldest));
-                read = texts::read(&mut tx, rows.iter().map(|row| row.id).collect()).await?;
+                message_texts = texts::read(&mut tx, rows.iter().map(|row| row.id).collect()).await?;
             }
-            tx.commit().await.map(|()| (rows, read, window))
+            tx.commit().await.map(|()| (rows, message_texts, window))
         };
-        let (rows, read, examined) = self.database.slow.with_retries("examine", statement).await?;
+        let (rows, message_texts, examined) = self.database.slow.with_retries("examine", statement).await?;
+
         let mut subjects: HashMap<Uuid, String> =
-            read.into_iter().filter_map(|message| Some((message.id, message.subject?))).collect();
+            message_texts.into_iter().filter_map(|message| Some((message.id, message.subject?))).collect();
         let summaries = rows.into_iter().map(|row| row.into_summary(&mut subjects)).collect::<Result<_, _>>()?;
         Ok((summaries, examined))
     }
@@ -152,14 +156,15 @@ async fn matching(tx: &mut Tx, criteria: Criteria<'_>, ids: &[Uuid], wanted: usi
         return Ok(Vec::new());
     }
     let Criteria { query: ListQuery { filter, search }, phase, exact, .. } = criteria;
-    let ((min_id, max_id), statuses) = (id_range(ids), filter.status_names());
+    let (min_id, max_id) = id_range(ids);
+    let statuses = filter.status_names();
     sqlx::query_file_as!(
         SummaryRow,
         "src/store/outbox/manage/list/summaries.sql",
         ids,
         min_id,
         max_id,
-        count(wanted),
+        sql_limit(wanted),
         filter.client.as_ref().map(ClientId::as_str),
         filter.correlation_id.as_deref(),
         filter.document_type.as_deref(),
@@ -187,7 +192,6 @@ async fn matching(tx: &mut Tx, criteria: Criteria<'_>, ids: &[Uuid], wanted: usi
 
 impl SummaryRow {
     fn into_summary(mut self, subjects: &mut HashMap<Uuid, String>) -> Result<Summary, StoreError> {
-        let number = |number: Option<i32>| number.and_then(|number| u32::try_from(number).ok()).unwrap_or(0);
         let delivery = self.take_event();
         Ok(Summary {
             id: MessageId::from_uuid(self.id).map_err(unreadable)?,
@@ -196,8 +200,8 @@ impl SummaryRow {
             accepted_at: self.accepted_at,
             due_at: self.due_at,
             finished_at: self.finished_at,
-            attempts: number(self.attempts),
-            rounds: number(self.rounds),
+            attempts: u32::try_from(self.attempts.unwrap_or(0)).unwrap_or(0),
+            rounds: u32::try_from(self.rounds.unwrap_or(0)).unwrap_or(0),
             last_provider: read_provider(self.last_provider.as_deref()),
             last_outcome: self.last_class.as_deref().and_then(OutcomeClass::parse),
             last_code: self.last_code,

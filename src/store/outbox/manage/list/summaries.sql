@@ -1,13 +1,13 @@
--- Those of the given messages that match, in the same order.
+-- Returns the summaries of the given messages that match a filter, in the given order.
 --
 --  $1        the messages
 --  $2, $3    the lowest and the highest id, so that only the partitions between them are read
---  $4        how many are returned at most
---  $5 … $16  what they have to match; null: anything. Addresses, here and in $18, are patterns
---  $17       whether they have to be exact matches of a search, or must not be; null without a search
---  $18 … $21 what an exact match has, as in `find_by_index.sql`. A match that only this statement took for an exact one
---            would be missing from both parts of a search
---  $22 … $24 the domain, the cause and the provider of a recipient; null: any
+--  $4        the maximum number of rows
+--  $5 … $16  the conditions of the filter; null matches anything. Addresses, here and in $18, are patterns
+--  $17       true for only the exact matches of a search, false for only the others; null without a search
+--  $18 … $21 the values that make a match exact. The conditions must agree with `find_by_index.sql`: a match that only
+--            this statement considers exact would be missing from both phases of a search
+--  $22 … $24 the domain, the cause and the provider of a recipient; null matches anything
 --
 -- `status::matching_recipients` has the same conditions for recipients.
 select
@@ -24,7 +24,8 @@ select
     delivery.kind as "kind?", delivery.bounce_reason as "bounce_reason?", delivery.permanent as "permanent?",
     delivery.cause as "cause?", delivery.occurred_at as "occurred_at?", delivery.recipient as "recipient?",
     delivery.provider as "provider?", delivery.code as "code?", delivery.detail as "detail?",
-    -- A link whose copy was not stored, or is gone, has no key. A canceled copy counts only if it was itself sent again.
+    -- If a copy was not stored or is gone, its link has no row in `idempotency`. A canceled copy counts only if it was
+    -- itself resent.
     coalesce(
         (
             select (
@@ -50,14 +51,14 @@ select
         ),
         false
     ) as "has_copy!"
-from unnest($1::uuid[]) with ordinality as examined (id, nth)
+from unnest($1::uuid[]) with ordinality as examined (id, ordinal)
 cross join lateral (
     select client, accepted_at, recipients, correlation_id, document_type
     from message
     where message.id = examined.id
         and message.id >= $2
         and message.id <= $3
-        -- Most messages lack the event that is asked for, and are not read.
+        -- Most messages lack the requested event. This check avoids reading their rows.
         and (
             coalesce($16::text, 'NONE') = 'NONE' and $23::text is null
             or (
@@ -129,7 +130,7 @@ left join lateral (
     select
         true as is_found, latest.kind::text as kind, latest.bounce_reason::text as bounce_reason, latest.permanent,
         latest.cause, latest.occurred_at, latest.recipient, latest.provider, latest.code, latest.detail
-    from unnest(message.recipients) with ordinality as listed (address, place)
+    from unnest(message.recipients) with ordinality as listed (address, ordinal)
     left join (
         -- The order is that of `delivery::latest_event`.
         select distinct on (recipient_index)
@@ -143,7 +144,7 @@ left join lateral (
             occurred_at desc,
             kind in ('BOUNCED', 'COMPLAINED') desc,
             position desc
-    ) as latest on latest.recipient_index = listed.place - 1
+    ) as latest on latest.recipient_index = listed.ordinal - 1
     -- In a search for one of its recipients, the others do not count.
     where (
             coalesce($9, $18) is null
@@ -173,14 +174,14 @@ left join lateral (
                     and event.message_id <= $3
                     and coalesce(
                         event.verdicts
-                            @> jsonb_build_array(jsonb_build_object('recipient', listed.place - 1, 'class', 'ACCEPTED')),
-                        event.class = 'ACCEPTED' and (event.offered is null or listed.place - 1 = any (event.offered))
+                            @> jsonb_build_array(jsonb_build_object('recipient', listed.ordinal - 1, 'class', 'ACCEPTED')),
+                        event.class = 'ACCEPTED' and (event.offered is null or listed.ordinal - 1 = any (event.offered))
                     )
                 order by event.ordinal
                 limit 1
             )
         end
-    order by array_position('{BOUNCED, COMPLAINED, DELAYED, UNSUBSCRIBED, DELIVERED}', latest.kind), listed.place
+    order by array_position('{BOUNCED, COMPLAINED, DELAYED, UNSUBSCRIBED, DELIVERED}', latest.kind), listed.ordinal
     limit 1
 ) as delivery on true
 where ($12::text[] is null or coalesce(pending.status, final.status) = any ($12::status[]))
@@ -189,5 +190,5 @@ where ($12::text[] is null or coalesce(pending.status, final.status) = any ($12:
     and ($15::integer is null or pending.lane = $15)
     and (coalesce($16, $22, $23) is null or delivery.is_found)
     and ($16 is null or $16 in ('NONE', 'BLOCKED') or delivery.kind = $16)
-order by examined.nth
+order by examined.ordinal
 limit $4

@@ -8,7 +8,7 @@ use uuid::Uuid;
 use crate::store::{database::Tx, day::id_range};
 
 /// How many bytes of each content are read at first. With a few recipients, the subject ends within them.
-const FIRST_HEAD: i32 = 384;
+const INITIAL_PREFIX_BYTES: i32 = 384;
 
 /// The field `subject` of `stored::Content`. Before it come the mailboxes, and `head_length` if there is one.
 const SUBJECT: u32 = 6;
@@ -34,7 +34,7 @@ pub(super) struct MessageTexts {
 
 /// Reads the texts of these messages, in any order. One statement, and more if a subject comes after many mailboxes.
 pub(super) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<MessageTexts>> {
-    let (mut texts, mut length) = (Vec::with_capacity(ids.len()), FIRST_HEAD);
+    let (mut texts, mut length) = (Vec::with_capacity(ids.len()), INITIAL_PREFIX_BYTES);
     while !ids.is_empty() {
         let (min_id, max_id) = id_range(&ids);
         let rows = sqlx::query!(
@@ -64,19 +64,14 @@ pub(super) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<Me
         for row in rows {
             let is_whole = i32::try_from(row.head.len()).is_ok_and(|read| read < length);
             let mut names = Vec::new();
-            match read_head(&row.head, &mut names) {
-                None if !is_whole => ids.push(row.id),
-                subject => {
-                    let subject = (!row.head.is_empty()).then(|| subject.unwrap_or_default());
-                    texts.push(MessageTexts {
-                        id: row.id,
-                        recipients: row.recipients,
-                        names,
-                        labels: row.labels,
-                        subject,
-                    });
-                }
+            let subject = read_head(&row.head, &mut names);
+            if subject.is_none() && !is_whole {
+                // The next statement reads a longer prefix.
+                ids.push(row.id);
+                continue;
             }
+            let subject = if row.head.is_empty() { None } else { Some(subject.unwrap_or_default()) };
+            texts.push(MessageTexts { id: row.id, recipients: row.recipients, names, labels: row.labels, subject });
         }
         length = length.saturating_mul(8);
     }

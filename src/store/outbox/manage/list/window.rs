@@ -23,7 +23,7 @@ const TOO_MANY_UNORDERED: i64 = 5_000;
 
 /// A GIN index is only read by a bitmap scan. Without sorting, the other indexes are read in order, and only as far as
 /// needed.
-const LOOK_UP_SETTINGS: &str =
+const LOOKUP_SETTINGS: &str =
     "set local enable_seqscan = off; set local enable_bitmapscan = on; set local enable_sort = off;";
 
 /// The values to look up in the indexes. A message matches if it has any of them. No `Debug`, since it may contain an
@@ -41,18 +41,18 @@ pub(super) struct Lookup {
 
 impl Lookup {
     /// Builds a lookup that finds every message matching the filter; `None` if no condition of the filter has an index.
-    pub fn of(filter: &Filter) -> Option<Self> {
-        let by_recipient = filter
-            .recipient
-            .as_deref()
-            .map(AddressPattern::of)
-            .map(|address| Self { address: Some(address), ..Self::default() });
-        by_recipient.or_else(|| {
-            // Trace IDs are not in the index.
-            let name = filter.correlation_id.as_ref().filter(|name| name.len() != TRACE_ID_DIGITS)?;
-            let ids = Uuid::parse_str(name).into_iter().collect();
-            Some(Self { names: vec![name.to_ascii_lowercase()], ids, ..Self::default() })
-        })
+    pub fn for_filter(filter: &Filter) -> Option<Self> {
+        if let Some(recipient) = filter.recipient.as_deref() {
+            return Some(Self { address: Some(AddressPattern::of(recipient)), ..Self::default() });
+        }
+
+        let correlation_id = filter.correlation_id.as_ref()?;
+        // Trace IDs are not in the index.
+        if correlation_id.len() == TRACE_ID_DIGITS {
+            return None;
+        }
+        let ids = Uuid::parse_str(correlation_id).into_iter().collect();
+        Some(Self { names: vec![correlation_id.to_ascii_lowercase()], ids, ..Self::default() })
     }
 }
 
@@ -73,26 +73,31 @@ pub(super) struct Window {
     /// The content size of each message in `ids`.
     sizes: Vec<i64>,
     /// The work for the contents that are read, in the unit of [`WINDOW`].
-    pub reading: usize,
+    pub read_work: usize,
     /// Whether no more follow within the bounds.
     pub is_last: bool,
 }
 
 impl Window {
     fn new(ids: Vec<Uuid>, sizes: Vec<i64>, bounds: Bounds) -> Self {
-        Self { is_last: ids.len() < bounds.size, ids, sizes, reading: 0 }
+        Self { is_last: ids.len() < bounds.size, ids, sizes, read_work: 0 }
     }
 
     /// Adds up the work of reading the content of the messages that `is_read` selects. Truncates the window after the
     /// message that reaches the limit.
     pub fn truncate_to_read_limit(&mut self, is_read: impl Fn(&Uuid) -> bool) {
-        let mut kept = 0;
-        while let Some((id, size)) = self.ids.get(kept).zip(self.sizes.get(kept)).filter(|_| self.reading < WINDOW) {
-            self.reading += if is_read(id) { usize::try_from(size / BYTES_PER_MESSAGE).unwrap_or(0) } else { 0 };
-            kept += 1;
+        let mut length = 0;
+        for (id, size) in self.ids.iter().zip(&self.sizes) {
+            if self.read_work >= WINDOW {
+                break;
+            }
+            if is_read(id) {
+                self.read_work += usize::try_from(size / BYTES_PER_MESSAGE).unwrap_or(0);
+            }
+            length += 1;
         }
-        self.is_last &= kept == self.ids.len();
-        self.ids.truncate(kept);
+        self.is_last &= length == self.ids.len();
+        self.ids.truncate(length);
     }
 }
 
@@ -107,11 +112,11 @@ impl Outbox {
         let sql = include_str!("find_by_index.sql").replace("MESSAGES", &day.table("message"));
         let sql = sql.replace("EVENTS", &day.table("event"));
         let statement = || async {
-            let mut tx = self.database.slow.begin(LOOK_UP_SETTINGS).await?;
+            let mut tx = self.database.slow.begin(LOOKUP_SETTINGS).await?;
             let found = sqlx::query_as::<_, (bool, Vec<Uuid>, Vec<i64>)>(AssertSqlSafe(sql.clone()))
                 .bind(bounds.min_id)
                 .bind(bounds.below)
-                .bind(count(bounds.size))
+                .bind(sql_limit(bounds.size))
                 .bind(&spellings)
                 .bind(&lookup.names)
                 .bind(&lookup.keys)
@@ -134,16 +139,19 @@ impl Outbox {
     /// The next messages of the day. If the filter selects only unfinished ones, finished ones are not read, however
     /// many there are. One transaction.
     pub(super) async fn scan(&self, filter: &Filter, bounds: Bounds) -> Result<Window, StoreError> {
-        let only = |is: fn(Status) -> bool| !filter.statuses.is_empty() && filter.statuses.iter().copied().all(is);
+        let has_statuses = !filter.statuses.is_empty();
+        let only_unfinished =
+            filter.lane.is_some() || (has_statuses && filter.statuses.iter().all(|status| !status.is_finished()));
+        let only_failed = has_statuses && filter.statuses.iter().all(|status| status.is_failed());
         let statement = || async {
             let mut tx = self.database.slow.begin(BY_INDEX).await?;
             let found = sqlx::query_file!(
                 "src/store/outbox/manage/list/scan.sql",
                 bounds.min_id,
                 bounds.below,
-                count(bounds.size),
-                filter.lane.is_some() || only(|status| !status.is_finished()),
-                only(Status::is_failed)
+                sql_limit(bounds.size),
+                only_unfinished,
+                only_failed
             )
             .fetch_one(&mut tx)
             .await?;
@@ -154,6 +162,6 @@ impl Outbox {
     }
 }
 
-pub(super) fn count(count: usize) -> i64 {
+pub(super) fn sql_limit(count: usize) -> i64 {
     i64::try_from(count).unwrap_or(i64::MAX)
 }
