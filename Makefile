@@ -37,6 +37,8 @@ run: postgres
 demo: postgres
 	cargo run --locked -- demo
 
+test test-peers: export TMPDIR ?= $(shell .ci/tmpdir)
+
 # Many of these tests mostly wait.
 test: export RUST_TEST_THREADS ?= $(call threads,$(CORES) * 3)
 test: postgres

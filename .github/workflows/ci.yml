@@ -26,7 +26,7 @@ jobs:
     # the processes that tests kill.
     container:
       image: docker.io/library/rust:1.95-bookworm
-      options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined --shm-size 4g
+      options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined --shm-size 1g
     steps:
       - uses: actions/checkout@v5
         with:
