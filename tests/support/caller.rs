@@ -195,7 +195,8 @@ impl Caller {
 
     /// Reads the status until the condition holds.
     pub async fn wait(&self, id: &str, is_so: impl Fn(&GetStatusResponse) -> bool) -> GetStatusResponse {
-        let deadline = Instant::now() + PATIENCE;
+        let start = Instant::now();
+        let deadline = start + PATIENCE;
         loop {
             match self.ask(id).await {
                 Ok(status) if is_so(&status) => return status,
@@ -203,7 +204,7 @@ impl Caller {
                 Err(status) if may_pass(&status) && Instant::now() < deadline => {}
                 Err(status) => panic!("{status:?}"),
             }
-            sleep(Duration::from_millis(10)).await;
+            sleep(poll_delay(start.elapsed())).await;
         }
     }
 
@@ -280,10 +281,17 @@ pub fn has_unknown(status: &GetStatusResponse) -> bool {
 
 /// Waits until the condition holds, checking it again and again.
 pub async fn until<F: Future<Output = bool>>(what: &str, is_so: impl Fn() -> F) {
+    let start = Instant::now();
     let looking = async {
         while !is_so().await {
-            sleep(Duration::from_millis(10)).await;
+            sleep(poll_delay(start.elapsed())).await;
         }
     };
     timeout(PATIENCE, looking).await.unwrap_or_else(|_| panic!("this did not happen in time: {what}"));
+}
+
+/// The delay before a condition is checked again. It grows with the wait, since each check takes CPU time from the work
+/// that the test waits for.
+fn poll_delay(waited: Duration) -> Duration {
+    (waited / 10).clamp(Duration::from_millis(10), Duration::from_millis(100))
 }

@@ -4,6 +4,7 @@ use std::{
     collections::BTreeSet,
     fs, iter,
     path::{Path, PathBuf},
+    sync::LazyLock,
 };
 
 use clap::{CommandFactory as _, error::ErrorKind};
@@ -128,7 +129,8 @@ fn filled_in(arguments: &str) -> Vec<String> {
 #[track_caller]
 pub fn is_understood(arguments: &str) {
     let name = arguments.split(' ').next().unwrap_or_default();
-    let calls_a_service = Cli::command()
+    static COMMANDS: LazyLock<clap::Command> = LazyLock::new(Cli::command);
+    let calls_a_service = COMMANDS
         .find_subcommand(name)
         .is_some_and(|command| command.get_arguments().any(|argument| argument.get_id() == "address"))
         && !arguments.contains("--address");

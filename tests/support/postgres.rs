@@ -205,11 +205,13 @@ pub(super) fn runtime() -> tokio::runtime::Runtime {
 }
 
 /// Drops databases in the background. Otherwise a run would fill gigabytes of disk.
-fn drop_databases(names: mpsc::Receiver<String>) {
+fn drop_databases(options: PgConnectOptions, names: mpsc::Receiver<String>) {
     let runtime = runtime();
+    let admin = runtime.block_on(async { PgPoolOptions::new().max_connections(1).connect_lazy_with(options) });
     for name in names {
         let sql = format!("drop database {name} with (force)");
-        if let Err(error) = runtime.block_on(server().try_execute(&sql)) {
+        if let Err(error) = runtime.block_on(async { sqlx::raw_sql(AssertSqlSafe(sql.clone())).execute(&admin).await })
+        {
             eprintln!("{sql}: {error}");
         }
     }
@@ -226,7 +228,8 @@ impl Server {
         };
         let template = format!("postrider_test_{}_template", std::process::id());
         let (unused, names) = mpsc::channel();
-        thread::spawn(|| drop_databases(names));
+        let admin_options = options.clone();
+        thread::spawn(|| drop_databases(admin_options, names));
         let server = Self { options, template, databases: AtomicU32::new(0), unused, _cluster: cluster };
         server.execute(&format!("create database {}", server.template)).await;
         let url = server.options.clone().database(&server.template).to_url_lossy().to_string();
