@@ -160,7 +160,8 @@ pub(super) const BEGIN: &str = "begin isolation level read committed;";
 /// Makes the Postgres backend keep up to 8 MB of freed memory. Otherwise it returns the buffers of a large email to the
 /// kernel after each statement, and spends a quarter of its time getting them again. glibc keeps twice the size of the
 /// largest block that it has freed (`M_MMAP_THRESHOLD` in mallopt(3)), so this allocates one. It returns no row.
-const KEEP_MEMORY: &str = " select where octet_length(repeat(repeat('x', 1024), 4096)) = 0;";
+/// The subquery keeps the planner from evaluating the call, which would make a second copy of the block.
+const KEEP_MEMORY: &str = " select where octet_length(repeat(repeat('x', 1024), (select 4096))) = 0;";
 
 /// The settings that a session begins with, each statement ended by a semicolon.
 pub(super) fn session_settings_sql(settings: &config::Database, plans: Plans) -> String {
