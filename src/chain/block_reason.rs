@@ -29,102 +29,115 @@ pub enum BlockState {
 impl Chain {
     /// How many of the messages with this block reason the chain currently takes.
     pub fn check_block(&self, block_reason: &BlockReason) -> BlockState {
-        let is_bound_elsewhere = |provider: &ManagedProvider| {
-            block_reason.bound_to.as_ref().is_some_and(|bound_to| bound_to != provider.name())
-        };
-        if block_reason.bound_to.is_some() && self.providers().all(|provider| is_bound_elsewhere(provider)) {
+        let bound_to = block_reason.bound_to.as_ref();
+        if bound_to.is_some_and(|name| self.providers().all(|provider| provider.name() != name)) {
             // The provider has left the chain. The next round of each message reports that.
             return BlockState::Clear(usize::MAX);
         }
+
         let call_context = CallContext {
             domain: block_reason.sender_domain.as_deref(),
             client: None,
             priority: Priority::Normal,
-            is_retry: block_reason.bound_to.is_some(),
+            is_retry: bound_to.is_some(),
         };
-        let capable = self
-            .providers()
-            .filter(|provider| !is_bound_elsewhere(provider) && !block_reason.incapable.contains(provider.name()));
-        let (mut clear, mut probes) = (0, 0);
-        for provider in
-            capable.filter(|provider| !self.excludes(provider) && provider.health.admits(call_context).is_ok())
-        {
+        let mut clear = 0;
+        let mut probes = 0;
+        for provider in self.providers() {
+            let is_bound_elsewhere = bound_to.is_some_and(|name| name != provider.name());
+            if is_bound_elsewhere || block_reason.incapable.contains(provider.name()) {
+                continue;
+            }
             let health = &provider.health;
-            let tries_domain =
+            if self.excludes(provider) || health.admits(call_context).is_err() {
+                continue;
+            }
+
+            let probes_domain =
                 block_reason.sender_domain.as_ref().is_some_and(|domain| health.is_misconfigured_for(domain));
-            match (tries_domain, health.probe_capacity()) {
-                (true, _) => probes += provider.free().min(1),
-                (false, Some(_)) => probes += provider.free(),
-                (false, None) => clear += provider.free(),
+            let is_being_probed = health.probe_capacity().is_some();
+            if probes_domain {
+                probes += provider.free().min(1);
+            } else if is_being_probed {
+                probes += provider.free();
+            } else {
+                clear += provider.free();
             }
         }
-        match (clear, probes) {
-            (0, 0) => BlockState::Blocked,
-            (0, probes) => BlockState::Probe(probes),
-            (clear, _) => BlockState::Clear(clear),
+
+        if clear > 0 {
+            BlockState::Clear(clear)
+        } else if probes > 0 {
+            BlockState::Probe(probes)
+        } else {
+            BlockState::Blocked
         }
     }
 }
 
 impl FailoverRound {
-    /// Sets the block reason of the round if the providers that can carry the message are unavailable. This includes
+    /// Sets the block reason of the round if the providers that can send the message are unavailable. This includes
     /// what the attempts of this round showed: a cooldown, a provider that fails for every message, or one that
     /// declined this message. While the message waits, it is not offered again to a provider that declined it.
     pub(super) fn find_block_reason(&mut self) {
-        let (declined, asked): (Vec<_>, Vec<_>) = self.round.attempts.iter().partition(|attempt| declines(attempt));
-        if self.offered.is_empty() || !asked.iter().all(|attempt| self.was_held_up(attempt)) {
+        let (declined, failed): (Vec<_>, Vec<_>) = self.round.attempts.iter().partition(|attempt| is_declined(attempt));
+        if self.offered.is_empty() || !failed.iter().all(|attempt| self.is_provider_fault(attempt)) {
             return;
         }
-        let down: Vec<_> = asked
-            .iter()
-            .filter(|a| a.has_class(OutcomeClass::Unavailable))
-            .filter_map(|a| a.provider.clone())
-            .collect();
+
         let declined: Vec<_> = declined.into_iter().filter_map(|attempt| attempt.provider.clone()).collect();
-        let (email, others) = (&self.offer.message.email, self.others(&self.offered));
-        let can_carry = |provider: &Arc<ManagedProvider>| {
+        let others = self.others(&self.offered);
+        let (capable, incapable): (Vec<_>, Vec<_>) = self.provider_order.iter().cloned().partition(|provider| {
             !declined.contains(provider.name()) && self.incapable_reason(provider, &self.offered, others).is_none()
-        };
-        let (capable, incapable): (Vec<_>, Vec<_>) = self.provider_order.iter().cloned().partition(can_carry);
-        // A provider that is down may already admit another probe, but this message has just failed there.
-        let can_be_asked = |provider: &Arc<ManagedProvider>| {
-            provider.admission.has_slots()
-                && !self.chain.excludes(provider)
-                && !down.contains(provider.name())
-                && provider.health.admits(self.call_context(provider)).is_ok()
-        };
-        if capable.is_empty() || capable.iter().any(can_be_asked) {
+        });
+        if capable.is_empty() || capable.iter().any(|provider| self.is_available_after(provider, &failed)) {
             return;
         }
+
         let mut incapable: Vec<_> = incapable.into_iter().map(|provider| provider.name().clone()).collect();
         incapable.sort();
-        let domain = email.from.address.domain();
+        let domain = self.offer.message.email.from.address.domain();
         let is_about_domain = capable.iter().any(|provider| provider.health.is_misconfigured_for(domain));
         // Messages are still claimed for a chain with an excluded sandbox. So their block reason must be narrower than
         // the whole chain, and it must also clear when the account stops being a sandbox.
         let has_sandbox = capable.iter().any(|provider| self.chain.excludes(provider));
         self.round.block_reason = Some(BlockReason {
             chain: self.chain.name().to_owned(),
-            bound_to: self.offer.ask_first.clone().filter(|_| self.offer.only_first),
+            bound_to: if self.offer.only_first { self.offer.ask_first.clone() } else { None },
             incapable,
             sender_domain: (is_about_domain || has_sandbox).then(|| domain.to_owned()),
         });
+
         if !declined.is_empty() {
             self.record_skips_again(&capable);
-            declined.iter().for_each(|provider| self.skip(provider, "declined it", SkipEnd::Never));
+            for provider in &declined {
+                self.skip(provider, "declined it", SkipEnd::Never);
+            }
         }
+    }
+
+    /// Whether the provider would take the message, after these failed attempts of the round.
+    fn is_available_after(&self, provider: &ManagedProvider, failed: &[&Attempt]) -> bool {
+        // A provider that is down may already admit another probe, but this message has just failed there.
+        let was_down =
+            failed.iter().any(|attempt| attempt.is_at(provider.name()) && attempt.has_class(OutcomeClass::Unavailable));
+        provider.admission.has_slots()
+            && !self.chain.excludes(provider)
+            && !was_down
+            && provider.health.admits(self.call_context(provider)).is_ok()
     }
 
     /// Whether an attempt failed only because of the provider: it is in a cooldown, our account is misconfigured, or it
     /// fails for every message. Such a message waits like those that were not offered.
-    fn was_held_up(&self, attempt: &Attempt) -> bool {
-        let is_down = || {
-            let provider = self.provider_order.iter().find(|provider| attempt.is_at(provider.name()));
-            provider.is_some_and(|provider| provider.health.is_down())
-        };
-        let mut verdicts = attempt.outcome.verdicts.iter();
-        verdicts
-            .all(|(_, verdict)| !verdict.spends_round() || (verdict.class == OutcomeClass::Unavailable && is_down()))
+    fn is_provider_fault(&self, attempt: &Attempt) -> bool {
+        attempt.outcome.verdicts.iter().all(|(_, verdict)| {
+            !verdict.spends_round() || (verdict.class == OutcomeClass::Unavailable && self.is_provider_down(attempt))
+        })
+    }
+
+    fn is_provider_down(&self, attempt: &Attempt) -> bool {
+        let provider = self.provider_order.iter().find(|provider| attempt.is_at(provider.name()));
+        provider.is_some_and(|provider| provider.health.is_down())
     }
 
     /// Records again why these providers are unavailable. Skips from before the last attempt belong to that attempt,
@@ -135,15 +148,18 @@ impl FailoverRound {
                 self.skip_sandbox(provider);
                 continue;
             }
-            let unavailable = provider.health.admits(self.call_context(provider)).err();
-            let no_slot = || Unavailable::ask_again_at(Instant::now(), UnavailableReason::ConcurrencyLimit);
-            self.skip_unavailable(provider, &unavailable.unwrap_or_else(no_slot));
+            let unavailable = match provider.health.admits(self.call_context(provider)) {
+                Err(unavailable) => unavailable,
+                // A healthy provider is waited for only because this process has no slot for it.
+                Ok(()) => Unavailable::ask_again_at(Instant::now(), UnavailableReason::ConcurrencyLimit),
+            };
+            self.skip_unavailable(provider, &unavailable);
         }
     }
 }
 
-/// Whether the provider cannot carry the message to any of the offered recipients.
-fn declines(attempt: &Attempt) -> bool {
+/// Whether the provider declined the message for all offered recipients.
+fn is_declined(attempt: &Attempt) -> bool {
     attempt.outcome.verdicts.iter().all(|(_, verdict)| verdict.class == OutcomeClass::Declined)
 }
 
@@ -202,8 +218,8 @@ mod tests {
             advance(Duration::from_secs(2)).await;
             (test.chain.check_block(&block_reason), test.send(offer(2)).await.block_reason)
         };
-        let (probe, (state, reason_met)) = tokio::join!(probe, during);
-        assert_eq!((probe.attempts.len(), state, reason_met), (1, BlockState::Blocked, Some(expected)));
+        let (probe, (state, second_reason)) = tokio::join!(probe, during);
+        assert_eq!((probe.attempts.len(), state, second_reason), (1, BlockState::Blocked, Some(expected)));
         assert!(matches!(test.chain.check_block(&block_reason), BlockState::Clear(2..)));
     }
 
@@ -225,7 +241,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn messages_that_only_an_open_circuit_can_carry_return_as_its_probes() {
+    async fn messages_that_wait_for_an_open_circuit_return_as_its_probes() {
         let test = test_chain();
         test.open_circuit("a").await;
         let block_reason = test.send(offer(2)).await.block_reason.unwrap();

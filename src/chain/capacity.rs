@@ -40,12 +40,15 @@ impl Chain {
     ///
     /// The first available provider takes twice its concurrency: half of the messages wait, so that it is never idle
     /// between two claims. A fast one takes more: see [`Chain::prefetch`]. A provider that is being probed takes only
-    /// its probes, and one that does not let messages wait only its concurrency; the next provider then takes more.
-    /// Messages claimed beyond this number would only wait.
+    /// its probes, and one with `when_busy = "next"` only its concurrency. In both cases the next provider's capacity
+    /// is added. Messages claimed beyond this number would only wait.
     pub fn readiness(&self) -> ChainCapacity {
         let mut first = None;
-        let (mut free, mut probes, mut capacity) = (0, 0, 0);
-        for position in self.positions.iter().map(|position| PositionCapacity::of(self, position)) {
+        let mut free = 0;
+        let mut probes = 0;
+        let mut capacity = 0;
+        for position in self.positions.iter() {
+            let position = PositionCapacity::new(self, position);
             let Some(provider) = position.first else { continue };
             first.get_or_insert_with(|| provider.name().clone());
             free += position.free;
@@ -55,6 +58,7 @@ impl Chain {
                 break;
             }
         }
+
         match first {
             Some(provider) => ChainCapacity::Ready(ReadyChain { provider, free, probes, capacity }),
             None => {
@@ -69,7 +73,8 @@ impl Chain {
     /// Whether a message beyond the capacity would queue for the first available provider. It would not if that
     /// provider is being probed, or passes messages to the next one while it is busy.
     pub fn queues_messages(&self) -> bool {
-        self.providers().find(|provider| self.should_claim_for(provider)).is_some_and(|provider| !provider.overflows())
+        let first = self.providers().find(|provider| self.should_claim_for(provider));
+        first.is_some_and(|provider| !provider.overflows())
     }
 
     /// Lets providers that answer fast take extra messages, up to `limit` claimed ones. Providers at the same position
@@ -84,7 +89,9 @@ impl Chain {
 
     /// Undoes [`Chain::allow_prefetch`] for the chain's providers, even if another chain has allowed it.
     pub fn forbid_prefetch(&self) {
-        self.providers().for_each(|provider| provider.admission.forbid_prefetch());
+        for provider in self.providers() {
+            provider.admission.forbid_prefetch();
+        }
     }
 
     /// How many extra messages its providers take at the moment. [`Chain::readiness`] includes them.
@@ -94,13 +101,14 @@ impl Chain {
 
     /// The first available provider for this message.
     pub fn first_for(&self, id: MessageId) -> Option<ProviderName> {
-        self.provider_order(id).find(|provider| self.should_claim_for(provider)).map(|provider| provider.name().clone())
+        let first = self.provider_order(id).find(|provider| self.should_claim_for(provider))?;
+        Some(first.name().clone())
     }
 
     /// Counts a claimed message for a provider until the reservation is dropped. Drop it when the message is offered,
     /// since the provider's admission counts it from then on.
     pub fn reserve(&self, provider: &ProviderName, priority: Priority) -> Option<Reservation> {
-        let provider = self.providers().find(|one| one.name() == provider)?;
+        let provider = self.provider(provider)?;
         Some(provider.admission.reservations.of(priority).add_one())
     }
 }
@@ -118,14 +126,21 @@ struct PositionCapacity<'a> {
 }
 
 impl<'a> PositionCapacity<'a> {
-    /// Where messages wait for providers that share a position, the sum is limited by the one that is full first,
-    /// according to the weights. Otherwise messages would queue for it while another has free slots.
-    fn of(chain: &Chain, position: &'a ChainPosition) -> Self {
-        let ready = position.0.iter().filter(|(provider, _)| chain.should_claim_for(provider));
-        let ready: Vec<_> = ready.map(|(provider, weight)| (&**provider, *weight as usize)).collect();
-        // A provider without slots in this process is not waited for.
-        let has_slots = |provider: &ManagedProvider| provider.admission.has_slots();
-        let weights: usize = ready.iter().filter(|(provider, _)| has_slots(provider)).map(|(_, weight)| *weight).sum();
+    /// Adds up the available providers of a position. If messages wait for them, the sum is capped where the first of
+    /// them is full, given the weights. Otherwise messages would queue for that one while another has free slots.
+    fn new(chain: &Chain, position: &'a ChainPosition) -> Self {
+        let mut ready: Vec<(&'a ManagedProvider, usize)> = Vec::new();
+        let mut total_weight = 0;
+        for (provider, weight) in position.0.iter().filter(|(provider, _)| chain.should_claim_for(provider)) {
+            let weight = *weight as usize;
+            ready.push((&**provider, weight));
+            // A provider without slots in this process is not waited for.
+            if provider.admission.has_slots() {
+                total_weight += weight;
+            }
+        }
+
+        // Reversed, so that the first of several equal weights wins.
         let first = ready.iter().rev().max_by_key(|(_, weight)| *weight).map(|(provider, _)| *provider);
         let mut position = Self { first, free: 0, probes: 0, capacity: 0, overflows: true };
         let mut limit = usize::MAX;
@@ -136,8 +151,8 @@ impl<'a> PositionCapacity<'a> {
             position.capacity += provider.capacity();
             if !provider.overflows() {
                 position.overflows = false;
-                if has_slots(provider) {
-                    limit = limit.min(free.saturating_mul(weights) / weight.max(1));
+                if provider.admission.has_slots() {
+                    limit = limit.min(free.saturating_mul(total_weight) / weight.max(1));
                 }
             }
         }

@@ -7,30 +7,31 @@ use crate::message::Clock;
 
 /// The same instant on both clocks.
 pub(super) struct ClockPair {
-    pub(super) moment: Instant,
+    pub(super) instant: Instant,
     time: OffsetDateTime,
 }
 
 impl ClockPair {
     pub(super) fn now(clock: &Clock) -> Self {
-        Self { moment: Instant::now(), time: clock.now() }
+        Self { instant: Instant::now(), time: clock.now() }
     }
 
-    pub(super) fn time_of(&self, moment: Instant) -> OffsetDateTime {
-        match moment.checked_duration_since(self.moment) {
+    pub(super) fn to_time(&self, instant: Instant) -> OffsetDateTime {
+        match instant.checked_duration_since(self.instant) {
             Some(ahead) => self.time + ahead,
-            None => self.time - self.moment.saturating_duration_since(moment),
+            None => self.time - self.instant.saturating_duration_since(instant),
         }
     }
 
     /// Converts a database time. If an [`Instant`] cannot represent it, as with a time before this machine booted, the
     /// result is the present.
-    pub(super) fn moment_of(&self, time: OffsetDateTime) -> Instant {
-        let away = time - self.time;
-        let moment = match away.is_negative() {
-            true => self.moment.checked_sub(away.unsigned_abs()),
-            false => self.moment.checked_add(away.unsigned_abs()),
+    pub(super) fn to_instant(&self, time: OffsetDateTime) -> Instant {
+        let offset = time - self.time;
+        let instant = if offset.is_negative() {
+            self.instant.checked_sub(offset.unsigned_abs())
+        } else {
+            self.instant.checked_add(offset.unsigned_abs())
         };
-        moment.unwrap_or(self.moment)
+        instant.unwrap_or(self.instant)
     }
 }

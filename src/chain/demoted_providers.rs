@@ -10,13 +10,14 @@ use crate::{delivery::ProviderName, provider_health::Demotion};
 pub(super) struct DemotedProviders(pub(super) Vec<(Arc<ManagedProvider>, Demotion)>);
 
 impl DemotedProviders {
-    pub(super) fn of(chain: &Chain, offer: &Offer) -> Self {
-        let candidates = chain.providers().filter(|provider| !offer.avoids(provider.name()));
-        let demoted = candidates.filter_map(|provider| {
-            let demotion = provider.health.demotion_for(&offer.message.email, &offer.open)?;
-            Some((provider.clone(), demotion))
-        });
-        Self(demoted.collect())
+    pub(super) fn find(chain: &Chain, offer: &Offer) -> Self {
+        let mut demoted = Vec::new();
+        for provider in chain.providers().filter(|provider| !offer.avoids(provider.name())) {
+            if let Some(demotion) = provider.health.demotion_for(&offer.message.email, &offer.open) {
+                demoted.push((provider.clone(), demotion));
+            }
+        }
+        Self(demoted)
     }
 
     pub(super) fn is_empty(&self) -> bool {

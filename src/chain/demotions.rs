@@ -21,10 +21,11 @@ const EMAILS_PER_TRIAL: u32 = 10;
 impl Chain {
     /// Whether this provider is demoted for all emails, and another one is available to take them.
     pub(super) fn bypasses(&self, provider: &ManagedProvider) -> bool {
-        let takes_over = |other: &Arc<ManagedProvider>| {
-            other.is_ready() && !other.health.is_demoted_for_all() && !self.excludes(other)
-        };
-        provider.health.is_demoted_for_all() && self.providers().any(takes_over)
+        provider.health.is_demoted_for_all() && self.providers().any(|other| self.can_take_over(other))
+    }
+
+    fn can_take_over(&self, provider: &ManagedProvider) -> bool {
+        provider.is_ready() && !provider.health.is_demoted_for_all() && !self.excludes(provider)
     }
 }
 
@@ -48,12 +49,14 @@ impl FailoverRound {
         for (provider, demotion) in self.demoted.clone().0 {
             let first = self.provider_order.iter().find(|first| first.is_ready() && !self.chain.excludes(first));
             let displaced = first.map(|first| first.name().clone()).filter(|first| first != provider.name());
-            let emails = provider.health.count_demoted_email(&demotion.scope);
+            let diverted_emails = provider.health.count_demoted_email(&demotion.scope);
             // A message that goes to this provider anyway risks nothing.
-            let suits = displaced.is_none() || (emails >= EMAILS_PER_TRIAL && tolerates_trial(&self.offer));
-            if !suits || !self.claim_trial(&provider, &demotion).await {
+            let is_suitable =
+                displaced.is_none() || (diverted_emails >= EMAILS_PER_TRIAL && tolerates_trial(&self.offer));
+            if !is_suitable || !self.claim_trial(&provider, &demotion).await {
                 continue;
             }
+
             provider.health.record_trial(&demotion.scope);
             if let Some(displaced) = displaced {
                 let reason = format!("this email is a trial of {}, which is {}", provider.name(), describe(&demotion));
@@ -71,10 +74,10 @@ impl FailoverRound {
             return false;
         }
         self.conversion.prepare(&self.offer.message, provider.capabilities()).await;
-        let would_get_it = self.incapable_reason(provider, &self.offered, self.others(&self.offered)).is_none()
+        let would_get_message = self.incapable_reason(provider, &self.offered, self.others(&self.offered)).is_none()
             && !self.chain.excludes(provider)
             && provider.health.admits(self.call_context(provider)).is_ok();
-        would_get_it
+        would_get_message
             && provider.health.reserve_trial_claim(&demotion.scope)
             && self.offer.attempt_log.claim_trial(provider.name(), &demotion.scope).await
     }
@@ -91,7 +94,8 @@ impl FailoverRound {
         for provider in usual_order.iter().map(|provider| provider.name()).take_while(|provider| *provider != next) {
             let is_recorded = self.round.attempts.iter().any(|attempt| attempt.is_at(provider))
                 || self.round.skipped.iter().any(|skip| skip.provider == *provider);
-            if let Some(reason) = self.demoted.get(provider).filter(|_| !is_recorded).map(describe) {
+            if !is_recorded && let Some(demotion) = self.demoted.get(provider) {
+                let reason = describe(demotion);
                 self.skip(provider, reason, SkipEnd::Never);
             }
         }

@@ -3,7 +3,6 @@
 
 use std::{
     borrow::Cow,
-    collections::BTreeSet,
     convert::Infallible,
     sync::Arc,
     task::{Context, Poll},
@@ -29,7 +28,7 @@ use crate::{
 
 /// The maximum number of attempts at one provider in a round while it refuses the message because of too many
 /// connections. Such a provider is not down: it still takes messages over the connections that are open.
-const TRIES_AT_CONNECTION_LIMIT: usize = 3;
+const MAX_ATTEMPTS_AT_CONNECTION_LIMIT: usize = 3;
 
 impl Service<Offer> for Chain {
     type Response = Round;
@@ -74,11 +73,19 @@ enum NextStep {
 
 impl FailoverRound {
     fn new(chain: Chain, offer: Offer) -> Self {
-        let demoted = DemotedProviders::of(&chain, &offer);
-        let provider_order = provider_order(&chain, &offer, &demoted);
-        let (offered, busy, round) = (offer.open.clone(), Vec::new(), Round::default());
-        let (conversion, mime) = (ConversionCache::default(), MimeCache::default());
-        Self { chain, offer, provider_order, demoted, trial_of: None, offered, busy, round, conversion, mime }
+        let demoted = DemotedProviders::find(&chain, &offer);
+        Self {
+            provider_order: provider_order(&chain, &offer, &demoted),
+            offered: offer.open.clone(),
+            chain,
+            offer,
+            demoted,
+            trial_of: None,
+            busy: Vec::new(),
+            round: Round::default(),
+            conversion: ConversionCache::default(),
+            mime: MimeCache::default(),
+        }
     }
 
     async fn run(mut self) -> Round {
@@ -88,10 +95,12 @@ impl FailoverRound {
         {
             self.skip(&first, "not in this chain", SkipEnd::Never);
         }
+
         self.start_trial().await;
         if let NextStep::NextProvider = self.ask_in_order().await {
             self.wait_for_busy_providers().await;
         }
+
         telemetry::end_dispatch(&self.round);
         self.round.ready_at = self.ready_at();
         self.find_block_reason();
@@ -117,20 +126,21 @@ impl FailoverRound {
         NextStep::NextProvider
     }
 
-    /// Asks a provider if it can carry the message and admits it.
+    /// Offers the message to a provider, if the provider is capable of sending it and admits the call.
     async fn try_provider(&mut self, provider: &Arc<ManagedProvider>) -> NextStep {
         if Instant::now() >= self.offer.deadline {
             self.skip(provider.name(), "no time left in this round", SkipEnd::Unknown);
             return NextStep::EndRound;
         }
         self.conversion.prepare(&self.offer.message, provider.capabilities()).await;
-        if !self.can_carry(provider) {
+        if !self.check_capable(provider) {
             return NextStep::NextProvider;
         }
         if self.chain.excludes(provider) {
             self.skip_sandbox(provider);
             return NextStep::NextProvider;
         }
+
         let skips_if_busy = self.skips_when_busy(provider);
         if skips_if_busy && !provider.admission.has_slots() {
             // Other processes have all its slots.
@@ -138,6 +148,7 @@ impl FailoverRound {
             self.skip(provider.name(), UnavailableReason::ConcurrencyLimit, SkipEnd::Unknown);
             return NextStep::NextProvider;
         }
+
         let wait_until = if skips_if_busy { Instant::now() } else { self.offer.deadline };
         match provider.admission.admit(self.call_context(provider), wait_until).await {
             Ok(permits) => self.ask(provider, permits).await,
@@ -156,17 +167,19 @@ impl FailoverRound {
     /// this provider's trial, or if the next provider is demoted.
     fn skips_when_busy(&self, provider: &ManagedProvider) -> bool {
         let name = provider.name();
-        let is_kept = self.offer.ask_first.as_ref() == Some(name) || self.trial_of.as_ref() == Some(name);
-        provider.when_busy() == WhenBusy::Next && !is_kept && !self.is_last_before_demoted(name)
+        let is_preferred = self.offer.ask_first.as_ref() == Some(name) || self.trial_of.as_ref() == Some(name);
+        provider.when_busy() == WhenBusy::Next && !is_preferred && !self.is_last_before_demoted(name)
     }
 
-    /// Whether a provider can carry the message to the remaining recipients. If not, it is skipped.
-    fn can_carry(&mut self, provider: &ManagedProvider) -> bool {
-        let reason = self.incapable_reason(provider, &self.offered, self.others(&self.offered));
-        reason.map(|reason| self.skip(provider.name(), reason, SkipEnd::Never)).is_none()
+    /// Returns whether a provider can send the message to the remaining recipients. If not, it is skipped.
+    fn check_capable(&mut self, provider: &ManagedProvider) -> bool {
+        let others = self.others(&self.offered);
+        let Some(reason) = self.incapable_reason(provider, &self.offered, others) else { return true };
+        self.skip(provider.name(), reason, SkipEnd::Never);
+        false
     }
 
-    /// Why a provider can never carry the message to these recipients.
+    /// Why a provider can never send the message to these recipients.
     pub(super) fn incapable_reason(
         &self,
         provider: &ManagedProvider,
@@ -185,12 +198,13 @@ impl FailoverRound {
         let open = self.round.still_open(&self.offer.open);
         let skipped = self.round.skipped_since_last_attempt().to_vec();
         let finished = &self.round.attempts;
-        let Proceed::Continue = self.offer.attempt_log.before_attempt(finished, &open, provider.name(), &skipped).await
-        else {
-            // Without this entry the round would look as if no provider could carry the message.
+        let proceed = self.offer.attempt_log.before_attempt(finished, &open, provider.name(), &skipped).await;
+        if let Proceed::Stop = proceed {
+            // Without this entry the round would look as if no provider were capable of sending the message.
             self.skip(provider.name(), "the round was ended", SkipEnd::Unknown);
             return NextStep::EndRound;
-        };
+        }
+
         let request = SendRequest {
             message: self.offer.message.clone(),
             conversion: self.conversion.clone(),
@@ -200,8 +214,9 @@ impl FailoverRound {
             traceparent: String::new(),
         };
         let attempt = provider.send(permits, request, skipped).await;
+
         let is_at_connection_limit = matches!(attempt.outcome.signal, ProviderSignal::ConnectionLimit { .. });
-        if is_at_connection_limit && self.attempts_by(provider.name()) < TRIES_AT_CONNECTION_LIMIT {
+        if is_at_connection_limit && self.attempts_by(provider.name()) < MAX_ATTEMPTS_AT_CONNECTION_LIMIT {
             self.busy.push(provider.clone());
         }
         self.add_attempt(attempt)
@@ -216,16 +231,19 @@ impl FailoverRound {
         let verdicts = &attempt.outcome.verdicts;
         // After an unknown outcome no other provider is asked, not even for the other recipients: the row in the
         // database can name only one provider that may have the message.
-        let ends = attempt.has_class(OutcomeClass::MessageRejected)
+        let ends_round = attempt.has_class(OutcomeClass::MessageRejected)
             || attempt.has_class(OutcomeClass::OutcomeUnknown)
             || (attempt.declines_content() && self.round.attempts.iter().any(Attempt::declines_content));
-        self.offered = match ends {
-            true => Vec::new(),
-            false => verdicts.iter().filter(|(_, v)| v.class.fails_over()).map(|(recipient, _)| *recipient).collect(),
+        self.offered = if ends_round {
+            Vec::new()
+        } else {
+            let failing_over = verdicts.iter().filter(|(_, verdict)| verdict.class.fails_over());
+            failing_over.map(|(recipient, _)| *recipient).collect()
         };
-        // This cannot loop forever: each such attempt settles at least one recipient.
-        let asks_again = attempt.has_class(OutcomeClass::RecipientRejected)
-            && verdicts.iter().any(|(_, v)| v.refused_with_another());
+        // This cannot loop forever: each such attempt closes at least one recipient.
+        let retries_same_provider = attempt.has_class(OutcomeClass::RecipientRejected)
+            && verdicts.iter().any(|(_, verdict)| verdict.refused_with_another());
+
         if attempt.has_class(OutcomeClass::Accepted)
             && let Some(provider) = &attempt.provider
         {
@@ -233,10 +251,13 @@ impl FailoverRound {
         }
         self.round.attempts.push(attempt);
         self.offer.attempt_log.after_attempt(&self.round.attempts);
-        match self.offered.is_empty() {
-            true => NextStep::EndRound,
-            false if asks_again => NextStep::SameProvider,
-            false => NextStep::NextProvider,
+
+        if self.offered.is_empty() {
+            NextStep::EndRound
+        } else if retries_same_provider {
+            NextStep::SameProvider
+        } else {
+            NextStep::NextProvider
         }
     }
 
@@ -247,25 +268,27 @@ impl FailoverRound {
         if accepted || is_left_open { OtherRecipients::Reached } else { OtherRecipients::Refused }
     }
 
-    /// The earliest time at which a provider is available that can carry the message to the open recipients. Leaves out
+    /// The earliest time at which a provider is available that can send the message to the open recipients. Leaves out
     /// providers that were asked in this round and are available now: a message that they declined would otherwise be
     /// retried without backoff.
     fn ready_at(&self) -> Option<time::OffsetDateTime> {
         let open = self.round.still_open(&self.offer.open);
         let others = self.others(&open);
-        let asked: BTreeSet<&ProviderName> =
-            self.round.attempts.iter().filter_map(|attempt| attempt.provider.as_ref()).collect();
-        self.provider_order
-            .iter()
-            .filter(|provider| {
-                !self.chain.excludes(provider) && self.incapable_reason(provider, &open, others).is_none()
-            })
-            .filter_map(|provider| match provider.health.admits(self.call_context(provider)) {
-                Ok(()) if asked.contains(provider.name()) => None,
-                Ok(()) => Some(provider.database_time(Instant::now())),
-                Err(unavailable) => Some(provider.database_time(unavailable.until)),
-            })
-            .min()
+
+        let mut earliest: Option<time::OffsetDateTime> = None;
+        for provider in &self.provider_order {
+            if self.chain.excludes(provider) || self.incapable_reason(provider, &open, others).is_some() {
+                continue;
+            }
+            let available_at = match provider.health.admits(self.call_context(provider)) {
+                Ok(()) if self.attempts_by(provider.name()) > 0 => continue,
+                Ok(()) => Instant::now(),
+                Err(unavailable) => unavailable.until,
+            };
+            let available_at = provider.database_time(available_at);
+            earliest = Some(earliest.map_or(available_at, |earliest| earliest.min(available_at)));
+        }
+        earliest
     }
 
     /// What the provider's admission needs to know of this message.
@@ -279,18 +302,26 @@ impl FailoverRound {
     }
 
     pub(super) fn skip_sandbox(&mut self, provider: &ManagedProvider) {
-        let (provider, reason) = (provider.name().clone(), UnavailableReason::Misconfigured.to_string());
-        self.round.skipped.push(Skip { provider, reason, until: SkipEnd::Unknown, cause: Some(HealthCause::SANDBOX) });
+        self.round.skipped.push(Skip {
+            provider: provider.name().clone(),
+            reason: UnavailableReason::Misconfigured.to_string(),
+            until: SkipEnd::Unknown,
+            cause: Some(HealthCause::SANDBOX),
+        });
     }
 
     pub(super) fn skip_unavailable(&mut self, provider: &ManagedProvider, unavailable: &Unavailable) {
-        let until = match unavailable.has_known_end {
-            true => SkipEnd::At(provider.database_time(unavailable.until)),
-            false => SkipEnd::Unknown,
+        let until = if unavailable.has_known_end {
+            SkipEnd::At(provider.database_time(unavailable.until))
+        } else {
+            SkipEnd::Unknown
         };
-        let cause = provider.health.cause(&unavailable.reason);
-        let (provider, reason) = (provider.name().clone(), unavailable.reason.to_string());
-        self.round.skipped.push(Skip { provider, reason, until, cause });
+        self.round.skipped.push(Skip {
+            provider: provider.name().clone(),
+            reason: unavailable.reason.to_string(),
+            until,
+            cause: provider.health.cause(&unavailable.reason),
+        });
     }
 
     /// Asks the busy providers if no other took the message, beginning with the first that has a free slot.
@@ -309,15 +340,19 @@ impl FailoverRound {
 
     /// Waits for all busy providers concurrently. Those that become unavailable are skipped.
     async fn first_available(&mut self) -> Option<(Arc<ManagedProvider>, Permits)> {
-        let (message, deadline) = (self.offer.message.clone(), self.offer.deadline);
-        let busy = std::mem::take(&mut self.busy).into_iter().filter(|provider| self.can_carry(provider));
-        let (with_slots, without): (Vec<_>, Vec<_>) = busy.partition(|provider| provider.admission.has_slots());
-        let admit = |provider: &Arc<ManagedProvider>| {
-            let (provider, call) = (provider.clone(), CallContext::of(&message));
-            async move { (provider.admission.admit(call, deadline).await, provider) }
-        };
-        let mut admissions: FuturesUnordered<_> = with_slots.iter().map(admit).collect();
-        self.busy = with_slots.iter().cloned().chain(without).collect();
+        let message = self.offer.message.clone();
+        let deadline = self.offer.deadline;
+        let busy = std::mem::take(&mut self.busy).into_iter().filter(|provider| self.check_capable(provider));
+        let (with_slots, without_slots): (Vec<_>, Vec<_>) = busy.partition(|provider| provider.admission.has_slots());
+
+        let mut admissions = FuturesUnordered::new();
+        for provider in &with_slots {
+            let provider = provider.clone();
+            let call = CallContext::of(&message);
+            admissions.push(async move { (provider.admission.admit(call, deadline).await, provider) });
+        }
+        self.busy = with_slots.iter().cloned().chain(without_slots).collect();
+
         while let Some((admission, provider)) = admissions.next().await {
             match admission {
                 Ok(permits) => return Some((provider, permits)),
@@ -333,19 +368,19 @@ impl FailoverRound {
     /// Counts messages that were sent without the chain's first provider, and logs the first one of each outage:
     /// working failover must not hide a broken provider. A provider that an operator turned off is not broken; the next
     /// one then counts as the first.
-    fn log_failover(&self, by: &ProviderName) {
+    fn log_failover(&self, accepted_by: &ProviderName) {
         let order = self.usual_order();
-        let first = order.iter().find(|provider| provider.name() == by || provider.health.is_on());
-        let Some(first) = first.filter(|first| first.name() != by) else { return };
-        if !self.failed(first.name()) && !self.is_last_resort(first.name()) {
+        let first = order.iter().find(|provider| provider.name() == accepted_by || provider.health.is_on());
+        let Some(first) = first.filter(|first| first.name() != accepted_by) else { return };
+        if !self.has_failed(first.name()) && !self.is_last_resort(first.name()) {
             return;
         }
-        telemetry::count_failover(&self.chain.name, first.name(), by);
+        telemetry::count_failover(&self.chain.name, first.name(), accepted_by);
         if first.health.record_failover() {
             tracing::warn!(
                 chain = &*self.chain.name,
                 provider = first.name().as_str(),
-                by = by.as_str(),
+                by = accepted_by.as_str(),
                 message_id = %self.offer.message.id,
                 "first message that went on through another provider"
             );
@@ -361,13 +396,21 @@ impl FailoverRound {
     }
 
     /// Whether a provider failed or was skipped in this round, other than for its capabilities or our own limits.
-    fn failed(&self, provider: &ProviderName) -> bool {
-        let fails_over = |class: OutcomeClass| class.fails_over() && class != OutcomeClass::Declined;
-        let declined = |attempt: &Attempt| attempt.outcome.verdicts.iter().any(|(_, v)| fails_over(v.class));
+    fn has_failed(&self, provider: &ProviderName) -> bool {
         let was_busy = self.busy.iter().any(|busy| busy.name() == provider);
-        self.round.skipped.iter().any(|skip| skip.provider == *provider && skip.until != SkipEnd::Never && !was_busy)
-            || self.round.attempts.iter().any(|attempt| attempt.is_at(provider) && declined(attempt))
+        let was_skipped =
+            self.round.skipped.iter().any(|skip| skip.provider == *provider && skip.until != SkipEnd::Never);
+        if was_skipped && !was_busy {
+            return true;
+        }
+        self.round.attempts.iter().any(|attempt| attempt.is_at(provider) && is_provider_failure(attempt))
     }
+}
+
+/// Whether a recipient failed over for another reason than that the provider declined it.
+fn is_provider_failure(attempt: &Attempt) -> bool {
+    let verdicts = &attempt.outcome.verdicts;
+    verdicts.iter().any(|(_, verdict)| verdict.class.fails_over() && verdict.class != OutcomeClass::Declined)
 }
 
 /// The order in which the providers are asked, each at most once: `ask_first`, then the chain's order for this message
@@ -376,12 +419,16 @@ impl FailoverRound {
 fn provider_order(chain: &Chain, offer: &Offer, demoted: &DemotedProviders) -> Vec<Arc<ManagedProvider>> {
     let mut order: Vec<Arc<ManagedProvider>> = chain.provider_order(offer.message.id).cloned().collect();
     order.sort_by_key(|provider| demoted.get(provider.name()).is_some());
-    let is = |name: &Option<ProviderName>, provider: &Arc<ManagedProvider>| name.as_ref() == Some(provider.name());
-    if let Some(last) = order.iter().position(|provider| is(&offer.ask_last, provider)) {
+    if let Some(last) = order.iter().position(|provider| offer.ask_last.as_ref() == Some(provider.name())) {
         order.rotate_left(last + 1);
     }
-    let (first, others): (Vec<_>, Vec<_>) = order.into_iter().partition(|provider| is(&offer.ask_first, provider));
-    first.into_iter().chain(others.into_iter().filter(|_| !offer.only_first)).collect()
+
+    if offer.only_first {
+        order.retain(|provider| offer.ask_first.as_ref() == Some(provider.name()));
+    } else {
+        order.sort_by_key(|provider| offer.ask_first.as_ref() != Some(provider.name()));
+    }
+    order
 }
 
 #[cfg(test)]

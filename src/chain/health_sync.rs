@@ -13,7 +13,7 @@ use tokio::time::sleep;
 use super::{
     ManagedProviders,
     clock_pair::ClockPair,
-    managed_provider::{ManagedProvider, cooldown::WORTH_SHARING},
+    managed_provider::{ManagedProvider, cooldown::MIN_SHARED_COOLDOWN},
 };
 use crate::{
     delivery::{Check, HealthCause, ProviderName, ProviderSignal},
@@ -36,41 +36,48 @@ impl ManagedProviders {
 
     /// Takes the health changes that are not shared yet.
     pub fn take_unshared(&self) -> Vec<(ProviderName, HealthChange)> {
-        let times = ClockPair::now(&self.context.clock);
+        let clocks = ClockPair::now(&self.context.clock);
         let providers = self.providers.get();
-        let changes = providers.iter().map(|(name, provider)| {
+        let mut unshared = Vec::new();
+        for (name, provider) in providers.iter() {
             let mut changes = provider.health.take_unshared();
-            if changes.cooldown.as_ref().is_some_and(|cooldown| cooldown.until <= times.moment + WORTH_SHARING) {
+            if changes.cooldown.as_ref().is_some_and(|cooldown| cooldown.until <= clocks.instant + MIN_SHARED_COOLDOWN)
+            {
                 changes.forget_cooldown();
             }
-            (name.clone(), changes.map(|moment| times.time_of(moment)))
-        });
-        changes.filter(|(_, changes)| !changes.is_empty()).collect()
+            let changes = changes.map(|instant| clocks.to_time(instant));
+            if !changes.is_empty() {
+                unshared.push((name.clone(), changes));
+            }
+        }
+        unshared
     }
 
     /// Puts back changes that could not be shared, so that `take_unshared` yields them again.
     pub fn restore_unshared(&self, provider: &ProviderName, changes: HealthChange) {
-        let times = ClockPair::now(&self.context.clock);
+        let clocks = ClockPair::now(&self.context.clock);
         if let Some(provider) = self.get(provider) {
-            provider.health.restore_unshared(changes.map(|time| times.moment_of(time)));
+            provider.health.restore_unshared(changes.map(|time| clocks.to_instant(time)));
             self.context.changed.notify_one();
         }
     }
 
     /// Merges the shared status of all providers. A process without providers publishes it unchanged.
-    pub fn merge_all(&self, states: Vec<ProviderStatus>) {
+    pub fn merge_all(&self, statuses: Vec<ProviderStatus>) {
         if self.providers.get().is_empty() {
-            self.context.registry.publish_shared(&states);
+            self.context.registry.publish_shared(&statuses);
         }
-        states.into_iter().for_each(|state| self.merge(state));
+        for status in statuses {
+            self.merge(status);
+        }
     }
 
     /// Merges the shared status of a provider and the mode set by an operator. Outdated versions are ignored.
-    pub fn merge(&self, state: ProviderStatus) {
-        let times = ClockPair::now(&self.context.clock);
-        if let Some(provider) = self.get(&state.provider) {
-            let known = state.known.map(|time| times.moment_of(time));
-            provider.health.merge(known, state.demotions, state.mode, state.version, state.reenabled_at_version);
+    pub fn merge(&self, status: ProviderStatus) {
+        let clocks = ClockPair::now(&self.context.clock);
+        if let Some(provider) = self.get(&status.provider) {
+            let known = status.known.map(|time| clocks.to_instant(time));
+            provider.health.merge(known, status.demotions, status.mode, status.version, status.reenabled_at_version);
         }
     }
 
@@ -172,7 +179,7 @@ mod tests {
         assert_eq!(summary(&test.send(offer(1)).await), "a:MISCONFIGURED b:ACCEPTED");
     }
 
-    async fn pass(seconds: u64) {
+    async fn advance_seconds(seconds: u64) {
         for _ in 0..seconds {
             advance(Duration::from_secs(1)).await;
             tokio::task::yield_now().await;
@@ -183,12 +190,12 @@ mod tests {
     async fn a_fixed_account_becomes_available_without_a_message() {
         let test = test_chain([ProviderSignal::Misconfigured, ProviderSignal::Neutral, ProviderSignal::Healthy]);
         misconfigure(&test).await;
-        pass(170).await;
+        advance_seconds(170).await;
         assert_eq!(summary(&test.send(offer(1)).await), "b:ACCEPTED a(misconfigured)");
-        pass(20).await;
+        advance_seconds(20).await;
         assert_eq!(summary(&test.send(offer(1)).await), "a:ACCEPTED");
         assert_eq!(test.mock("a").account_checks(), 3);
-        pass(1000).await;
+        advance_seconds(1000).await;
         assert_eq!(test.mock("a").account_checks(), 3, "a working account is not checked");
     }
 
@@ -196,7 +203,7 @@ mod tests {
     async fn no_message_probes_an_account_while_its_check_fails() {
         let test = test_chain(vec![ProviderSignal::Misconfigured; 100]);
         misconfigure(&test).await;
-        pass(1500).await;
+        advance_seconds(1500).await;
         assert_eq!(summary(&test.send(offer(1)).await), "b:ACCEPTED a(misconfigured)");
         assert_eq!(test.mock("a").calls(), 1);
     }
@@ -205,16 +212,16 @@ mod tests {
     async fn a_wrong_account_check_is_ignored_until_a_message_succeeds() {
         let test = test_chain(vec![ProviderSignal::Healthy; 100]);
         misconfigure(&test).await;
-        pass(61).await;
+        advance_seconds(61).await;
         misconfigure(&test).await;
         assert_eq!(test.mock("a").account_checks(), 1);
-        pass(298).await;
+        advance_seconds(298).await;
         assert_eq!(test.mock("a").account_checks(), 1);
         assert_eq!(summary(&test.send(offer(1)).await), "b:ACCEPTED a(misconfigured)");
-        pass(3).await;
+        advance_seconds(3).await;
         assert_eq!(summary(&test.send(offer(1)).await), "a:ACCEPTED");
         misconfigure(&test).await;
-        pass(61).await;
+        advance_seconds(61).await;
         assert_eq!(test.mock("a").account_checks(), 2);
     }
 
@@ -223,7 +230,7 @@ mod tests {
         for kind in [settings().kind, ProviderKind::Http(config::HttpProvider::new("http://127.0.0.1:1"))] {
             let test = test_chain_of(kind, []);
             misconfigure(&test).await;
-            pass(301).await;
+            advance_seconds(301).await;
             assert_eq!(test.mock("a").account_checks(), 0);
             assert_eq!(summary(&test.send(offer(1)).await), "a:ACCEPTED");
         }
@@ -234,7 +241,7 @@ mod tests {
         let test = test_chain(vec![ProviderSignal::Healthy; 100]);
         test.providers.set_shares(&[(ProviderName::new("a"), LimitShare::new(1, 3))].into());
         misconfigure(&test).await;
-        pass(200).await;
+        advance_seconds(200).await;
         assert_eq!(test.mock("a").account_checks(), 0);
     }
 }

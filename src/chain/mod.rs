@@ -45,9 +45,9 @@ pub type Chains = BTreeMap<String, Chain>;
 /// message come behind the others.
 ///
 /// An unavailable provider is skipped. A provider at one of our own limits is waited for until the deadline of the
-/// offer: the limit says nothing against the provider, and operators do not expect it to cause failover. With
-/// `when_busy = "next"` the message goes to the next provider instead; if none takes it, the first busy one with a free
-/// slot does.
+/// offer: the limit does not mean that the provider is unhealthy, and operators do not expect it to cause failover.
+/// With `when_busy = "next"` the message goes to the next provider instead; if none takes it, the first busy one with a
+/// free slot does.
 ///
 /// As a [`tower::Service`] it takes an [`Offer`] and returns a [`crate::delivery::Round`]. It has no error and is
 /// always ready. Dropping the future during an attempt cancels the attempt, and its outcome is unknown.
@@ -61,24 +61,23 @@ pub struct Chain {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("chain {chain} names the provider {provider}, which is not configured")]
 pub struct UnknownProvider {
-    /// The name of the chain that cannot be built.
     pub chain: String,
-    /// The name for which the settings have no provider.
     pub provider: ProviderName,
 }
 
 impl Chain {
     /// Builds a chain from its settings. A provider named twice keeps its first position.
     pub fn new(name: &str, settings: &config::Chain, providers: &ManagedProviders) -> Result<Self, UnknownProvider> {
-        let mut seen = BTreeSet::new();
+        let mut names = BTreeSet::new();
         let mut positions = Vec::new();
         for position in settings.positions() {
             let mut weighted = Vec::new();
             for (provider, weight) in position.weighted() {
                 let provider = ProviderName::new(provider);
-                let unknown = || UnknownProvider { chain: name.to_owned(), provider: provider.clone() };
-                let managed = providers.get(&provider).ok_or_else(unknown)?;
-                if seen.insert(provider) {
+                let Some(managed) = providers.get(&provider) else {
+                    return Err(UnknownProvider { chain: name.to_owned(), provider });
+                };
+                if names.insert(provider) {
                     weighted.push((managed, *weight));
                 }
             }
@@ -86,6 +85,7 @@ impl Chain {
                 positions.push(ChainPosition(weighted));
             }
         }
+
         let chain = Self { name: name.into(), positions: positions.into() };
         providers.context.registry.set_chain(name, chain.providers().map(|provider| provider.name().clone()).collect());
         Ok(chain)
@@ -98,31 +98,35 @@ impl Chain {
 
     /// For how long a provider of this chain recognizes a message by its idempotency key; `None` if it does not.
     pub fn idempotency_window(&self, provider: &ProviderName) -> Option<Duration> {
-        self.providers().find(|one| one.name() == provider)?.capabilities().idempotency
+        self.provider(provider)?.capabilities().idempotency
     }
 
     /// The hash that identifies the account of a provider of this chain. It may be stored.
     pub fn account(&self, provider: &ProviderName) -> Option<&[u8]> {
-        Some(&self.providers().find(|one| one.name() == provider)?.account)
+        Some(&self.provider(provider)?.account)
     }
 
     /// The providers that recognize a message by an idempotency key.
     pub fn idempotent(&self) -> Vec<ProviderName> {
-        let is_idempotent = |provider: &&Arc<ManagedProvider>| provider.capabilities().idempotency.is_some();
-        self.providers().filter(is_idempotent).map(|provider| provider.name().clone()).collect()
+        let idempotent = self.providers().filter(|provider| provider.capabilities().idempotency.is_some());
+        idempotent.map(|provider| provider.name().clone()).collect()
     }
 
-    /// What each provider lacks to carry an email to all of its recipients. Empty if any of them can.
+    /// What each provider lacks to send an email to all of its recipients. Empty if any of them can.
     pub fn missing_capabilities(&self, email: &Email) -> Vec<(ProviderName, MissingCapability)> {
         let missing = missing_for_all_providers(email, self.providers().map(|provider| provider.capabilities()));
         let named = missing.into_iter().flatten().zip(self.providers());
         named.map(|(missing, provider)| (provider.name().clone(), missing)).collect()
     }
 
-    /// Whether a provider besides this one can carry an email to all of its recipients.
+    /// Whether a provider besides this one can send an email to all of its recipients.
     pub fn has_alternative_to(&self, provider: &ProviderName, email: &Email) -> bool {
         let others = self.providers().filter(|other| other.name() != provider);
         missing_for_all_providers(email, others.map(|other| other.capabilities())).is_none()
+    }
+
+    fn provider(&self, name: &ProviderName) -> Option<&Arc<ManagedProvider>> {
+        self.providers().find(|provider| provider.name() == name)
     }
 
     fn providers(&self) -> impl Iterator<Item = &Arc<ManagedProvider>> + Clone {
@@ -195,7 +199,6 @@ pub trait AttemptLog: Send + Sync {
 /// Whether the next provider may be asked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Proceed {
-    /// The next provider may be asked.
     Continue,
     /// The round ends without the attempt: the lease is lost, the message expired or was canceled, the process is
     /// stopping, or the start of the attempt could not be recorded.
@@ -207,15 +210,15 @@ pub enum Proceed {
 struct ChainPosition(Vec<(Arc<ManagedProvider>, u32)>);
 
 impl ChainPosition {
-    /// The providers in their order for one message. Each comes first as often as its weight says, and the others
-    /// follow in the same way.
+    /// The providers in their order for one message. The chance of each to come first is proportional to its weight,
+    /// and the remaining ones are ordered in the same way.
     ///
     /// Uses weighted rendezvous hashing of the message ID and the provider names. So the order is the same in every
     /// round and process, and adding or removing a provider moves no message between the others.
     fn weighted_order(&self, id: MessageId) -> Vec<&Arc<ManagedProvider>> {
         let mut order: Vec<_> =
             self.0.iter().map(|(provider, weight)| (weighted_hash(id, provider.name(), *weight), provider)).collect();
-        order.sort_by(|(a, one), (b, other)| a.total_cmp(b).then_with(|| one.name().cmp(other.name())));
+        order.sort_by(|(a_hash, a), (b_hash, b)| a_hash.total_cmp(b_hash).then_with(|| a.name().cmp(b.name())));
         order.into_iter().map(|(_, provider)| provider).collect()
     }
 }
@@ -224,9 +227,9 @@ impl ChainPosition {
 /// the probability of the lowest value is proportional to the weight.
 fn weighted_hash(id: MessageId, provider: &ProviderName, weight: u32) -> f64 {
     let digest = sha256::hash_parts([id.as_uuid().as_bytes().as_slice(), provider.as_str().as_bytes()]);
-    let word = digest.iter().take(8).fold(0_u64, |word, byte| word << 8 | u64::from(*byte));
+    let bits = digest.iter().take(8).fold(0_u64, |bits, byte| bits << 8 | u64::from(*byte));
     // The middle of one of 2^53 steps, so never 0 or 1.
-    let uniform = ((word >> 11) as f64 + 0.5) / (1_u64 << 53) as f64;
+    let uniform = ((bits >> 11) as f64 + 0.5) / (1_u64 << 53) as f64;
     -uniform.ln() / f64::from(weight)
 }
 

@@ -33,31 +33,37 @@ impl ManagedProviders {
         chains: &BTreeMap<String, config::Chain>,
     ) -> Result<Chains, UnknownProvider> {
         for (name, chain) in chains {
-            let is_known = |name: &str| providers.iter().any(|provider| provider.adapter.name().as_str() == name);
-            if let Some(unknown) = chain.providers().find(|provider| !is_known(provider)) {
-                return Err(UnknownProvider { chain: name.clone(), provider: ProviderName::new(unknown) });
+            for provider in chain.providers() {
+                if providers.iter().all(|configured| configured.adapter.name().as_str() != provider) {
+                    return Err(UnknownProvider { chain: name.clone(), provider: ProviderName::new(provider) });
+                }
             }
         }
+
         let before = self.providers.get();
-        let manage = |provider: ConfiguredProvider| {
+        let mut after = BTreeMap::new();
+        for provider in providers {
             let name = provider.adapter.name().clone();
-            let managed = self.manage(provider, before.get(&name));
-            (name, managed)
-        };
-        let after: BTreeMap<_, _> = providers.into_iter().map(manage).collect();
+            let managed = self.reuse_or_create(provider, before.get(&name));
+            after.insert(name, managed);
+        }
         for (name, removed) in before.iter().filter(|(name, _)| !after.contains_key(*name)) {
             removed.retire();
             self.context.registry.remove(name);
             telemetry::record_provider_removed(name);
         }
         self.providers.set(after);
-        let chain = |(name, chain): (&String, &config::Chain)| Ok((name.clone(), Chain::new(name, chain, self)?));
-        let built = chains.iter().map(chain).collect();
+
+        let built = chains.iter().map(|(name, chain)| Ok((name.clone(), Chain::new(name, chain, self)?))).collect();
         self.context.registry.retain_chains(|name| chains.contains_key(name));
         built
     }
 
-    fn manage(&self, provider: ConfiguredProvider, before: Option<&Arc<ManagedProvider>>) -> Arc<ManagedProvider> {
+    fn reuse_or_create(
+        &self,
+        provider: ConfiguredProvider,
+        before: Option<&Arc<ManagedProvider>>,
+    ) -> Arc<ManagedProvider> {
         let ConfiguredProvider { adapter, settings, mode } = provider;
         match before {
             Some(before) if Arc::ptr_eq(&before.adapter, &adapter) => before.clone(),
@@ -66,7 +72,7 @@ impl ManagedProviders {
                 telemetry::record_provider_added(adapter.name());
                 telemetry::start_circuit_changes(adapter.name(), CircuitState::ALL.map(CircuitState::label));
                 let added = ManagedProvider::new(adapter, settings, self.context.clone());
-                added.health.start_in(mode);
+                added.health.set_initial_mode(mode);
                 Arc::new(added)
             }
         }

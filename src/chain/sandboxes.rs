@@ -31,7 +31,7 @@ impl ManagedProviders {
 
 impl ManagedProvider {
     fn discards_emails(&self) -> bool {
-        self.settings.sandbox_discards_emails() && self.sandbox.lock().is_some_and(|found| found.is_sandbox)
+        self.settings.sandbox_discards_emails() && self.sandbox.lock().is_some_and(|finding| finding.is_sandbox)
     }
 }
 
@@ -44,8 +44,13 @@ impl Chain {
     /// Whether messages are claimed for this provider. An excluded one counts while no other is available, so that each
     /// message gets a round that records why it waits.
     pub(super) fn should_claim_for(&self, provider: &ManagedProvider) -> bool {
-        let has_alternative = || self.providers().any(|other| !other.discards_emails() && other.is_ready());
-        provider.is_ready() && !(provider.discards_emails() && has_alternative()) && !self.bypasses(provider)
+        if !provider.is_ready() {
+            return false;
+        }
+        if provider.discards_emails() && self.providers().any(|other| !other.discards_emails() && other.is_ready()) {
+            return false;
+        }
+        !self.bypasses(provider)
     }
 }
 
@@ -70,11 +75,11 @@ mod tests {
     fn test_chain(service: ApiService) -> TestChain {
         let sandbox = config::Provider { kind: ProviderKind::Api(ApiProvider::new(service)), ..settings() };
         let test = TestChain::with_settings([(MockProvider::new("a"), sandbox), (MockProvider::new("b"), settings())]);
-        note(&test, true, 0);
+        record_finding(&test, true, 0);
         test
     }
 
-    fn note(test: &TestChain, is_sandbox: bool, second: i64) {
+    fn record_finding(test: &TestChain, is_sandbox: bool, second: i64) {
         let at = OffsetDateTime::UNIX_EPOCH + Duration::seconds(second);
         test.providers.record_sandbox(&test.providers.adapters()[0], is_sandbox, at);
     }
@@ -89,9 +94,9 @@ mod tests {
         test.set_mode("b", ProviderMode::Off, 1);
         let block_reason = test.send(offer(1)).await.block_reason.unwrap();
         assert!(!block_reason.is_of_whole_chain(), "the message would be claimed again and again");
-        note(&test, false, -1);
+        record_finding(&test, false, -1);
         assert_eq!((test.chain.check_block(&block_reason), test.mock("a").calls()), (BlockState::Blocked, 0));
-        note(&test, false, 1);
+        record_finding(&test, false, 1);
         assert!(matches!(test.chain.check_block(&block_reason), BlockState::Clear(_)));
         assert_eq!(summary(&test.send(offer(1)).await), "a:ACCEPTED");
     }

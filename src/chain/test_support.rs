@@ -98,7 +98,7 @@ impl MockProvider {
     }
 
     pub(super) fn for_one_recipient(name: &str) -> Self {
-        Self::new(name).with(|can| can.max_recipients = Some(1))
+        Self::new(name).with(|capabilities| capabilities.max_recipients = Some(1))
     }
 
     pub(super) fn with(mut self, change: impl FnOnce(&mut Capabilities)) -> Self {
@@ -274,7 +274,7 @@ impl TestChain {
     }
 }
 
-/// What processes share of a provider that is turned on.
+/// The shared status of a provider that is turned on.
 pub(super) fn shared(provider: &str, known: ProviderHealth, version: i64) -> ProviderStatus {
     ProviderStatus {
         provider: ProviderName::new(provider),

@@ -92,12 +92,12 @@ async fn the_history_has_the_demotion_only_if_it_has_moved_the_message() {
 async fn a_message_moves_if_the_demotion_covers_one_of_its_open_recipients() {
     let mut message = message(1);
     message.email.bcc.push(mailbox("ada@blocked.example"));
-    let (blocked, own) = (Some("blocked.example"), Some("example.org"));
+    let (blocked, our_domain) = (Some("blocked.example"), Some("example.org"));
     let table = [
         ((None, blocked), &[0, 1][..], "b"),
         ((None, blocked), &[0][..], "a"),
-        ((own, blocked), &[1][..], "b"),
-        ((own, None), &[0][..], "b"),
+        ((our_domain, blocked), &[1][..], "b"),
+        ((our_domain, None), &[0][..], "b"),
         ((Some("other.example"), None), &[0, 1][..], "a"),
     ];
     let test = TestChain::of(["a", "b"]);

@@ -71,9 +71,9 @@ async fn only_recipients_that_may_be_retried_go_to_the_next_provider() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn missing_capabilities_are_listed_unless_one_provider_can_carry_the_message() {
+async fn missing_capabilities_are_listed_unless_one_provider_can_send_the_message() {
     let narrow = || MockProvider::for_one_recipient("a");
-    let plain = MockProvider::new("b").with(|can| can.inline_images = false);
+    let plain = MockProvider::new("b").with(|capabilities| capabilities.inline_images = false);
     let test = TestChain::new([narrow(), plain]);
     let mut email = message(2).email;
     assert_eq!(test.chain.missing_capabilities(&email), []);
@@ -87,8 +87,8 @@ async fn missing_capabilities_are_listed_unless_one_provider_can_carry_the_messa
 
 #[tokio::test(start_paused = true)]
 async fn a_mime_email_is_converted_only_when_a_provider_needs_it_and_must_then_fit() {
-    let relay = MockProvider::new("relay").with(|can| can.originals = Some(Requirement::SevenBit));
-    let small = MockProvider::new("small").with(|can| can.max_bytes = Some(15));
+    let relay = MockProvider::new("relay").with(|capabilities| capabilities.originals = Some(Requirement::SevenBit));
+    let small = MockProvider::new("small").with(|capabilities| capabilities.max_bytes = Some(15));
     let test = TestChain::new([relay, small, MockProvider::new("large")]);
     let offer = || offer_of(mime_message(b"Subject: Your order\r\n\r\nIt is on its way.\r\n"));
     let was_converted = |provider: &str| {
@@ -108,8 +108,11 @@ async fn a_mime_email_is_converted_only_when_a_provider_needs_it_and_must_then_f
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_provider_that_cannot_carry_the_message_is_skipped_without_a_time() {
-    let test = TestChain::new([MockProvider::new("a").with(|can| can.inline_images = false), MockProvider::new("b")]);
+async fn an_incapable_provider_is_skipped_without_a_time() {
+    let test = TestChain::new([
+        MockProvider::new("a").with(|capabilities| capabilities.inline_images = false),
+        MockProvider::new("b"),
+    ]);
     let inline = || {
         let mut message = message(1);
         message.email.attachments.push(attachment(10, Some("logo")));
@@ -128,18 +131,20 @@ async fn a_provider_that_cannot_carry_the_message_is_skipped_without_a_time() {
 }
 
 /// The answer of an all-or-nothing provider that refuses the recipient `bad`.
-fn refuses(bad: u16, of: &[u16]) -> MockAnswer {
+fn refuses(bad: u16, recipients: &[u16]) -> MockAnswer {
     let class = |recipient| if recipient == bad { RecipientRejected } else { Declined };
     let verdict =
         |&index: &u16| (RecipientIndex(index), Verdict::new(class(index), OutcomeScope::Recipient, "400", ""));
-    let verdicts = of.iter().map(verdict).collect();
+    let verdicts = recipients.iter().map(verdict).collect();
     MockAnswer::Exactly(Outcome { verdicts, provider_message_id: None, signal: HEALTHY, cause: None })
 }
 
 #[tokio::test(start_paused = true)]
 async fn recipients_refused_because_of_another_are_sent_to_the_same_provider_again() {
-    let test =
-        TestChain::new([MockProvider::new("a").with(|can| can.separate_envelope = false), MockProvider::new("b")]);
+    let test = TestChain::new([
+        MockProvider::new("a").with(|capabilities| capabilities.separate_envelope = false),
+        MockProvider::new("b"),
+    ]);
     test.mock("a").will([refuses(1, &[0, 1, 2]), refuses(0, &[0, 2])]);
     let round = test.send(offer(3)).await;
     let (first, second) = ("UNFIT_HERE,RECIPIENT_REJECTED,UNFIT_HERE", "RECIPIENT_REJECTED,UNFIT_HERE");
@@ -148,7 +153,7 @@ async fn recipients_refused_because_of_another_are_sent_to_the_same_provider_aga
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_provider_that_settles_no_recipient_is_asked_once() {
+async fn a_provider_that_closes_no_recipient_is_asked_once() {
     let test = TestChain::of(["a", "b"]);
     test.mock("a").will([refuses(7, &[0, 1])]);
     assert_eq!(summary(&test.send(offer(2)).await), "a:UNFIT_HERE,UNFIT_HERE b:ACCEPTED,ACCEPTED");
@@ -171,7 +176,7 @@ async fn a_busy_provider_that_refused_because_of_another_recipient_is_waited_for
 async fn after_a_partial_success_only_providers_with_a_separate_envelope_are_asked() {
     let test = TestChain::new([
         MockProvider::new("a"),
-        MockProvider::new("b").with(|can| can.separate_envelope = false),
+        MockProvider::new("b").with(|capabilities| capabilities.separate_envelope = false),
         MockProvider::new("c"),
     ]);
     test.mock("a").will([MockAnswer::Each(vec![Accepted, Unavailable])]);
@@ -188,8 +193,10 @@ async fn after_a_partial_success_only_providers_with_a_separate_envelope_are_ask
 
 #[tokio::test(start_paused = true)]
 async fn after_a_partial_deferral_only_providers_with_a_separate_envelope_are_asked() {
-    let test =
-        TestChain::new([MockProvider::new("a"), MockProvider::new("b").with(|can| can.separate_envelope = false)]);
+    let test = TestChain::new([
+        MockProvider::new("a"),
+        MockProvider::new("b").with(|capabilities| capabilities.separate_envelope = false),
+    ]);
     test.mock("a").will([MockAnswer::Each(vec![Deferred, Unavailable])]);
     let round = test.send(offer(2)).await;
     assert_eq!(summary(&round), "a:DEFERRED,UNAVAILABLE b(cannot be offered some of the recipients only)");
@@ -323,12 +330,12 @@ async fn each_attempt_lists_the_providers_skipped_since_the_previous_one() {
 #[tokio::test(start_paused = true)]
 async fn each_attempt_is_recorded_before_and_after() {
     let test = TestChain::of(["a", "b", "c"]);
-    let notes = Arc::new(MockAttemptLog::default());
+    let attempt_log = Arc::new(MockAttemptLog::default());
     test.mock("a").will([MockAnswer::Each(vec![Accepted, Deferred, Unavailable])]);
     test.mock("b").will([answer(Declined, HEALTHY)]);
-    test.send(Offer { attempt_log: notes.clone(), ..offer(3) }).await;
-    let asked = [" / 0,1,2 / a", "a answered", "a / 1,2 / b", "b answered", "a,b / 1,2 / c", "c answered"];
-    assert_eq!(notes.steps(), asked);
+    test.send(Offer { attempt_log: attempt_log.clone(), ..offer(3) }).await;
+    let expected = [" / 0,1,2 / a", "a answered", "a / 1,2 / b", "b answered", "a,b / 1,2 / c", "c answered"];
+    assert_eq!(attempt_log.steps(), expected);
     assert_eq!(test.mock("c").offered(), [[2]]);
 }
 
@@ -378,7 +385,10 @@ async fn a_missing_verdict_becomes_an_unknown_outcome() {
 #[tokio::test(start_paused = true)]
 async fn chains_and_attempts_say_which_providers_recognize_idempotency_keys() {
     let day = Duration::from_secs(24 * 60 * 60);
-    let test = TestChain::new([MockProvider::new("a"), MockProvider::new("b").with(|can| can.idempotency = Some(day))]);
+    let test = TestChain::new([
+        MockProvider::new("a"),
+        MockProvider::new("b").with(|capabilities| capabilities.idempotency = Some(day)),
+    ]);
     assert_eq!(test.chain.idempotent(), [ProviderName::new("b")]);
     test.mock("a").will([down()]);
     let round = test.send(offer(1)).await;
@@ -450,14 +460,14 @@ async fn the_cause_is_shown_with_each_wait_and_shared_with_other_processes() {
     assert!(waiting.starts_with("provider a is misconfigured until "), "{waiting}");
     assert!(waiting.ends_with(" (certificate expired)"), "{waiting}");
 
-    let [(_, found)] = &test.providers.take_unshared()[..] else { panic!("expected changes of one provider") };
+    let [(_, change)] = &test.providers.take_unshared()[..] else { panic!("expected changes of one provider") };
     let cause = Some(HealthCause::CERTIFICATE_EXPIRED);
-    assert_eq!(found.causes, BTreeMap::from([(UnavailableReason::Misconfigured, cause)]));
+    assert_eq!(change.causes, BTreeMap::from([(UnavailableReason::Misconfigured, cause)]));
 
     advance(Duration::from_secs(300)).await;
     test.send(offer(1)).await;
-    let [(_, found)] = &test.providers.take_unshared()[..] else { panic!("expected changes of one provider") };
-    assert_eq!(found.causes, BTreeMap::from([(UnavailableReason::Misconfigured, None)]), "the account works again");
+    let [(_, change)] = &test.providers.take_unshared()[..] else { panic!("expected changes of one provider") };
+    assert_eq!(change.causes, BTreeMap::from([(UnavailableReason::Misconfigured, None)]), "the account works again");
 }
 
 #[tokio::test(start_paused = true)]
@@ -580,7 +590,7 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
     let round = test.send(offer(1)).await;
     assert_eq!(summary(&round), "a:QUOTA_USED_UP b:UNFIT_HERE a(quota used up) b(declined it)");
     assert_eq!(
-        (round.counts(), round.block_reason.map(|met| met.incapable)),
+        (round.counts(), round.block_reason.map(|reason| reason.incapable)),
         (false, Some(vec![ProviderName::new("b")]))
     );
 }
@@ -602,12 +612,12 @@ async fn a_failed_probe_of_a_provider_that_is_down_does_not_count_as_a_round() {
     settings.breaker.consecutive_failures = 4;
     let test = TestChain::with_settings([(MockProvider::new("a"), settings)]);
     test.mock("a").will(vec![down(); 7]);
-    let mut spent = Vec::new();
+    let mut counted = Vec::new();
     for _ in 0..6 {
-        spent.push(test.send(offer(1)).await.counts());
+        counted.push(test.send(offer(1)).await.counts());
         advance(Duration::from_secs(60)).await;
     }
-    assert_eq!(spent, [true, true, true, false, false, false], "the fourth failure opens the circuit");
+    assert_eq!(counted, [true, true, true, false, false, false], "the fourth failure opens the circuit");
 
     // Once other messages succeed, a failure counts for the message.
     test.mock("a").will([accept()]);
@@ -629,6 +639,6 @@ async fn a_message_that_starts_the_last_cooldown_waits_for_the_whole_chain() {
         let test = TestChain::of(["a"]);
         test.mock("a").will([answer(class, health)]);
         let block_reason = test.send(offer(1)).await.block_reason;
-        assert!(block_reason.is_some_and(|met| met.is_of_whole_chain()), "{class:?}");
+        assert!(block_reason.is_some_and(|reason| reason.is_of_whole_chain()), "{class:?}");
     }
 }

@@ -1,7 +1,7 @@
 //! Admission to one provider: gives the permits for one call, or says why and until when the provider is unavailable.
 //!
 //! An unavailable provider is not waited for: the message goes to the next. Our own limits are waited for until a
-//! deadline, since they say nothing against the provider and operators do not expect them to cause failover.
+//! deadline, since they do not mean that the provider is unhealthy, and operators do not expect them to cause failover.
 
 use std::{collections::HashMap, pin::pin, sync::Arc, time::Duration};
 
@@ -30,7 +30,7 @@ use crate::{
 /// With a rate limit, messages are claimed only for this much time ahead. Other processes may send the rest.
 const CLAIM_AHEAD: Duration = Duration::from_secs(2);
 
-/// The permits for one call. Permits that are dropped unused say nothing about the provider.
+/// The permits for one call. Dropping them unused does not affect the provider's health.
 pub(in crate::chain) struct Permits {
     pub(super) health: HealthPermit,
     pub(super) concurrency: ConcurrencyPermit,
@@ -43,7 +43,7 @@ pub(in crate::chain) struct Admission {
     /// The limits of the account, for all processes together.
     account_concurrency: usize,
     account_rate: Option<u32>,
-    /// Messages that were claimed for it and not offered yet.
+    /// Messages that were claimed for the provider and not offered yet.
     pub(in crate::chain) reservations: Reservations,
     /// Calls that wait for a slot.
     waiting: Counter,
@@ -99,16 +99,19 @@ impl Admission {
         }
     }
 
-    /// How many messages to claim for it: twice its concurrency plus the prefetch, but no more than the rate allows in
-    /// [`CLAIM_AHEAD`].
+    /// How many messages to claim for the provider: twice its concurrency plus the prefetch, but no more than the rate
+    /// allows in [`CLAIM_AHEAD`].
     pub(in crate::chain) fn capacity(&self) -> usize {
-        let wanted = self.concurrency.own() * 2 + self.prefetch();
-        self.rate.calls_within(CLAIM_AHEAD).map_or(wanted, |calls| wanted.min(calls.max(1)))
+        let wanted = self.concurrency.local_slots() * 2 + self.prefetch();
+        match self.rate.calls_within(CLAIM_AHEAD) {
+            Some(calls) => wanted.min(calls.max(1)),
+            None => wanted,
+        }
     }
 
     /// How many extra messages to claim because the provider answers fast.
     pub(in crate::chain) fn prefetch(&self) -> usize {
-        let concurrency = self.concurrency.own();
+        let concurrency = self.concurrency.local_slots();
         self.prefetch.lock().extra(concurrency)
     }
 
@@ -122,10 +125,10 @@ impl Admission {
 
     /// Whether this process has any slots. With fewer slots than processes, some have none.
     pub(in crate::chain) fn has_slots(&self) -> bool {
-        self.concurrency.own() > 0
+        self.concurrency.local_slots() > 0
     }
 
-    /// How many messages it has: in flight, waiting for a slot, or claimed and not offered yet.
+    /// How many messages the provider has: in flight, waiting for a slot, or claimed and not offered yet.
     pub(in crate::chain) fn load(&self) -> usize {
         self.concurrency.in_flight() + self.waiting.get() + self.reservations.total()
     }
@@ -164,7 +167,8 @@ impl Admission {
         let mut queues = self.lane_queues.lock();
         // Forgets the queues in which no call waits.
         queues.retain(|_, queue| Arc::strong_count(queue) > 1);
-        queues.entry((call.client.cloned(), call.priority)).or_insert_with(|| Arc::new(Semaphore::new(1))).clone()
+        let lane = (call.client.cloned(), call.priority);
+        queues.entry(lane).or_insert_with(|| Arc::new(Semaphore::new(1))).clone()
     }
 
     /// Waits for one of our own limits. Fails at the deadline, or as soon as the provider becomes unavailable.

@@ -24,17 +24,17 @@ use crate::{
     provider_health::{CircuitState, OpenCircuit, UnavailableReason},
 };
 
-/// A call that failed sooner than this says nothing about other calls in progress.
-const LONG: Duration = Duration::from_millis(500);
+/// A call that fails sooner than this does not suggest that the other calls in progress are stuck too.
+const MIN_SILENT_CALL_DURATION: Duration = Duration::from_millis(500);
 
 #[derive(Debug)]
 pub(super) struct CircuitBreaker {
     settings: config::Breaker,
     state: State,
     generation: Generation,
-    /// How often it re-opened since it was last closed.
+    /// How often the circuit has reopened since it was last closed.
     reopened: u32,
-    /// When a call last succeeded, in whatever state it started.
+    /// When a call last succeeded, regardless of the state in which it started.
     succeeded_at: Option<Instant>,
     opened_at: Instant,
     /// Whether every call seems to fail: true when a closed circuit opens, and as long as it re-opens without a success
@@ -54,7 +54,7 @@ enum State {
     Open {
         until: Instant,
     },
-    /// Half-open since the open time passed, even if no call was made then.
+    /// `since` is when the open time ended, even if the first call came later.
     HalfOpen {
         since: Instant,
         in_flight: u32,
@@ -84,7 +84,7 @@ pub(super) enum CallResult {
     },
     /// The provider deferred several messages in a row. Opens the circuit, however earlier calls ended.
     Outage,
-    /// Says nothing about the provider: the call was canceled, or ended for another reason.
+    /// Does not affect the circuit: the call was canceled, or ended for a reason unrelated to the provider's health.
     Neutral,
 }
 
@@ -108,7 +108,7 @@ impl CallResult {
 
 impl CircuitBreaker {
     pub(super) fn new(settings: config::Breaker, now: Instant) -> Self {
-        let state = closed(&settings, now);
+        let state = closed_state(&settings, now);
         Self {
             settings,
             state,
@@ -125,7 +125,7 @@ impl CircuitBreaker {
         self.generation
     }
 
-    /// The state. An open circuit whose time has passed is half-open, even if no call was made since.
+    /// An open circuit whose time has passed is half-open, even if no call was made since.
     pub(super) fn circuit_state(&self, now: Instant) -> CircuitState {
         match self.state {
             State::Closed { .. } => CircuitState::Closed,
@@ -173,7 +173,7 @@ impl CircuitBreaker {
 
     /// Records how a call ended.
     ///
-    /// If a call fails after a long time in which none succeeded, the calls that have waited nearly as long count as
+    /// If a call fails after a long time in which no call succeeded, the calls that have waited nearly as long count as
     /// failed too. So the circuit opens when the first call to a silent provider times out, not many calls later.
     pub(super) fn finish_call(&mut self, call: BreakerCall, result: CallResult, now: Instant) {
         if result == CallResult::Success {
@@ -182,10 +182,11 @@ impl CircuitBreaker {
         if call.generation != self.generation {
             return;
         }
+
         let probes = self.probes();
         match &mut self.state {
             State::Closed { window, consecutive_failures, succeeded_at, in_flight } => {
-                end_one(in_flight, call.started_at);
+                remove_in_flight(in_flight, call.started_at);
                 match result {
                     CallResult::Neutral => {}
                     CallResult::Success => {
@@ -197,10 +198,12 @@ impl CircuitBreaker {
                     CallResult::Failure { retry_after } => {
                         window.add(true, now);
                         *consecutive_failures = consecutive_failures.saturating_add(1);
-                        let is_silent = succeeded_at.is_none_or(|last| last <= call.started_at);
-                        let long_waiting =
-                            if is_silent { waited_as_long(in_flight, now - call.started_at, now) } else { 0 };
-                        if consecutive_failures.saturating_add(long_waiting) >= self.settings.consecutive_failures
+
+                        let is_silent = !has_succeeded_since(*succeeded_at, call.started_at);
+                        let stuck_calls =
+                            if is_silent { count_waiting_as_long(in_flight, now - call.started_at, now) } else { 0 };
+                        let failures_in_a_row = consecutive_failures.saturating_add(stuck_calls);
+                        if failures_in_a_row >= self.settings.consecutive_failures
                             || exceeds_failure_ratio(window.totals(now), &self.settings)
                         {
                             self.open(retry_after, now);
@@ -240,8 +243,7 @@ impl CircuitBreaker {
     /// network.
     pub(super) fn merge(&mut self, remote: Option<OpenCircuit<Instant>>, now: Instant) {
         match (&mut self.state, remote) {
-            (State::Closed { window, consecutive_failures: 0, .. }, Some(_)) if mostly_succeeds(window.totals(now)) => {
-            }
+            (State::Closed { window, consecutive_failures: 0, .. }, Some(_)) if has_successes(window.totals(now)) => {}
             (State::HalfOpen { succeeded: 1.., .. }, _) => {}
             (State::HalfOpen { .. }, Some(remote)) if remote.until <= now => {}
             (State::Closed { .. } | State::HalfOpen { .. }, Some(remote)) => {
@@ -262,7 +264,7 @@ impl CircuitBreaker {
     /// Opens the circuit. The provider's Retry-After replaces the backoff, even if it is shorter. Adding both would
     /// turn minutes into hours.
     fn open(&mut self, retry_after: Option<Duration>, now: Instant) {
-        let delay = retry_after.unwrap_or_else(|| self.back_off());
+        let delay = retry_after.unwrap_or_else(|| self.backoff());
         self.record_opening(now);
         self.enter(State::Open { until: now + delay });
     }
@@ -274,13 +276,13 @@ impl CircuitBreaker {
 
     fn record_opening(&mut self, now: Instant) {
         let was_closed = matches!(self.state, State::Closed { .. });
-        self.fails_for_all = was_closed || self.succeeded_at.is_none_or(|last| last <= self.opened_at);
+        self.fails_for_all = was_closed || !has_succeeded_since(self.succeeded_at, self.opened_at);
         self.opened_at = now;
     }
 
     fn close(&mut self, now: Instant) {
         self.reopened = 0;
-        self.enter(closed(&self.settings, now));
+        self.enter(closed_state(&self.settings, now));
     }
 
     fn enter(&mut self, state: State) {
@@ -288,7 +290,7 @@ impl CircuitBreaker {
         self.state = state;
     }
 
-    fn back_off(&self) -> Duration {
+    fn backoff(&self) -> Duration {
         doubled(self.settings.open_for, self.reopened).min(self.settings.open_longest)
     }
 
@@ -298,7 +300,7 @@ impl CircuitBreaker {
     }
 }
 
-fn closed(settings: &config::Breaker, now: Instant) -> State {
+fn closed_state(settings: &config::Breaker, now: Instant) -> State {
     State::Closed {
         window: CallWindow::new(settings.window, now),
         consecutive_failures: 0,
@@ -307,7 +309,11 @@ fn closed(settings: &config::Breaker, now: Instant) -> State {
     }
 }
 
-fn end_one(in_flight: &mut BTreeMap<Instant, u32>, started_at: Instant) {
+fn has_succeeded_since(succeeded_at: Option<Instant>, since: Instant) -> bool {
+    succeeded_at.is_some_and(|at| at > since)
+}
+
+fn remove_in_flight(in_flight: &mut BTreeMap<Instant, u32>, started_at: Instant) {
     if let Some(count) = in_flight.get_mut(&started_at) {
         *count -= 1;
         if *count == 0 {
@@ -316,16 +322,16 @@ fn end_one(in_flight: &mut BTreeMap<Instant, u32>, started_at: Instant) {
     }
 }
 
-/// How many calls in progress have taken at least three quarters of `took`.
-fn waited_as_long(in_flight: &BTreeMap<Instant, u32>, took: Duration, now: Instant) -> u32 {
-    if took < LONG {
+/// How many calls in progress have taken at least three quarters of `elapsed`.
+fn count_waiting_as_long(in_flight: &BTreeMap<Instant, u32>, elapsed: Duration, now: Instant) -> u32 {
+    if elapsed < MIN_SILENT_CALL_DURATION {
         return 0;
     }
-    let latest = now - took / 4 * 3;
+    let latest = now - elapsed / 4 * 3;
     in_flight.range(..=latest).map(|(_, count)| count).sum()
 }
 
-fn mostly_succeeds((calls, failures): (u32, u32)) -> bool {
+fn has_successes((calls, failures): (u32, u32)) -> bool {
     calls > failures
 }
 
@@ -340,34 +346,40 @@ const SLICES: u64 = 10;
 #[derive(Debug)]
 struct CallWindow {
     started_at: Instant,
-    slice: Duration,
-    /// The calls and the failures of each slice, by its number.
+    slice_duration: Duration,
+    /// The calls and the failures of each slice, by its index.
     slices: BTreeMap<u64, (u32, u32)>,
 }
 
 impl CallWindow {
     fn new(length: Duration, now: Instant) -> Self {
-        let slice = (length / u32::try_from(SLICES).unwrap_or(1)).max(Duration::from_millis(1));
-        Self { started_at: now, slice, slices: BTreeMap::new() }
+        let slice_duration = (length / u32::try_from(SLICES).unwrap_or(1)).max(Duration::from_millis(1));
+        Self { started_at: now, slice_duration, slices: BTreeMap::new() }
     }
 
     fn add(&mut self, failed: bool, now: Instant) {
-        let number = self.number(now);
-        let (calls, failures) = self.slices.entry(number).or_default();
+        let current = self.slice_index(now);
+        let (calls, failures) = self.slices.entry(current).or_default();
         *calls = calls.saturating_add(1);
         *failures = failures.saturating_add(u32::from(failed));
-        self.slices.retain(|slice, _| slice + SLICES > number);
+        self.slices.retain(|index, _| index + SLICES > current);
     }
 
     /// The number of calls in the window, and how many of them failed.
     fn totals(&self, now: Instant) -> (u32, u32) {
-        let first = self.number(now).saturating_sub(SLICES - 1);
-        self.slices.range(first..).fold((0, 0), |sum, (_, (calls, failures))| (sum.0 + calls, sum.1 + failures))
+        let first = self.slice_index(now).saturating_sub(SLICES - 1);
+        let mut total_calls = 0;
+        let mut total_failures = 0;
+        for (_, (calls, failures)) in self.slices.range(first..) {
+            total_calls += calls;
+            total_failures += failures;
+        }
+        (total_calls, total_failures)
     }
 
-    fn number(&self, now: Instant) -> u64 {
-        let elapsed = now.saturating_duration_since(self.started_at).as_millis() / self.slice.as_millis();
-        u64::try_from(elapsed).unwrap_or(u64::MAX - SLICES)
+    fn slice_index(&self, now: Instant) -> u64 {
+        let index = now.saturating_duration_since(self.started_at).as_millis() / self.slice_duration.as_millis();
+        u64::try_from(index).unwrap_or(u64::MAX - SLICES)
     }
 }
 

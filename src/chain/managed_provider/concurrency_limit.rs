@@ -1,8 +1,8 @@
 //! Limits the concurrent calls to a provider. The configured limit applies until the provider refuses a call because of
 //! too many connections.
 //!
-//! Then the limit falls to the number that the provider took. Later it grows by one, two, four and so on, while the
-//! provider takes the calls and they are needed.
+//! Then the limit falls to the number of calls that the provider accepted. Later it grows by one, two, four and so on,
+//! as long as all slots are in use and the provider accepts the calls.
 
 use std::{sync::Arc, time::Duration};
 
@@ -15,7 +15,7 @@ use tokio::{
 use crate::{delivery::ProviderName, provider_health::LimitShare};
 
 /// How long a lower limit is kept before more calls are tried.
-const GROW_EVERY: Duration = Duration::from_secs(30);
+const GROW_INTERVAL: Duration = Duration::from_secs(30);
 
 /// How many concurrent calls a provider takes from all processes together.
 #[derive(Debug)]
@@ -30,7 +30,7 @@ struct LoweredLimit {
     max: usize,
     step: usize,
     /// When the limit last grew, or a call was last refused.
-    at: Instant,
+    changed_at: Instant,
 }
 
 impl AccountLimit {
@@ -38,7 +38,7 @@ impl AccountLimit {
         Self { allowed, lowered: None }
     }
 
-    fn now(&self) -> usize {
+    fn current(&self) -> usize {
         self.lowered.map_or(self.allowed, |lowered| lowered.max)
     }
 
@@ -50,9 +50,9 @@ impl AccountLimit {
     /// Lowers the limit after a refused call. `others` is the number of other calls of this process, and `share` is its
     /// share of the account.
     ///
-    /// The limit falls by the slots that this process could not use. If the process has other calls, it also falls to
-    /// at most their number times the number of processes. A single process without other calls changes nothing: other
-    /// users of the account have all connections.
+    /// The limit falls by the slots that this process could not use. If the process has other calls, the limit is also
+    /// capped at their number times the number of processes. A refusal of the only call of the only process changes
+    /// nothing, because it shows that other users of the account hold all connections.
     ///
     /// Example: 2 processes share 32 slots, 16 each, and the provider takes 3 connections. A process that has 2 of them
     /// is refused a third. It could not use 14 of its slots, which leaves 18, but twice its 2 calls are only 4. So the
@@ -61,22 +61,27 @@ impl AccountLimit {
         if others == 0 && share.processes() == 1 {
             return;
         }
-        let missing = share.slots(self.now()).saturating_sub(others);
-        let if_all_alike = if others > 0 { others.saturating_mul(share.processes()) } else { usize::MAX };
+
+        let unused_slots = share.slots(self.current()).saturating_sub(others);
+        let extrapolated = if others > 0 { others.saturating_mul(share.processes()) } else { usize::MAX };
         // Another process may have taken all connections. Keep a slot for each, so that this process can try again.
         let min = if others > 0 { 1 } else { share.processes().min(self.allowed) };
-        let max = (self.now() - missing).min(if_all_alike).max(min);
+        let max = (self.current() - unused_slots).min(extrapolated).max(min);
         if max < self.allowed {
-            self.lowered = Some(LoweredLimit { max: max.min(self.now()), step: 1, at: now });
+            self.lowered = Some(LoweredLimit { max: max.min(self.current()), step: 1, changed_at: now });
         }
     }
 
     /// Raises the limit if it is time to. Call it when all slots are in use. Returns whether the limit changed.
     fn grow(&mut self, now: Instant) -> bool {
-        let Some(lowered) = self.lowered.filter(|lowered| lowered.at + GROW_EVERY <= now) else { return false };
+        let Some(lowered) = self.lowered else { return false };
+        if now < lowered.changed_at + GROW_INTERVAL {
+            return false;
+        }
+
         let max = lowered.max.saturating_add(lowered.step);
-        self.lowered =
-            (max < self.allowed).then_some(LoweredLimit { max, step: lowered.step.saturating_mul(2), at: now });
+        let step = lowered.step.saturating_mul(2);
+        self.lowered = if max < self.allowed { Some(LoweredLimit { max, step, changed_at: now }) } else { None };
         true
     }
 }
@@ -110,7 +115,7 @@ pub(super) struct ConcurrencyPermit {
 impl ConcurrencyLimit {
     /// Starts with `allowed` slots, but at least one, until a share is set.
     pub(super) fn new(provider: ProviderName, allowed: usize) -> Self {
-        let slots = bounded(allowed);
+        let slots = clamp_slots(allowed);
         let size = Size { limit: AccountLimit::new(slots), share: LimitShare::WHOLE, slots, excess: 0 };
         let permits = Arc::new(Semaphore::new(slots));
         Self(Arc::new(LimitState { provider, permits, size: Mutex::new(size) }))
@@ -123,12 +128,12 @@ impl ConcurrencyLimit {
     }
 
     pub(super) fn in_flight(&self) -> usize {
-        self.taken_of(&self.0.size.lock())
+        self.slots_in_use(&self.0.size.lock())
     }
 
     /// This process's share of the account's slots. If it is 0, one slot remains for messages that are claimed already.
-    pub(super) fn own(&self) -> usize {
-        self.0.size.lock().own()
+    pub(super) fn local_slots(&self) -> usize {
+        self.0.size.lock().local_slots()
     }
 
     pub(in crate::chain) fn share(&self) -> LimitShare {
@@ -150,13 +155,13 @@ impl ConcurrencyLimit {
     /// Applies the limit of reloaded settings. As with `set_share`, calls in progress keep their slots.
     pub(super) fn set_allowed(&self, allowed: usize) {
         let mut size = self.0.size.lock();
-        if size.limit.allowed != bounded(allowed) {
-            size.limit = AccountLimit::new(bounded(allowed));
+        if size.limit.allowed != clamp_slots(allowed) {
+            size.limit = AccountLimit::new(clamp_slots(allowed));
             self.resize(&mut size);
         }
     }
 
-    fn taken_of(&self, size: &Size) -> usize {
+    fn slots_in_use(&self, size: &Size) -> usize {
         (size.slots + size.excess).saturating_sub(self.0.permits.available_permits())
     }
 
@@ -164,7 +169,7 @@ impl ConcurrencyLimit {
     /// again.
     fn grow_if_due(&self) {
         let mut size = self.0.size.lock();
-        if size.limit.is_lowered() && self.taken_of(&size) >= size.slots && size.limit.grow(Instant::now()) {
+        if size.limit.is_lowered() && self.slots_in_use(&size) >= size.slots && size.limit.grow(Instant::now()) {
             self.resize(&mut size);
             if !size.limit.is_lowered() {
                 tracing::info!(
@@ -177,23 +182,25 @@ impl ConcurrencyLimit {
 
     /// Adjusts the number of slots to the limit and the share.
     fn resize(&self, size: &mut Size) {
-        let to = bounded(size.own());
-        if to > size.slots {
-            let more = to - size.slots;
-            let kept = more.min(size.excess);
-            size.excess -= kept;
-            self.0.permits.add_permits(more - kept);
+        let target = clamp_slots(size.local_slots());
+        if target > size.slots {
+            // Slots that were to be removed are kept first.
+            let added = target - size.slots;
+            let from_excess = added.min(size.excess);
+            size.excess -= from_excess;
+            self.0.permits.add_permits(added - from_excess);
         } else {
-            let less = size.slots - to;
-            size.excess += less - self.0.permits.forget_permits(less);
+            let removed = size.slots - target;
+            let forgotten = self.0.permits.forget_permits(removed);
+            size.excess += removed - forgotten;
         }
-        size.slots = to;
+        size.slots = target;
     }
 }
 
 impl Size {
-    fn own(&self) -> usize {
-        self.share.slots(self.limit.now())
+    fn local_slots(&self) -> usize {
+        self.share.slots(self.limit.current())
     }
 }
 
@@ -201,9 +208,9 @@ impl ConcurrencyPermit {
     /// Ends a call that the provider refused for too many connections, and lowers the limit. `connections` is the
     /// number of other connections that this process has. Returns whether this process has any other connection or
     /// call. If it has none, other users of the account hold all connections.
-    pub(super) fn refused(self, connections: usize) -> bool {
+    pub(super) fn report_refusal(self, connections: usize) -> bool {
         let mut size = self.slots.0.size.lock();
-        let others = self.slots.taken_of(&size).saturating_sub(1).max(connections);
+        let others = self.slots.slots_in_use(&size).saturating_sub(1).max(connections);
         let was_lowered = size.limit.is_lowered();
         let share = size.share;
         size.limit.shrink(share, others, Instant::now());
@@ -228,7 +235,7 @@ impl Drop for ConcurrencyPermit {
     }
 }
 
-fn bounded(size: usize) -> usize {
+fn clamp_slots(size: usize) -> usize {
     size.clamp(1, Semaphore::MAX_PERMITS)
 }
 
@@ -237,12 +244,12 @@ mod tests {
     use super::*;
     use futures_util::FutureExt;
 
-    /// Uses the whole limit at a provider that takes `takes` concurrent calls. Returns how many it refused.
-    fn meet(limit: &mut AccountLimit, takes: usize, now: Instant) -> usize {
+    /// Uses the whole limit at a provider that takes `provider_limit` concurrent calls. Returns how many it refused.
+    fn saturate(limit: &mut AccountLimit, provider_limit: usize, now: Instant) -> usize {
         let mut refused = 0;
-        while limit.now() > takes {
+        while limit.current() > provider_limit {
             // Refused calls have ended, the others have not.
-            limit.shrink(LimitShare::WHOLE, limit.now() - 1, now);
+            limit.shrink(LimitShare::WHOLE, limit.current() - 1, now);
             refused += 1;
         }
         refused
@@ -252,19 +259,19 @@ mod tests {
     async fn the_limit_follows_what_the_provider_takes() {
         let start = Instant::now();
         let mut limit = AccountLimit::new(32);
-        assert_eq!((meet(&mut limit, 3, start), limit.now()), (29, 3));
+        assert_eq!((saturate(&mut limit, 3, start), limit.current()), (29, 3));
         let mut now = start;
         for _ in 0..10 {
             assert!(!limit.grow(now), "not immediately");
-            now += GROW_EVERY;
+            now += GROW_INTERVAL;
             assert!(limit.grow(now));
-            assert_eq!((meet(&mut limit, 3, now), limit.now()), (1, 3), "one is tried, and refused");
+            assert_eq!((saturate(&mut limit, 3, now), limit.current()), (1, 3), "one is tried, and refused");
         }
         let mut steps = Vec::new();
         while limit.is_lowered() {
-            now += GROW_EVERY;
+            now += GROW_INTERVAL;
             limit.grow(now);
-            steps.push(limit.now());
+            steps.push(limit.current());
         }
         assert_eq!(steps, [4, 6, 10, 18, 32]);
     }
@@ -276,9 +283,9 @@ mod tests {
         let (first, second) = (LimitShare::new(0, 1), LimitShare::new(1, 1));
         // The first process got three connections, the second none.
         limit.shrink(first, 3, now);
-        assert_eq!((first.slots(limit.now()), second.slots(limit.now())), (3, 3));
+        assert_eq!((first.slots(limit.current()), second.slots(limit.current())), (3, 3));
         limit.shrink(second, 0, now);
-        assert_eq!((first.slots(limit.now()), second.slots(limit.now())), (2, 1));
+        assert_eq!((first.slots(limit.current()), second.slots(limit.current())), (2, 1));
     }
 
     #[tokio::test(start_paused = true)]
@@ -288,7 +295,7 @@ mod tests {
         {
             let mut limit = AccountLimit::new(allowed);
             (0..3).for_each(|_| limit.shrink(share, 0, Instant::now()));
-            assert_eq!((limit.now(), limit.is_lowered()), (max, max < allowed));
+            assert_eq!((limit.current(), limit.is_lowered()), (max, max < allowed));
         }
     }
 
@@ -342,16 +349,16 @@ mod tests {
         let slots = slots(8);
         let mut calls: Vec<ConcurrencyPermit> = (0..8).filter_map(|_| take(&slots)).collect();
         for _ in 0..5 {
-            assert!(calls.pop().unwrap().refused(0), "this process has other calls");
+            assert!(calls.pop().unwrap().report_refusal(0), "this process has other calls");
         }
-        assert_eq!((slots.own(), slots.in_flight(), take(&slots).is_some()), (3, 3, false));
+        assert_eq!((slots.local_slots(), slots.in_flight(), take(&slots).is_some()), (3, 3, false));
         tokio::time::advance(std::time::Duration::from_secs(30)).await;
         calls.pop();
         calls.extend(take(&slots));
-        assert_eq!((slots.own(), slots.in_flight()), (4, 3));
+        assert_eq!((slots.local_slots(), slots.in_flight()), (4, 3));
         // Idle connections count too.
         calls.truncate(1);
-        assert!(calls.pop().unwrap().refused(3));
-        assert_eq!(slots.own(), 3);
+        assert!(calls.pop().unwrap().report_refusal(3));
+        assert_eq!(slots.local_slots(), 3);
     }
 }

@@ -1,7 +1,7 @@
 //! Cooldowns of one provider: it throttled us, the quota is used up, or the account or a sender domain is
 //! misconfigured. Failures belong to the circuit breaker, and neither affects the other.
 //!
-//! Has no lock, clock or random numbers: callers pass them. Verdicts on recipients say nothing about the provider.
+//! Has no lock, clock or random numbers: callers pass them. Verdicts on recipients never cause a cooldown.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -26,10 +26,10 @@ const MAX_JITTER: Duration = Duration::from_secs(30);
 const MAX_RETRY_AFTER: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// When to ask again while a probe is in progress.
-const PROBE_RETRY: Duration = Duration::from_secs(1);
+const PROBE_RECHECK_DELAY: Duration = Duration::from_secs(1);
 
 /// A cooldown that ends sooner is not shared, since other processes would learn of it too late.
-pub(in crate::chain) const WORTH_SHARING: Duration = Duration::from_secs(2);
+pub(in crate::chain) const MIN_SHARED_COOLDOWN: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(super) struct Cooldowns {
@@ -43,7 +43,7 @@ pub(super) struct Cooldowns {
     active: Option<ActiveCooldown>,
     /// Limits calls after a cooldown or a successful account check.
     slow_start: Option<SlowStart>,
-    last_slow_start: u64,
+    last_slow_start_id: u64,
     account: Option<Misconfiguration>,
     /// An account check succeeded, but the next message showed that the account is misconfigured. Account checks are
     /// ignored until a message succeeds.
@@ -100,20 +100,20 @@ impl CallReport {
     /// What an outcome means for the cooldowns. If a failing provider asks us to wait, we do, even if its circuit stays
     /// closed. `random`, from 0 to 1, determines the jitter.
     pub(super) fn of(outcome: &Outcome, settings: &config::Provider, random: f64) -> Self {
-        let cooldown = |reason, duration| Self::Cooldown { reason, duration, jitter: jitter(duration, random) };
         match outcome.signal {
             ProviderSignal::Healthy => Self::Works,
             ProviderSignal::Failing { retry_after } => match usable_retry_after(retry_after) {
-                Some(duration) => cooldown(UnavailableReason::AskedToWait, duration),
+                Some(duration) => Self::cooldown(UnavailableReason::AskedToWait, duration, random),
                 None => Self::Nothing,
             },
             ProviderSignal::Cooldown { retry_after } => {
                 let is_quota = outcome.verdicts.iter().any(|(_, verdict)| verdict.class == OutcomeClass::QuotaUsedUp);
-                let (reason, default) = match is_quota {
-                    true => (UnavailableReason::QuotaUsedUp, settings.account_rest),
-                    false => (UnavailableReason::Throttled, settings.throttle_rest),
+                let (reason, default) = if is_quota {
+                    (UnavailableReason::QuotaUsedUp, settings.account_rest)
+                } else {
+                    (UnavailableReason::Throttled, settings.throttle_rest)
                 };
-                cooldown(reason, usable_retry_after(retry_after).unwrap_or(default))
+                Self::cooldown(reason, usable_retry_after(retry_after).unwrap_or(default), random)
             }
             ProviderSignal::Misconfigured => Self::AccountMisconfigured,
             ProviderSignal::MisconfiguredForSenderDomain => Self::DomainMisconfigured,
@@ -123,6 +123,10 @@ impl CallReport {
             | ProviderSignal::ConnectionLimit { .. }
             | ProviderSignal::Neutral => Self::Nothing,
         }
+    }
+
+    fn cooldown(reason: UnavailableReason, duration: Duration, random: f64) -> Self {
+        Self::Cooldown { reason, duration, jitter: jitter(duration, random) }
     }
 
     /// Why the provider becomes unavailable, at least for this sender domain.
@@ -149,7 +153,7 @@ impl Cooldowns {
             worked_at: None,
             active: None,
             slow_start: None,
-            last_slow_start: 0,
+            last_slow_start_id: 0,
             account: None,
             account_check_is_wrong: false,
             domains: HashMap::new(),
@@ -161,14 +165,21 @@ impl Cooldowns {
 
     /// Whether a call for this sender domain would be admitted now. `None` stands for a correctly configured domain.
     pub(super) fn admits(&self, domain: Option<&str>, now: Instant) -> Result<(), Unavailable> {
-        let slow_start = self.slow_start.as_ref().filter(|slow_start| slow_start.capacity() == 0);
-        let slow_start = slow_start.map(|_| Unavailable::being_probed(now));
-        let account = self.account.as_ref().and_then(|a| a.unavailable(UnavailableReason::Misconfigured, now));
-        let of_domain = domain.and_then(|domain| {
-            let reason = UnavailableReason::MisconfiguredForSenderDomain(domain.to_owned());
-            self.domains.get(domain)?.unavailable(reason, now)
-        });
-        longest([self.active(), slow_start, account, of_domain], now).map_or(Ok(()), Err)
+        let is_slow_start_full = self.slow_start_capacity() == Some(0);
+        let by_slow_start = is_slow_start_full.then(|| Unavailable::being_probed(now));
+        let by_account =
+            self.account.as_ref().and_then(|account| account.unavailable(UnavailableReason::Misconfigured, now));
+        let by_domain = domain.and_then(|domain| self.unavailable_for_domain(domain, now));
+
+        match longest([self.active(), by_slow_start, by_account, by_domain], now) {
+            Some(unavailable) => Err(unavailable),
+            None => Ok(()),
+        }
+    }
+
+    fn unavailable_for_domain(&self, domain: &str, now: Instant) -> Option<Unavailable> {
+        let misconfiguration = self.domains.get(domain)?;
+        misconfiguration.unavailable(UnavailableReason::MisconfiguredForSenderDomain(domain.to_owned()), now)
     }
 
     /// The current cooldown, with the jitter of this process.
@@ -178,7 +189,8 @@ impl Cooldowns {
 
     /// Why and until when the provider is unavailable for every sender domain, not counting probes in progress.
     pub(super) fn unavailable(&self, now: Instant) -> Option<Unavailable> {
-        let account = self.account.as_ref().map(|a| Unavailable::ends_at(a.until, UnavailableReason::Misconfigured));
+        let account =
+            self.account.as_ref().map(|account| Unavailable::ends_at(account.until, UnavailableReason::Misconfigured));
         longest([self.active(), account], now)
     }
 
@@ -207,8 +219,8 @@ impl Cooldowns {
         self.account.as_ref().map(|account| u32::from(!account.probing))
     }
 
-    /// Starts a call that [`Cooldowns::admits`]. Report its end with [`Cooldowns::finish_call`], or a probe would stay in
-    /// progress.
+    /// Starts a call that [`Cooldowns::admits`]. Report its end with [`Cooldowns::finish_call`], or a probe would stay
+    /// in progress.
     pub(super) fn start_call(&mut self, domain: &str) -> CooldownCall {
         let slow_start = self.slow_start.as_mut().map(SlowStart::start_call);
         let mut call = CooldownCall { generation: self.generation, slow_start, ..CooldownCall::default() };
@@ -216,8 +228,8 @@ impl Cooldowns {
             account.probing = true;
             call.probes_account = true;
         }
-        if let Some(of_domain) = self.domains.get_mut(domain) {
-            of_domain.probing = true;
+        if let Some(domain_entry) = self.domains.get_mut(domain) {
+            domain_entry.probing = true;
             call.probes_domain = true;
         }
         call
@@ -231,10 +243,12 @@ impl Cooldowns {
         match report {
             CallReport::Nothing => {}
             CallReport::Cooldown { .. } if call.generation < self.reenabled_in => {}
-            CallReport::Cooldown { reason, duration, jitter } => self.cool_down(reason, now + duration, jitter, now),
+            CallReport::Cooldown { reason, duration, jitter } => {
+                self.start_cooldown(reason, now + duration, jitter, now)
+            }
             CallReport::Works => {
                 self.worked_at = Some(now);
-                self.confirm(call, domain);
+                self.clear_probed(call, domain);
             }
             CallReport::AccountMisconfigured if is_outdated && !call.probes_account => {}
             CallReport::AccountMisconfigured => {
@@ -244,8 +258,8 @@ impl Cooldowns {
             }
             CallReport::DomainMisconfigured if is_outdated && !call.probes_domain => {}
             CallReport::DomainMisconfigured => {
-                self.confirm(CooldownCall { probes_domain: false, ..call }, domain);
-                self.change();
+                self.clear_probed(CooldownCall { probes_domain: false, ..call }, domain);
+                self.record_change();
                 // Forget domains that nobody tried for this long, or the map would grow forever.
                 self.domains.retain(|_, entry| entry.probing || entry.until + self.account_cooldown > now);
                 return self.domains.insert(domain.to_owned(), Misconfiguration { until, probing: false }).is_none();
@@ -262,7 +276,7 @@ impl Cooldowns {
         if succeeded {
             self.account = None;
             self.begin_slow_start(true);
-            self.change();
+            self.record_change();
         } else {
             self.suspend_account(now + self.account_cooldown);
         }
@@ -274,13 +288,12 @@ impl Cooldowns {
     }
 
     /// The cooldowns to share, without circuit and causes.
-    pub(super) fn known(&self) -> ProviderHealth<Instant> {
+    pub(super) fn snapshot(&self) -> ProviderHealth<Instant> {
+        let cooldown =
+            self.active.as_ref().map(|active| Cooldown { reason: active.reason.clone(), until: active.until });
         ProviderHealth {
             circuit: None,
-            cooldown: self
-                .active
-                .as_ref()
-                .map(|active| Cooldown { reason: active.reason.clone(), until: active.until }),
+            cooldown,
             misconfigured_until: self.account.as_ref().map(|account| account.until),
             domains: self.domains.iter().map(|(domain, entry)| (domain.clone(), entry.until)).collect(),
             causes: BTreeMap::new(),
@@ -291,23 +304,26 @@ impl Cooldowns {
     /// early. An account or domain that others found misconfigured is unavailable here for at most `account_rest`. If
     /// it may work with our settings, it is probed by one call at a time.
     pub(super) fn merge(&mut self, remote: ProviderHealth<Instant>, jitter: Duration, now: Instant) {
-        let before = self.revision;
+        let revision_before = self.revision;
         match remote.cooldown {
-            Some(cooldown) => self.cool_down(cooldown.reason, cooldown.until, jitter, now),
-            None => self.active = self.active.take().filter(|active| active.until <= now + WORTH_SHARING),
+            Some(cooldown) => self.start_cooldown(cooldown.reason, cooldown.until, jitter, now),
+            None => self.active = self.active.take().filter(|active| active.until <= now + MIN_SHARED_COOLDOWN),
         }
-        let account = remote.misconfigured_until.map(|until| self.accepted_until(until, now));
-        merge(&mut self.account, account, now);
-        for (_, ours) in self.domains.iter_mut().filter(|(domain, _)| !remote.domains.contains_key(*domain)) {
-            ours.until = ours.until.min(now);
+
+        let account = remote.misconfigured_until.map(|until| self.trusted_until(until, now));
+        merge_misconfiguration(&mut self.account, account, now);
+
+        for (_, local) in self.domains.iter_mut().filter(|(domain, _)| !remote.domains.contains_key(*domain)) {
+            local.until = local.until.min(now);
         }
         for (domain, until) in remote.domains {
-            let mut ours = self.domains.remove(&domain);
-            merge(&mut ours, Some(self.accepted_until(until, now)), now);
-            self.domains.extend(ours.map(|ours| (domain, ours)));
+            let mut local = self.domains.remove(&domain);
+            merge_misconfiguration(&mut local, Some(self.trusted_until(until, now)), now);
+            self.domains.extend(local.map(|local| (domain, local)));
         }
+
         // Other processes know this already.
-        self.revision = before;
+        self.revision = revision_before;
     }
 
     /// An operator has re-enabled the provider: ends its cooldown, and ignores cooldowns reported by calls in progress.
@@ -319,44 +335,50 @@ impl Cooldowns {
 
     /// Until when to trust another process's finding of a misconfiguration. Returns `now` if the provider may work with
     /// our settings, because they are newer than the finding or worked a short while ago.
-    fn accepted_until(&self, until: Instant, now: Instant) -> Instant {
-        let is_older = until <= self.started_at + self.account_cooldown;
+    fn trusted_until(&self, until: Instant, now: Instant) -> Instant {
+        let predates_settings = until <= self.started_at + self.account_cooldown;
         let works_here = self.worked_at.is_some_and(|at| now < at + self.account_cooldown);
-        if is_older || works_here { now } else { until.min(now + self.account_cooldown) }
+        if predates_settings || works_here { now } else { until.min(now + self.account_cooldown) }
     }
 
     fn finish_probes(&mut self, call: CooldownCall, domain: &str, report: &CallReport) {
-        if let Some(account) = self.account.as_mut().filter(|_| call.probes_account) {
+        if call.probes_account
+            && let Some(account) = &mut self.account
+        {
             account.probing = false;
         }
-        if let Some(of_domain) = self.domains.get_mut(domain).filter(|_| call.probes_domain) {
-            of_domain.probing = false;
+        if call.probes_domain
+            && let Some(domain_entry) = self.domains.get_mut(domain)
+        {
+            domain_entry.probing = false;
         }
-        if let Some((slow_start, id)) = self.slow_start.as_mut().zip(call.slow_start) {
+        if let Some(id) = call.slow_start
+            && let Some(slow_start) = &mut self.slow_start
+        {
             slow_start.finish_call(id, matches!(report, CallReport::Works | CallReport::DomainMisconfigured));
         }
-        self.slow_start.take_if(|slow_start| slow_start.is_over());
+        self.slow_start.take_if(|slow_start| slow_start.is_complete());
     }
 
     /// Ends the misconfigurations that this successful call probed. Only a probe can end one, because earlier calls say
     /// nothing about the current state.
-    fn confirm(&mut self, call: CooldownCall, domain: &str) {
+    fn clear_probed(&mut self, call: CooldownCall, domain: &str) {
         if call.probes_account && self.account.take().is_some() {
             self.account_check_is_wrong = false;
-            self.change();
+            self.record_change();
         }
         if call.probes_domain && self.domains.remove(domain).is_some() {
-            self.change();
+            self.record_change();
         }
     }
 
     fn suspend_account(&mut self, until: Instant) {
         self.account = Some(Misconfiguration { until, probing: false });
-        self.change();
+        self.record_change();
     }
 
     /// Starts a cooldown, unless a longer one is active.
-    fn cool_down(&mut self, reason: UnavailableReason, until: Instant, jitter: Duration, now: Instant) {
+    fn start_cooldown(&mut self, reason: UnavailableReason, until: Instant, jitter: Duration, now: Instant) {
         if until > now && self.active.as_ref().is_none_or(|active| active.until < until) {
             self.active = Some(ActiveCooldown { reason, until, resume_at: until + jitter });
             self.begin_slow_start(false);
@@ -365,11 +387,11 @@ impl Cooldowns {
     }
 
     fn begin_slow_start(&mut self, follows_account_check: bool) {
-        self.last_slow_start += 1;
-        self.slow_start = Some(SlowStart::new(self.last_slow_start, follows_account_check));
+        self.last_slow_start_id += 1;
+        self.slow_start = Some(SlowStart::new(self.last_slow_start_id, follows_account_check));
     }
 
-    fn change(&mut self) {
+    fn record_change(&mut self) {
         self.generation += 1;
         self.revision += 1;
     }
@@ -389,18 +411,18 @@ impl Misconfiguration {
         if self.until > now {
             Some(Unavailable::ends_at(self.until, reason))
         } else {
-            self.probing.then(|| Unavailable::ask_again_at(now + PROBE_RETRY, reason))
+            self.probing.then(|| Unavailable::ask_again_at(now + PROBE_RECHECK_DELAY, reason))
         }
     }
 }
 
-/// Merges what others found. What is misconfigured for them is unavailable here until that time, and what works for
-/// them is probed immediately. A probe that is already due here is not postponed.
-fn merge(ours: &mut Option<Misconfiguration>, remote: Option<Instant>, now: Instant) {
-    match (&mut *ours, remote) {
-        (None, Some(until)) => *ours = Some(Misconfiguration { until, probing: false }),
-        (Some(ours), Some(until)) if ours.until > now => ours.until = ours.until.max(until),
-        (Some(ours), None) => ours.until = ours.until.min(now),
+/// Merges what other processes found about an account or domain. If it is misconfigured for them, it is unavailable
+/// here until the same time. If it works for them, it is probed immediately. A probe that is due is never postponed.
+fn merge_misconfiguration(local: &mut Option<Misconfiguration>, remote: Option<Instant>, now: Instant) {
+    match (&mut *local, remote) {
+        (None, Some(until)) => *local = Some(Misconfiguration { until, probing: false }),
+        (Some(local), Some(until)) if local.until > now => local.until = local.until.max(until),
+        (Some(local), None) => local.until = local.until.min(now),
         (None, None) | (Some(_), Some(_)) => {}
     }
 }
@@ -426,11 +448,11 @@ impl Unavailable {
     }
 
     pub(super) fn being_probed(now: Instant) -> Self {
-        Self::ask_again_at(now + PROBE_RETRY, UnavailableReason::BeingProbed)
+        Self::ask_again_at(now + PROBE_RECHECK_DELAY, UnavailableReason::BeingProbed)
     }
 }
 
-/// Of several reasons the one that lasts longest.
+/// The reason that lasts longest, of those that have not ended.
 fn longest<const N: usize>(reasons: [Option<Unavailable>; N], now: Instant) -> Option<Unavailable> {
     reasons.into_iter().flatten().filter(|reason| reason.until > now).max_by_key(|reason| reason.until)
 }

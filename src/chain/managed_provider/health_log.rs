@@ -15,7 +15,7 @@ use crate::{
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct LoggedHealth {
     pub(super) circuit: CircuitState,
-    /// Why it is unavailable for every sender domain.
+    /// Why the provider is unavailable for every sender domain.
     pub(super) unavailable: Option<Unavailable>,
     /// Whether the account is misconfigured, even if it is being probed.
     pub(super) is_misconfigured: bool,
@@ -47,7 +47,7 @@ impl LoggedHealth {
         self.unavailable.as_ref().filter(|unavailable| unavailable.reason.is_cooldown())
     }
 
-    fn is_left_out(&self) -> bool {
+    fn is_unavailable(&self) -> bool {
         self.is_misconfigured || self.cooldown().is_some()
     }
 }
@@ -62,35 +62,45 @@ pub(super) fn log_changes(
     now: Instant,
 ) {
     let provider = name.as_str();
-    let cause_of = |reason: &UnavailableReason| causes.get(reason).map(HealthCause::as_str);
-    let for_ms = after
-        .unavailable
-        .as_ref()
-        .and_then(|unavailable| u64::try_from(unavailable.until.saturating_duration_since(now).as_millis()).ok());
+    let for_ms = after.unavailable.as_ref().and_then(|unavailable| remaining_ms(unavailable, now));
+
     if before.mode != after.mode {
         tracing::info!(provider, mode = after.mode.as_str(), "provider mode changed");
     }
+
     if before.circuit != after.circuit {
         telemetry::count_circuit_change(name, after.circuit.label());
         match after.circuit {
             CircuitState::Open => {
-                tracing::warn!(provider, for_ms, cause = cause_of(&UnavailableReason::CircuitOpen), "circuit opened");
+                let cause = causes.get(&UnavailableReason::CircuitOpen).map(HealthCause::as_str);
+                tracing::warn!(provider, for_ms, cause, "circuit opened");
             }
             CircuitState::HalfOpen => tracing::info!(provider, "circuit is half-open"),
             CircuitState::Closed => tracing::info!(provider, "circuit closed"),
         }
-    } else if let Some(cause) = after.circuit_cause.as_ref().filter(|_| before.circuit_cause != after.circuit_cause) {
+    } else if before.circuit_cause != after.circuit_cause
+        && let Some(cause) = &after.circuit_cause
+    {
         tracing::warn!(provider, cause = cause.as_str(), "the cause of an open circuit has changed");
     }
+
     log_account(provider, before, after, for_ms);
+
     match after.cooldown() {
         Some(cooldown) if before.cooldown() != Some(cooldown) => {
             let reason = &cooldown.reason;
-            tracing::warn!(provider, %reason, for_ms, cause = cause_of(reason), "provider left out");
+            let cause = causes.get(reason).map(HealthCause::as_str);
+            tracing::warn!(provider, %reason, for_ms, cause, "provider left out");
         }
-        None if before.is_left_out() && !after.is_left_out() => tracing::info!(provider, "provider available again"),
+        None if before.is_unavailable() && !after.is_unavailable() => {
+            tracing::info!(provider, "provider available again")
+        }
         _ => {}
     }
+}
+
+fn remaining_ms(unavailable: &Unavailable, now: Instant) -> Option<u64> {
+    u64::try_from(unavailable.until.saturating_duration_since(now).as_millis()).ok()
 }
 
 fn log_account(provider: &str, before: &LoggedHealth, after: &LoggedHealth, for_ms: Option<u64>) {
@@ -99,7 +109,9 @@ fn log_account(provider: &str, before: &LoggedHealth, after: &LoggedHealth, for_
     if !after.is_misconfigured || (before.is_misconfigured && !has_another_cause && !is_confirmed) {
         return;
     }
-    let (reason, cause) = (UnavailableReason::Misconfigured, after.account_cause.as_ref().map(HealthCause::as_str));
+
+    let reason = UnavailableReason::Misconfigured;
+    let cause = after.account_cause.as_ref().map(HealthCause::as_str);
     if after.is_unconfirmed {
         tracing::warn!(provider, %reason, cause, "provider was left out before the start or reload; it is tried again");
     } else {

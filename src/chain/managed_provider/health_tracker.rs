@@ -86,12 +86,13 @@ impl HealthTracker {
     pub(super) fn new(provider: ProviderName, settings: config::Provider, context: TrackerContext) -> Self {
         let state = TrackerState::new(&settings, Instant::now());
         context.registry.set(&provider, ProviderState::default());
-        let (changes, state) = (watch::Sender::new(()), Mutex::new(state));
-        Self { shared: Arc::new(TrackerInner { provider, settings, context, changes, state }) }
+        let inner =
+            TrackerInner { provider, settings, context, changes: watch::Sender::new(()), state: Mutex::new(state) };
+        Self { shared: Arc::new(inner) }
     }
 
     /// Sets the mode of a provider that was just added, until the shared state is merged.
-    pub(in crate::chain) fn start_in(&self, mode: ProviderMode) {
+    pub(in crate::chain) fn set_initial_mode(&self, mode: ProviderMode) {
         self.shared.change(Instant::now(), |state| state.mode = mode);
     }
 
@@ -105,20 +106,25 @@ impl HealthTracker {
         let now = Instant::now();
         let TrackerInner { provider, context, state, .. } = &*self.shared;
         let before = state.lock();
+
         let mut health = before.health();
         let circuit = health.circuit.iter_mut().map(|circuit| &mut circuit.until);
         for until in circuit.chain(&mut health.misconfigured_until).chain(health.domains.values_mut()) {
             *until = now.min(*until);
         }
+
         let next = Self::new(provider.clone(), settings, context.clone());
         let mut state = next.shared.state.lock();
-        (state.version, state.mode, state.logged) = (before.version, before.mode, before.logged.clone());
+        state.version = before.version;
+        state.mode = before.mode;
+        state.logged = before.logged.clone();
         state.demotions.clone_from(&before.demotions);
         // If the account is refused with these settings too, that is logged again.
         state.is_unconfirmed = health.misconfigured_until.is_some();
         state.unshared = before.unshared.clone();
         state.unshared.extend(HealthChange::changes_since(&before.health(), &health));
         state.adopt(health, context.random, now);
+
         next.shared.register(&state);
         next.shared.publish(state, now);
         context.changed.notify_one();
@@ -160,8 +166,12 @@ impl HealthTracker {
             let breaker = state.breaker.start_call(now)?;
             Ok((breaker, state.cooldowns.start_call(domain)))
         })?;
-        let (breaker, cooldowns) = (Some(breaker), Some(cooldowns));
-        Ok(HealthPermit { health: self.clone(), domain: domain.to_owned(), breaker, cooldowns })
+        Ok(HealthPermit {
+            health: self.clone(),
+            domain: domain.to_owned(),
+            breaker: Some(breaker),
+            cooldowns: Some(cooldowns),
+        })
     }
 
     /// Signals each change, so that a call does not wait for a limit of a provider that has become unavailable.
@@ -185,7 +195,7 @@ impl HealthTracker {
     /// Records that a message was sent through another provider. Returns whether it is the first such message since
     /// this provider was last healthy.
     pub(in crate::chain) fn record_failover(&self) -> bool {
-        self.shared.state.lock().failed_over.replace(Instant::now()).is_none()
+        self.shared.state.lock().last_failover_at.replace(Instant::now()).is_none()
     }
 
     /// Whether an account check is needed, and can be trusted.
@@ -254,27 +264,20 @@ impl HealthTracker {
         if version <= state.version {
             return;
         }
+
         if reenabled_at_version > state.version {
             state.unshared = HealthChange::default();
             state.cooldowns.reenable();
             state.unclear_refusals.reset();
         }
+
         // Others do not know these changes yet.
         remote.apply(&state.unshared);
-        let misconfigured = UnavailableReason::Misconfigured;
-        state.is_unconfirmed = match state.version {
-            0 => remote.misconfigured_until.is_some() && !state.cooldowns.is_misconfigured(),
-            _ => {
-                let is_same = remote
-                    .causes
-                    .get(&misconfigured)
-                    .is_none_or(|cause| state.causes.get(&misconfigured) == Some(cause));
-                state.is_unconfirmed && state.cooldowns.is_misconfigured() && is_same
-            }
-        };
+        state.is_unconfirmed = state.is_unconfirmed_after(&remote);
         state.version = version;
         state.mode = mode;
         state.adopt(remote, self.shared.context.random, now);
+
         if state.demotions != demotions && !state.is_retired {
             state.trial_pacing.retain(|scope, _| demotions.iter().any(|demotion| demotion.scope == *scope));
             state.demotions = demotions;
@@ -304,7 +307,7 @@ impl TrackerInner {
         }
         let before = std::mem::replace(&mut state.logged, current.clone());
         if current.is_healthy() {
-            state.failed_over = None;
+            state.last_failover_at = None;
         }
         let causes = state.health().causes;
         let is_retired = state.is_retired;
@@ -322,11 +325,14 @@ impl TrackerInner {
         let mut health = state.health();
         // Publish when this process will call again. Because of jitter, that is a little later than the provider asked
         // for.
-        if let Some((cooldown, active)) = health.cooldown.as_mut().zip(state.cooldowns.active()) {
+        if let Some(cooldown) = &mut health.cooldown
+            && let Some(active) = state.cooldowns.active()
+        {
             cooldown.until = active.until;
         }
-        let times = ClockPair::now(&self.context.clock);
-        let health = health.map(|moment| times.time_of(moment));
+
+        let clocks = ClockPair::now(&self.context.clock);
+        let health = health.map(|instant| clocks.to_time(instant));
         let published = ProviderState { health, mode: state.mode, demotions: state.demotions.clone() };
         self.context.registry.set(&self.provider, published);
     }

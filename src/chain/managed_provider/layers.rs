@@ -131,10 +131,10 @@ where
     }
 }
 
-/// Returns the slot of a finished call. If the provider refused the call for too many connections, the limit is lowered.
+/// Returns the slot of a finished call. If the provider refused the call for too many connections, lowers the limit.
 fn return_slot(slot: ConcurrencyPermit, signal: ProviderSignal) -> ProviderSignal {
     if let ProviderSignal::ConnectionLimit { others } = signal
-        && !slot.refused(others)
+        && !slot.report_refusal(others)
     {
         return ProviderSignal::Cooldown { retry_after: Some(NO_SLOT_DELAY) };
     }
@@ -158,12 +158,17 @@ async fn call_adapter(provider: Arc<dyn Provider>, request: SendRequest) -> Outc
 /// Makes sure that there is one verdict for each offered recipient, in order. A missing verdict becomes an unknown
 /// outcome, since the message may have been sent. Duplicates and verdicts for other recipients are dropped.
 fn with_every_recipient(outcome: Outcome, recipients: &[RecipientIndex]) -> Outcome {
-    let mut given = BTreeMap::new();
+    let mut by_recipient = BTreeMap::new();
     for (recipient, verdict) in outcome.verdicts {
-        given.entry(recipient).or_insert(verdict);
+        by_recipient.entry(recipient).or_insert(verdict);
     }
-    let verdict = |&recipient| (recipient, given.remove(&recipient).unwrap_or_else(|| outcome_unknown("no verdict")));
-    Outcome { verdicts: recipients.iter().map(verdict).collect(), ..outcome }
+
+    let mut verdicts = Vec::with_capacity(recipients.len());
+    for &recipient in recipients {
+        let verdict = by_recipient.remove(&recipient).unwrap_or_else(|| outcome_unknown("no verdict"));
+        verdicts.push((recipient, verdict));
+    }
+    Outcome { verdicts, ..outcome }
 }
 
 fn outcome_unknown(code: &str) -> Verdict {

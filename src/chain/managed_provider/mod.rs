@@ -52,9 +52,7 @@ pub struct ManagedProviders {
 
 /// A provider as this process uses it.
 pub struct ProviderInUse {
-    /// The adapter that calls the provider.
     pub adapter: Arc<dyn Provider>,
-    /// The settings of the adapter.
     pub settings: Arc<config::Provider>,
     /// When this process began to use the adapter.
     pub since: Instant,
@@ -67,22 +65,25 @@ impl ManagedProviders {
         registry: &ProviderRegistry,
         clock: &Clock,
     ) -> Self {
-        let (registry, clock) = (registry.clone(), clock.clone());
-        Self::with_context(
-            providers,
-            TrackerContext { registry, clock, changed: Arc::default(), random: rand::random() },
-        )
+        let context = TrackerContext {
+            registry: registry.clone(),
+            clock: clock.clone(),
+            changed: Arc::default(),
+            random: rand::random(),
+        };
+        Self::with_context(providers, context)
     }
 
     pub(super) fn with_context(
         providers: impl IntoIterator<Item = (Arc<dyn Provider>, config::Provider)>,
         context: TrackerContext,
     ) -> Self {
-        let managed = |(provider, settings)| {
-            let provider = ManagedProvider::new(provider, settings, context.clone());
-            (provider.name().clone(), Arc::new(provider))
-        };
-        Self { providers: Reloadable::new(providers.into_iter().map(managed).collect()), context }
+        let mut by_name = BTreeMap::new();
+        for (adapter, settings) in providers {
+            let provider = ManagedProvider::new(adapter, settings, context.clone());
+            by_name.insert(provider.name().clone(), Arc::new(provider));
+        }
+        Self { providers: Reloadable::new(by_name), context }
     }
 
     /// The current adapters, for calls that send no email and so need no admission. A reload keeps the `Arc` of a
@@ -93,12 +94,15 @@ impl ManagedProviders {
 
     /// The current adapters, each with its settings and since when it is in use.
     pub fn in_use(&self) -> Vec<ProviderInUse> {
-        let in_use = |provider: &Arc<ManagedProvider>| ProviderInUse {
-            adapter: provider.adapter.clone(),
-            settings: provider.settings.clone(),
-            since: provider.created_at,
-        };
-        self.providers.get().values().map(in_use).collect()
+        let mut in_use = Vec::new();
+        for provider in self.providers.get().values() {
+            in_use.push(ProviderInUse {
+                adapter: provider.adapter.clone(),
+                settings: provider.settings.clone(),
+                since: provider.created_at,
+            });
+        }
+        in_use
     }
 
     pub(super) fn get(&self, name: &ProviderName) -> Option<Arc<ManagedProvider>> {
@@ -190,7 +194,7 @@ impl ManagedProvider {
         self.health.admits(CallContext::NEW).is_ok()
     }
 
-    /// Asks the provider. `skipped` are the providers skipped since the last attempt.
+    /// Makes one attempt. `skipped` are the providers skipped since the last attempt.
     pub(super) async fn send(&self, permits: Permits, request: SendRequest, skipped: Vec<Skip>) -> Attempt {
         let started_at = self.clock.now();
         let start = Instant::now();
@@ -211,8 +215,8 @@ impl ManagedProvider {
     }
 
     /// Converts an instant of this process to database time.
-    pub(super) fn database_time(&self, moment: Instant) -> OffsetDateTime {
-        self.clock.now() + moment.saturating_duration_since(Instant::now())
+    pub(super) fn database_time(&self, instant: Instant) -> OffsetDateTime {
+        self.clock.now() + instant.saturating_duration_since(Instant::now())
     }
 }
 

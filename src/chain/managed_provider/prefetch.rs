@@ -13,7 +13,7 @@ const WINDOW: Duration = Duration::from_millis(50);
 pub(super) struct Prefetch {
     /// Prefetching raises the number of claimed messages to at most this. `None` turns prefetching off.
     limit: Option<usize>,
-    window_began: Instant,
+    window_started_at: Instant,
     /// Calls begun in the current window, and in the one before.
     calls: usize,
     calls_before: usize,
@@ -21,7 +21,7 @@ pub(super) struct Prefetch {
 
 impl Prefetch {
     pub(super) fn new() -> Self {
-        Self { limit: None, window_began: Instant::now(), calls: 0, calls_before: 0 }
+        Self { limit: None, window_started_at: Instant::now(), calls: 0, calls_before: 0 }
     }
 
     /// Sets the limit. If several chains use the provider, the lowest one applies.
@@ -38,14 +38,16 @@ impl Prefetch {
     pub(super) fn extra(&mut self, concurrency: usize) -> usize {
         self.advance();
         let wanted = concurrency + self.calls.max(self.calls_before);
-        wanted.min(4 * concurrency).min(self.limit.unwrap_or(0)).saturating_sub(2 * concurrency)
+        let total = wanted.min(4 * concurrency).min(self.limit.unwrap_or(0));
+        total.saturating_sub(2 * concurrency)
     }
 
     fn advance(&mut self) {
-        let age = self.window_began.elapsed();
+        let age = self.window_started_at.elapsed();
         if age >= WINDOW {
             self.calls_before = if age < 2 * WINDOW { self.calls } else { 0 };
-            (self.calls, self.window_began) = (0, self.window_began + age);
+            self.calls = 0;
+            self.window_started_at += age;
         }
     }
 }

@@ -14,9 +14,9 @@ use tokio::{
 };
 
 /// A rate limit, or none.
-pub(super) struct RateLimit(Option<Arc<Limited>>);
+pub(super) struct RateLimit(Option<Arc<SharedLimiter>>);
 
-struct Limited {
+struct SharedLimiter {
     limiter: watch::Sender<Arc<Limiter>>,
     /// Held by the first waiting call, so that calls start in order.
     head_of_line: Mutex<()>,
@@ -33,43 +33,45 @@ impl RateLimit {
     ///
     /// A burst of a whole second's calls would double the rate in the first second.
     pub(super) fn new(per_second: Option<u32>) -> Self {
-        Self(per_second.filter(|rate| *rate > 0).map(|rate| {
-            let limiter = watch::Sender::new(Arc::new(Limiter::new(f64::from(rate))));
-            Arc::new(Limited { limiter, head_of_line: Mutex::new(()) })
-        }))
+        let Some(rate @ 1..) = per_second else { return Self(None) };
+        let limiter = watch::Sender::new(Arc::new(Limiter::new(f64::from(rate))));
+        Self(Some(Arc::new(SharedLimiter { limiter, head_of_line: Mutex::new(()) })))
     }
 
     /// The limit for reloaded settings. If the old and the reloaded settings both have a rate, they share one limiter,
     /// and the caller must set its rate.
     pub(super) fn successor(&self, per_second: Option<u32>) -> Self {
-        Self(Self::new(per_second).0.map(|own| self.0.clone().unwrap_or(own)))
+        match (&self.0, per_second) {
+            (Some(shared), Some(1..)) => Self(Some(shared.clone())),
+            _ => Self::new(per_second),
+        }
     }
 
     /// Changes the rate, if there is a limit. Waiting calls use the changed rate immediately. It starts without a
     /// burst, which would add to the burst of the previous rate.
     pub(super) fn set_rate(&self, per_second: f64) {
-        let Some(limited) = &self.0 else { return };
-        limited.limiter.send_if_modified(|limiter| {
-            let is_other = limiter.per_second != per_second;
-            if is_other {
+        let Some(shared) = &self.0 else { return };
+        shared.limiter.send_if_modified(|limiter| {
+            let has_changed = limiter.per_second != per_second;
+            if has_changed {
                 *limiter = Arc::new(Limiter::new(per_second).without_burst());
             }
-            is_other
+            has_changed
         });
     }
 
     /// How many calls may start in this time; `None` if there is no limit.
     pub(super) fn calls_within(&self, time: Duration) -> Option<usize> {
-        let limited = self.0.as_ref()?;
-        let calls = limited.limiter.borrow().per_second * time.as_secs_f64();
+        let shared = self.0.as_ref()?;
+        let calls = shared.limiter.borrow().per_second * time.as_secs_f64();
         Some(calls.ceil() as usize)
     }
 
     /// Waits until one call may start. The call counts against the rate even if it is then not made.
     pub(super) async fn acquire(&self) {
-        let Some(limited) = &self.0 else { return };
-        let _first = limited.head_of_line.lock().await;
-        let mut limiters = limited.limiter.subscribe();
+        let Some(shared) = &self.0 else { return };
+        let _first = shared.head_of_line.lock().await;
+        let mut limiters = shared.limiter.subscribe();
         loop {
             let limiter = limiters.borrow_and_update().clone();
             let Err(not_until) = limiter.governor.check() else { return };
@@ -123,18 +125,18 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn no_second_has_more_calls_than_the_rate_and_a_tenth() {
         let limit = RateLimit::new(Some(20));
-        let began = Instant::now();
+        let started_at = Instant::now();
         let mut starts = Vec::new();
         for _ in 0..60 {
             limit.acquire().await;
-            starts.push(began.elapsed());
+            starts.push(started_at.elapsed());
         }
         let within =
             |from: Duration| starts.iter().filter(|&&t| t >= from && t < from + Duration::from_secs(1)).count();
         for &start in &starts {
             assert!(within(start) <= 22, "{} from {start:?}", within(start));
         }
-        assert!(began.elapsed() < Duration::from_secs(3), "slower than the rate: {:?}", began.elapsed());
+        assert!(started_at.elapsed() < Duration::from_secs(3), "slower than the rate: {:?}", started_at.elapsed());
     }
 
     #[tokio::test(start_paused = true)]
@@ -149,13 +151,13 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn without_a_limit_no_call_waits() {
         for limit in [RateLimit::new(None), RateLimit::new(Some(0))] {
-            let began = Instant::now();
+            let started_at = Instant::now();
             for _ in 0..1000 {
                 limit.acquire().await;
             }
             limit.set_rate(0.5);
             limit.acquire().await;
-            assert_eq!(began.elapsed(), Duration::ZERO);
+            assert_eq!(started_at.elapsed(), Duration::ZERO);
             assert_eq!(limit.calls_within(Duration::from_secs(1)), None);
         }
     }
@@ -164,11 +166,11 @@ mod tests {
     async fn rates_below_one_per_second_are_enforced() {
         let limit = RateLimit::new(Some(1));
         limit.set_rate(0.25);
-        let began = Instant::now();
+        let started_at = Instant::now();
         for _ in 0..5 {
             limit.acquire().await;
         }
-        assert_eq!(began.elapsed().as_millis() / 100, 200);
+        assert_eq!(started_at.elapsed().as_millis() / 100, 200);
         assert_eq!(limit.calls_within(Duration::from_secs(2)), Some(1));
     }
 

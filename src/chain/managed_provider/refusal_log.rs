@@ -13,7 +13,7 @@ use crate::{
     message::{Email, Message, header_section},
 };
 
-const LINES: Quota = Quota::per_hour(NonZeroU32::MIN);
+const LOG_QUOTA: Quota = Quota::per_hour(NonZeroU32::MIN);
 
 /// How many codes are tracked. A provider that uses a different code for each message must not fill the log and the
 /// memory.
@@ -21,14 +21,14 @@ const MAX_CODES: usize = 50;
 
 /// How many words of the provider's answer are logged, and how long each may be.
 const MAX_WORDS: usize = 40;
-const LONGEST_WORD: usize = 40;
+const MAX_WORD_BYTES: usize = 40;
 
 /// The codes of one provider that were logged lately.
 pub(super) struct RefusalLog(DefaultKeyedRateLimiter<String>);
 
 impl RefusalLog {
     pub(super) fn new() -> Self {
-        Self(RateLimiter::keyed(LINES))
+        Self(RateLimiter::keyed(LOG_QUOTA))
     }
 
     /// Logs a refusal, unless its code was logged lately.
@@ -42,7 +42,7 @@ impl RefusalLog {
         tracing::warn!(
             provider = provider.as_str(),
             code = verdict.code,
-            said = without_content(&verdict.detail, &message.email),
+            said = mask_content(&verdict.detail, &message.email),
             message_id = %message.id,
             "provider refused a message"
         );
@@ -67,41 +67,54 @@ fn refuses_message(verdict: &Verdict) -> bool {
     is_about_message && verdict.code.starts_with(|c: char| c.is_ascii_digit())
 }
 
-/// Removes the email's content from the provider's answer. It masks addresses, every word of a single-line value such
-/// as the subject, any three words in a row from a body, and any word from a body that is not all lowercase letters.
+/// Masks the email's content in the provider's answer:
+///
+/// - addresses, and every word of a single-line value such as the subject;
+/// - any three words in a row from a body;
+/// - any word from a body that is not all lowercase letters.
+///
 /// The headers of a MIME original count as a body.
-fn without_content(said: &str, email: &Email) -> String {
+fn mask_content(answer: &str, email: &Email) -> String {
     let headers =
         email.original().map(|original| String::from_utf8_lossy(header_section::of(&original.mime)).into_owned());
     let preview = email.original().map(|_| eml::preview(email));
     let email = preview.as_ref().unwrap_or(email);
-    let said: Vec<&str> = words(said).take(MAX_WORDS).collect();
-    let mut content: HashSet<&str> = lines(email).flat_map(words).collect();
-    let mut in_a_row = HashSet::new();
-    let (asked, asked_in_a_row) = (said.iter().copied().collect::<HashSet<_>>(), rows(&said).collect::<HashSet<_>>());
+
+    let answer: Vec<&str> = words(answer).take(MAX_WORDS).collect();
+    let answer_words: HashSet<&str> = answer.iter().copied().collect();
+    let answer_trigrams: HashSet<_> = trigrams(&answer).collect();
+
+    let mut private_words: HashSet<&str> = single_line_values(email).flat_map(words).collect();
+    let mut private_trigrams = HashSet::new();
     for body in [&email.text, &email.html, &headers].into_iter().flatten() {
-        let mut row = [""; 3];
+        let mut trigram = [""; 3];
         for word in words(body) {
-            row = [row[1], row[2], word];
-            if asked.contains(word) && !word.bytes().all(|byte| byte.is_ascii_lowercase()) {
-                content.insert(word);
+            trigram = [trigram[1], trigram[2], word];
+            if answer_words.contains(word) && !word.bytes().all(|byte| byte.is_ascii_lowercase()) {
+                private_words.insert(word);
             }
-            if asked_in_a_row.contains(&row) {
-                in_a_row.insert(row);
+            if answer_trigrams.contains(&trigram) {
+                private_trigrams.insert(trigram);
             }
         }
     }
-    let is_hidden = |word: &str| word.contains('@') || word.len() > LONGEST_WORD || content.contains(word);
-    let mut kept: Vec<&str> = said.iter().map(|&word| if is_hidden(word) { "…" } else { word }).collect();
-    for (at, row) in rows(&said).enumerate().filter(|(_, row)| in_a_row.contains(row)) {
-        kept[at..at + row.len()].fill("…");
+
+    let mut masked = answer.clone();
+    for word in &mut masked {
+        if word.contains('@') || word.len() > MAX_WORD_BYTES || private_words.contains(*word) {
+            *word = "…";
+        }
     }
-    kept.dedup_by(|next, before| *next == "…" && *before == "…");
-    kept.join(" ")
+    for (index, trigram) in trigrams(&answer).enumerate() {
+        if private_trigrams.contains(&trigram) {
+            masked[index..index + trigram.len()].fill("…");
+        }
+    }
+    masked.dedup_by(|next, previous| *next == "…" && *previous == "…");
+    masked.join(" ")
 }
 
-/// The single-line values of an email.
-fn lines(email: &Email) -> impl Iterator<Item = &str> {
+fn single_line_values(email: &Email) -> impl Iterator<Item = &str> {
     let mailboxes = email.recipients().map(|(_, mailbox)| mailbox).chain(&email.reply_to).chain([&email.from]);
     let mailboxes = mailboxes.flat_map(|mailbox| [Some(mailbox.address.as_str()), mailbox.name.as_deref()]).flatten();
     let headers = email.headers.iter().map(|header| header.value.as_str());
@@ -111,12 +124,16 @@ fn lines(email: &Email) -> impl Iterator<Item = &str> {
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {
-    let is_of_word = |c: char| c.is_alphanumeric() || "@._-+%".contains(c);
-    text.split(move |c| !is_of_word(c)).map(|word| word.trim_matches(['.', '-', '_'])).filter(|word| !word.is_empty())
+    text.split(is_word_separator).map(|word| word.trim_matches(['.', '-', '_'])).filter(|word| !word.is_empty())
 }
 
-fn rows<'a>(words: &[&'a str]) -> impl Iterator<Item = [&'a str; 3]> {
-    words.windows(3).map(|row| [row[0], row[1], row[2]])
+fn is_word_separator(c: char) -> bool {
+    !c.is_alphanumeric() && !"@._-+%".contains(c)
+}
+
+/// Each run of three consecutive words.
+fn trigrams<'a>(words: &[&'a str]) -> impl Iterator<Item = [&'a str; 3]> {
+    words.windows(3).map(|window| [window[0], window[1], window[2]])
 }
 
 #[cfg(test)]
@@ -128,7 +145,7 @@ mod tests {
     fn content_of_the_email_is_hidden() {
         let mut email = test_support::message(1).email;
         email.text = Some("Dear Ada, your loan was refused. The code is 4711.".into());
-        for (said, expected) in [
+        for (answer, expected) in [
             ("Property 'stream' is not allowed: use \"channel\"", "Property stream is not allowed use channel"),
             ("'reader0@example.net' is on no list", "… is on no list"),
             ("the subject \"Your order\" has a word too many", "the subject … has a word too many"),
@@ -136,16 +153,16 @@ mod tests {
             ("line 3: 4711 is no name", "line 3 … is no name"),
             ("your message was refused", "your message was refused"),
         ] {
-            assert_eq!(without_content(said, &email), expected);
+            assert_eq!(mask_content(answer, &email), expected);
         }
-        assert_eq!(words(&without_content(&"no ".repeat(500), &email)).count(), MAX_WORDS);
+        assert_eq!(words(&mask_content(&"no ".repeat(500), &email)).count(), MAX_WORDS);
     }
 
     #[test]
     fn content_of_an_original_is_hidden() {
         let mime = b"Received: by Host-7\r\nContent-Transfer-Encoding: base64\r\n\r\nVGhlIGNvZGUgaXMgNDcxMS4=\r\n";
         let email = test_support::mime_message(mime).email;
-        assert_eq!(without_content("bad hop Host-7 or number 4711 here", &email), "bad hop … or number … here");
+        assert_eq!(mask_content("bad hop Host-7 or number 4711 here", &email), "bad hop … or number … here");
     }
 
     #[test]

@@ -4,7 +4,7 @@
 //! cooldown.
 
 /// Slow start is over when this many concurrent calls are allowed.
-const ENOUGH: u32 = 32;
+const FINAL_CONCURRENCY: u32 = 32;
 
 #[derive(Debug)]
 pub(super) struct SlowStart {
@@ -26,8 +26,8 @@ impl SlowStart {
         self.allowed.saturating_sub(self.in_flight)
     }
 
-    pub(super) fn is_over(&self) -> bool {
-        self.allowed >= ENOUGH
+    pub(super) fn is_complete(&self) -> bool {
+        self.allowed >= FINAL_CONCURRENCY
     }
 
     /// Returns the ID for [`SlowStart::finish_call`].
@@ -38,9 +38,12 @@ impl SlowStart {
 
     /// After a success twice as many calls are allowed.
     pub(super) fn finish_call(&mut self, id: u64, succeeded: bool) {
-        if id == self.id {
-            self.in_flight = self.in_flight.saturating_sub(1);
-            self.allowed = if succeeded { self.allowed.saturating_mul(2) } else { self.allowed };
+        if id != self.id {
+            return;
+        }
+        self.in_flight = self.in_flight.saturating_sub(1);
+        if succeeded {
+            self.allowed = self.allowed.saturating_mul(2);
         }
     }
 }

@@ -12,27 +12,27 @@ use crate::{
 };
 
 /// How many different emails refused in a row show that our account is misconfigured.
-const ENOUGH: usize = 3;
+const MISCONFIGURED_THRESHOLD: usize = 3;
 
-/// How many messages are remembered of each kind.
-const REMEMBERED: usize = 1000;
+/// The maximum length of each list in [`UnclearRefusals`].
+const MAX_REMEMBERED: usize = 1000;
 
 /// The messages that a provider refused without a clear reason.
 #[derive(Debug, Default)]
 pub(super) struct UnclearRefusals {
     /// Refused since the provider last accepted a message.
     undecided: VecDeque<MessageId>,
-    /// The different emails among them that count against our account.
-    in_a_row: VecDeque<Refused>,
+    /// The distinct emails among them that count against our account.
+    streak: VecDeque<RefusedEmail>,
     /// Messages that the provider refused before it accepted others, so the cause lies in these messages.
-    alone: VecDeque<MessageId>,
+    message_specific: VecDeque<MessageId>,
 }
 
 #[derive(Debug)]
-struct Refused {
+struct RefusedEmail {
     fingerprint: u64,
     /// Whether it was refused again since our account was last found misconfigured.
-    again: bool,
+    was_refused_again: bool,
 }
 
 impl UnclearRefusals {
@@ -41,24 +41,26 @@ impl UnclearRefusals {
     /// message only.
     pub(super) fn classify(&mut self, message: &Message, outcome: Outcome) -> Outcome {
         if outcome.verdicts.iter().any(|(_, verdict)| verdict.class == OutcomeClass::Accepted) {
-            self.in_a_row.clear();
-            self.alone.append(&mut self.undecided);
-            let surplus = self.alone.len().saturating_sub(REMEMBERED);
-            self.alone.drain(..surplus);
+            self.streak.clear();
+            self.message_specific.append(&mut self.undecided);
+            let surplus = self.message_specific.len().saturating_sub(MAX_REMEMBERED);
+            self.message_specific.drain(..surplus);
         }
         if outcome.signal != ProviderSignal::Refusing {
             return outcome;
         }
-        if self.alone.contains(&message.id) {
-            return about_message(outcome);
+
+        if self.message_specific.contains(&message.id) {
+            return scope_to_message(outcome);
         }
         if !self.undecided.contains(&message.id) {
             self.undecided.push_back(message.id);
         }
-        if self.undecided.len() > REMEMBERED {
+        if self.undecided.len() > MAX_REMEMBERED {
             self.undecided.pop_front();
         }
-        // The provider says that it would send to other recipients.
+
+        // A sandbox account would send to other recipients, so its refusal does not count against the account.
         let is_about_recipient = outcome.cause == Some(HealthCause::ACCOUNT_IN_SANDBOX);
         if !is_about_recipient && self.is_about_account(fingerprint(&message.email, &outcome)) {
             return Outcome { signal: ProviderSignal::Misconfigured, ..outcome };
@@ -69,35 +71,38 @@ impl UnclearRefusals {
     /// Forgets the current streak of refusals, because an operator has re-enabled the provider.
     pub(super) fn reset(&mut self) {
         self.undecided.clear();
-        self.in_a_row.clear();
+        self.streak.clear();
     }
 
     /// Adds a refused email. Returns whether the refusals in a row are about our account.
     fn is_about_account(&mut self, fingerprint: u64) -> bool {
-        match self.in_a_row.iter_mut().find(|refused| refused.fingerprint == fingerprint) {
-            // The messages that were refused first are the first to be tried after a cooldown. They must not trigger
-            // the next cooldown before other messages have had their turn.
-            Some(refused) if !refused.again => {
-                refused.again = true;
+        match self.streak.iter_mut().find(|refused| refused.fingerprint == fingerprint) {
+            // After a cooldown, the emails that caused it are tried first. Their first retry does not count, so that
+            // other emails are tried before the next cooldown.
+            Some(refused) if !refused.was_refused_again => {
+                refused.was_refused_again = true;
                 return false;
             }
             Some(_) => {}
-            None => self.in_a_row.push_back(Refused { fingerprint, again: false }),
+            None => self.streak.push_back(RefusedEmail { fingerprint, was_refused_again: false }),
         }
-        if self.in_a_row.len() < ENOUGH {
+
+        if self.streak.len() < MISCONFIGURED_THRESHOLD {
             return false;
         }
-        if self.in_a_row.len() > REMEMBERED {
-            self.in_a_row.pop_front();
+        if self.streak.len() > MAX_REMEMBERED {
+            self.streak.pop_front();
         }
-        self.in_a_row.iter_mut().for_each(|refused| refused.again = false);
+        for refused in &mut self.streak {
+            refused.was_refused_again = false;
+        }
         true
     }
 }
 
-/// A hash that is equal for emails that are probably refused for the same reason of their own. It covers the recipients
-/// that the refusal names, or else the sender, recipients and subject. It leaves out the body, because copies often
-/// differ by a timestamp there.
+/// A hash that is equal for emails that a provider would probably refuse for the same reason. It covers the recipients
+/// that the refusal names, or else the sender, recipients and subject. It leaves out the body, because otherwise equal
+/// emails often differ by a timestamp there.
 ///
 /// Refusals that name different recipients count as different emails, since a relay that refuses everything names each
 /// of them.
@@ -106,20 +111,22 @@ fn fingerprint(email: &Email, outcome: &Outcome) -> u64 {
     recipients.sort_unstable();
     let refusal = outcome.verdicts.iter().find(|(_, verdict)| verdict.class == OutcomeClass::Misconfigured);
     let refusal = refusal.map(|(_, verdict)| verdict.detail.to_lowercase()).unwrap_or_default();
-    let named: Vec<&String> = recipients.iter().filter(|recipient| refusal.contains(recipient.as_str())).collect();
+    let named_recipients: Vec<&String> =
+        recipients.iter().filter(|recipient| refusal.contains(recipient.as_str())).collect();
     let mut hasher = DefaultHasher::new();
-    if named.is_empty() {
+    if named_recipients.is_empty() {
         (email.from.address.key(), &recipients, &email.subject).hash(&mut hasher);
     } else {
-        named.hash(&mut hasher);
+        named_recipients.hash(&mut hasher);
     }
     hasher.finish()
 }
 
-fn about_message(mut outcome: Outcome) -> Outcome {
-    for (_, verdict) in outcome.verdicts.iter_mut().filter(|(_, verdict)| verdict.class == OutcomeClass::Misconfigured)
-    {
-        verdict.scope = OutcomeScope::MessageAtProvider;
+fn scope_to_message(mut outcome: Outcome) -> Outcome {
+    for (_, verdict) in &mut outcome.verdicts {
+        if verdict.class == OutcomeClass::Misconfigured {
+            verdict.scope = OutcomeScope::MessageAtProvider;
+        }
     }
     outcome
 }
@@ -148,7 +155,7 @@ mod tests {
     }
 
     /// An email with a subject of its own.
-    fn another() -> Offer {
+    fn distinct_offer() -> Offer {
         let mut message = message(1);
         message.email.subject = message.id.to_string();
         offer_of(message)
@@ -180,14 +187,14 @@ mod tests {
                 message.email.text = Some(message.id.to_string());
                 assert_eq!(summary(&test.send(offer_of(message)).await), FAILED_OVER);
             }
-            assert_eq!(summary(&test.send(another()).await), expected, "{recipients:?} {subjects:?} {refusal}");
+            assert_eq!(summary(&test.send(distinct_offer()).await), expected, "{recipients:?} {subjects:?} {refusal}");
         }
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_message_refused_alone_uses_up_its_rounds_and_the_provider_stays_in_service() {
         let test = TestChain::of(["a", "b"]);
-        let bad = another();
+        let bad = distinct_offer();
         for (index, counts) in [false, true, true, true, true].into_iter().enumerate() {
             test.mock("a").will([refused()]);
             test.mock("b").will([refused()]);
@@ -198,7 +205,7 @@ mod tests {
                 "{index}"
             );
             assert_eq!(round.block_reason, None);
-            assert_eq!(summary(&test.send(another()).await), "a:ACCEPTED");
+            assert_eq!(summary(&test.send(distinct_offer()).await), "a:ACCEPTED");
         }
     }
 
@@ -206,23 +213,23 @@ mod tests {
     async fn several_messages_refused_in_a_row_show_that_the_account_is_misconfigured() {
         let test = TestChain::of(["a", "b"]);
         test.mock("a").will(vec![refused(); 5]);
-        let same = another();
-        for offer in [same.clone(), same.clone(), same, another(), another()] {
+        let same = distinct_offer();
+        for offer in [same.clone(), same.clone(), same, distinct_offer(), distinct_offer()] {
             assert_eq!(summary(&test.send(offer).await), FAILED_OVER);
         }
-        assert_eq!(summary(&test.send(another()).await), LEFT_OUT);
+        assert_eq!(summary(&test.send(distinct_offer()).await), LEFT_OUT);
 
         advance(Duration::from_secs(300)).await;
         test.mock("a").will([refused()]);
-        assert_eq!(summary(&test.send(another()).await), FAILED_OVER, "another message is refused too");
-        assert_eq!(summary(&test.send(another()).await), LEFT_OUT);
+        assert_eq!(summary(&test.send(distinct_offer()).await), FAILED_OVER, "another message is refused too");
+        assert_eq!(summary(&test.send(distinct_offer()).await), LEFT_OUT);
     }
 
     #[tokio::test(start_paused = true)]
     async fn messages_that_caused_a_cooldown_cause_the_next_one_only_if_no_other_is_accepted() {
         for others_wait in [true, false] {
             let test = TestChain::of(["a", "b"]);
-            let bad = [another(), another(), another()];
+            let bad = [distinct_offer(), distinct_offer(), distinct_offer()];
             for _ in 0..2 {
                 test.mock("a").will(vec![refused(); 3]);
                 for bad in &bad {
@@ -231,12 +238,12 @@ mod tests {
                 advance(Duration::from_secs(300)).await;
             }
             if others_wait {
-                assert_eq!(summary(&test.send(another()).await), "a:ACCEPTED");
+                assert_eq!(summary(&test.send(distinct_offer()).await), "a:ACCEPTED");
             }
             test.mock("a").will([refused()]);
             assert_eq!(summary(&test.send(bad[0].clone()).await), FAILED_OVER);
             let expected = if others_wait { "a:ACCEPTED" } else { LEFT_OUT };
-            assert_eq!(summary(&test.send(another()).await), expected);
+            assert_eq!(summary(&test.send(distinct_offer()).await), expected);
         }
     }
 }

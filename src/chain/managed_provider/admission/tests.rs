@@ -68,15 +68,15 @@ async fn a_cooldown_lasts_as_long_as_the_provider_asked_or_as_configured() {
     let throttled = |retry_after| answer(OutcomeClass::Throttled, ProviderSignal::Cooldown { retry_after });
     let quota = |retry_after| answer(OutcomeClass::QuotaUsedUp, ProviderSignal::Cooldown { retry_after });
     let failing = |retry_after| answer(OutcomeClass::Unavailable, ProviderSignal::Failing { retry_after });
-    let named = Some(Duration::from_secs(33));
+    let retry_after = Some(Duration::from_secs(33));
     let table = [
         (throttled(None), 7, "resting after throttling"),
-        (throttled(named), 33, "resting after throttling"),
+        (throttled(retry_after), 33, "resting after throttling"),
         (throttled(Some(Duration::ZERO)), 7, "resting after throttling"),
         (quota(None), 300, "quota used up"),
-        (quota(named), 33, "quota used up"),
+        (quota(retry_after), 33, "quota used up"),
         (quota(Some(Duration::MAX)), 24 * 60 * 60, "quota used up"),
-        (failing(named), 33, "in cooldown (Retry-After)"),
+        (failing(retry_after), 33, "in cooldown (Retry-After)"),
         (failing(Some(Duration::MAX)), 24 * 60 * 60, "in cooldown (Retry-After)"),
         (answer(OutcomeClass::Misconfigured, ProviderSignal::Misconfigured), 300, "misconfigured"),
     ];
@@ -95,7 +95,7 @@ async fn a_cooldown_lasts_as_long_as_the_provider_asked_or_as_configured() {
 
 #[tokio::test(start_paused = true)]
 async fn the_longer_of_open_circuit_and_cooldown_is_waited_for_and_named() {
-    let named = |seconds| {
+    let fails_with_retry_after = |seconds| {
         let health = ProviderSignal::Failing { retry_after: Some(Duration::from_secs(seconds)) };
         MockAnswer::Answer(OutcomeClass::Unavailable, health, Duration::from_secs(1))
     };
@@ -103,7 +103,7 @@ async fn the_longer_of_open_circuit_and_cooldown_is_waited_for_and_named() {
     // for a wait of its own.
     for (seconds, reason) in [(5, "circuit is open"), (9, "circuit is open"), (40, "in cooldown (Retry-After)")] {
         let test = test_chain(|_| ());
-        test.mock("a").will([named(seconds)]);
+        test.mock("a").will([fails_with_retry_after(seconds)]);
         let mut late = Box::pin(test.send(offer(1)));
         assert!(poll!(&mut late).is_pending());
         test.open_circuit("a").await;
@@ -237,9 +237,13 @@ async fn a_provider_that_takes_two_connections_gets_two_messages_and_the_next_th
     test.mock("a").will([takes(5), takes(5), at_connection_limit()]);
     for refused in [1, 0] {
         let rounds = send_concurrently(&test, 5).await;
-        let by = |words: &str| rounds.iter().filter(|round| summary(round) == words).count();
-        let failed_over = (by("a:THROTTLED b:ACCEPTED"), by("b:ACCEPTED a(concurrency limit)"));
-        assert_eq!((by("a:ACCEPTED"), failed_over), (2, (refused, 3 - refused)), "a limit of ours would be waited for");
+        let count = |expected: &str| rounds.iter().filter(|round| summary(round) == expected).count();
+        let failed_over = (count("a:THROTTLED b:ACCEPTED"), count("b:ACCEPTED a(concurrency limit)"));
+        assert_eq!(
+            (count("a:ACCEPTED"), failed_over),
+            (2, (refused, 3 - refused)),
+            "a limit of ours would be waited for"
+        );
         test.mock("a").will(vec![takes(5); 2]);
     }
     assert_eq!((test.circuit("a"), test.waiting_for()), (CircuitState::Closed, None));
@@ -249,10 +253,10 @@ async fn a_provider_that_takes_two_connections_gets_two_messages_and_the_next_th
 async fn a_message_without_an_alternative_waits_for_a_free_connection() {
     let test = TestChain::of(["a"]);
     test.mock("a").will([takes(5), at_connection_limit()]);
-    let began = Instant::now();
+    let started_at = Instant::now();
     let rounds = send_concurrently(&test, 2).await;
     assert_eq!([summary(&rounds[0]), summary(&rounds[1])], ["a:ACCEPTED", "a:THROTTLED a:ACCEPTED"]);
-    assert_eq!(began.elapsed(), Duration::from_secs(5));
+    assert_eq!(started_at.elapsed(), Duration::from_secs(5));
 }
 
 #[tokio::test(start_paused = true)]
@@ -292,19 +296,19 @@ async fn several_deferred_messages_in_a_row_open_the_circuit() {
 async fn a_full_provider_is_waited_for_and_not_failed_over() {
     let test = test_chain(|a| a.concurrency = 2);
     test.mock("a").will(vec![takes(5); 6]);
-    let began = Instant::now();
+    let started_at = Instant::now();
     let rounds = send_concurrently(&test, 6).await;
     assert!(rounds.iter().all(|round| summary(round) == "a:ACCEPTED"));
-    assert_eq!(began.elapsed(), Duration::from_secs(15), "two at a time");
+    assert_eq!(started_at.elapsed(), Duration::from_secs(15), "two at a time");
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_rate_that_is_used_up_is_waited_for_and_not_failed_over() {
     let test = test_chain(|a| a.rate_per_second = Some(2));
-    let began = Instant::now();
+    let started_at = Instant::now();
     let rounds = send_concurrently(&test, 7).await;
     assert!(rounds.iter().all(|round| summary(round) == "a:ACCEPTED"));
-    let elapsed = began.elapsed();
+    let elapsed = started_at.elapsed();
     assert!(elapsed >= Duration::from_secs(3) && elapsed < Duration::from_millis(3_100), "{elapsed:?}");
 }
 
@@ -312,16 +316,16 @@ async fn a_rate_that_is_used_up_is_waited_for_and_not_failed_over() {
 async fn with_when_busy_next_messages_are_failed_over_at_a_limit() {
     let test = test_chain(|a| (a.concurrency, a.when_busy) = (2, WhenBusy::Next));
     test.mock("a").will(vec![takes(5); 2]);
-    let began = Instant::now();
+    let started_at = Instant::now();
     let rounds = send_concurrently(&test, 6).await;
-    let by = |words: &str| rounds.iter().filter(|round| summary(round) == words).count();
-    assert_eq!((by("a:ACCEPTED"), by("b:ACCEPTED a(concurrency limit)")), (2, 4));
-    assert_eq!(began.elapsed(), Duration::from_secs(5));
+    let count = |expected: &str| rounds.iter().filter(|round| summary(round) == expected).count();
+    assert_eq!((count("a:ACCEPTED"), count("b:ACCEPTED a(concurrency limit)")), (2, 4));
+    assert_eq!(started_at.elapsed(), Duration::from_secs(5));
 
     let test = test_chain(|a| (a.rate_per_second, a.when_busy) = (Some(1), WhenBusy::Next));
     let rounds = send_concurrently(&test, 3).await;
-    let by = |words: &str| rounds.iter().filter(|round| summary(round) == words).count();
-    assert_eq!((by("a:ACCEPTED"), by("b:ACCEPTED a(rate limit)")), (1, 2));
+    let count = |expected: &str| rounds.iter().filter(|round| summary(round) == expected).count();
+    assert_eq!((count("a:ACCEPTED"), count("b:ACCEPTED a(rate limit)")), (1, 2));
 }
 
 #[tokio::test(start_paused = true)]
@@ -330,10 +334,10 @@ async fn if_all_providers_are_busy_the_first_with_a_free_slot_is_asked() {
     let test = TestChain::with_settings([(MockProvider::new("a"), busy()), (MockProvider::new("b"), busy())]);
     test.mock("a").will([takes(50)]);
     test.mock("b").will([takes(5)]);
-    let began = Instant::now();
+    let started_at = Instant::now();
     let rounds = send_concurrently(&test, 3).await;
     assert_eq!(summary(&rounds[2]), "b:ACCEPTED a(concurrency limit) b(concurrency limit)");
-    assert_eq!(began.elapsed(), Duration::from_secs(50), "only the first takes so long");
+    assert_eq!(started_at.elapsed(), Duration::from_secs(50), "only the first takes so long");
 
     // The provider with a free slot does not take the message: the other is waited for until the deadline.
     test.mock("a").will([takes(50)]);
@@ -386,18 +390,18 @@ async fn each_process_gets_its_share_of_the_account_limits() {
     let test = test_chain(|a| (a.concurrency, a.rate_per_second) = (4, Some(10)));
     test.providers.set_shares(&shares(0, 1));
     test.mock("a").will(vec![takes(5); 4]);
-    let began = Instant::now();
+    let started_at = Instant::now();
     send_concurrently(&test, 4).await;
-    assert!(began.elapsed() >= Duration::from_secs(10), "two at a time: {:?}", began.elapsed());
+    assert!(started_at.elapsed() >= Duration::from_secs(10), "two at a time: {:?}", started_at.elapsed());
 
-    let began = Instant::now();
+    let started_at = Instant::now();
     send_concurrently(&test, 20).await;
-    assert!(began.elapsed() >= Duration::from_millis(3_500), "five a second: {:?}", began.elapsed());
+    assert!(started_at.elapsed() >= Duration::from_millis(3_500), "five a second: {:?}", started_at.elapsed());
 
     test.providers.set_shares(&BTreeMap::new());
-    let began = Instant::now();
+    let started_at = Instant::now();
     send_concurrently(&test, 20).await;
-    assert!(began.elapsed() < Duration::from_millis(2_200), "all of it: {:?}", began.elapsed());
+    assert!(started_at.elapsed() < Duration::from_millis(2_200), "all of it: {:?}", started_at.elapsed());
 }
 
 #[tokio::test(start_paused = true)]
@@ -466,7 +470,7 @@ async fn calls_just_fast_enough_keep_the_circuit_closed() {
     assert_eq!(test.circuit("a"), CircuitState::Closed);
 }
 
-async fn send_of(test: &TestChain, priority: Priority) -> Round {
+async fn send_with_priority(test: &TestChain, priority: Priority) -> Round {
     let mut message = message(1);
     message.priority = priority;
     test.send(offer_of(message)).await
@@ -489,7 +493,7 @@ async fn claimed_messages_of_the_lowest_priority_become_probes() {
         let claimed = priorities.map(|priority| (priority, test.chain.reserve(&ProviderName::new("a"), priority)));
         let sends = claimed.into_iter().map(async |(priority, reservation)| {
             drop(reservation);
-            send_of(&test, priority).await
+            send_with_priority(&test, priority).await
         });
         let taken: String =
             join_all(sends).await.iter().map(|round| round.attempts[0].provider.as_ref().unwrap().as_str()).collect();
@@ -501,12 +505,12 @@ async fn claimed_messages_of_the_lowest_priority_become_probes() {
 async fn a_provider_that_is_not_being_probed_takes_every_priority() {
     let test = test_chain(|_| ());
     let _bulk: Vec<_> = (0..5).map(|_| test.chain.reserve(&ProviderName::new("a"), Priority::Bulk)).collect();
-    assert_eq!(summary(&send_of(&test, Priority::High).await), "a:ACCEPTED");
+    assert_eq!(summary(&send_with_priority(&test, Priority::High).await), "a:ACCEPTED");
     // Nor does slow start leave calls to lower priorities.
     test.mock("a").will([answer(OutcomeClass::Throttled, ProviderSignal::Cooldown { retry_after: None })]);
-    send_of(&test, Priority::High).await;
+    send_with_priority(&test, Priority::High).await;
     advance(Duration::from_secs(8)).await;
-    assert_eq!(summary(&send_of(&test, Priority::High).await), "a:ACCEPTED");
+    assert_eq!(summary(&send_with_priority(&test, Priority::High).await), "a:ACCEPTED");
 }
 
 #[tokio::test(start_paused = true)]

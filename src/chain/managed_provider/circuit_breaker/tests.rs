@@ -21,7 +21,7 @@ impl BreakerTest {
         test
     }
 
-    fn pass(&mut self, seconds: u64) {
+    fn advance(&mut self, seconds: u64) {
         self.now += Duration::from_secs(seconds);
     }
 
@@ -30,7 +30,7 @@ impl BreakerTest {
         self.breaker.finish_call(call, result, self.now);
     }
 
-    /// One call for each letter: `S` succeeds, `F` fails, `N` says nothing.
+    /// One call for each letter: `S` succeeds, `F` fails, `N` is neutral.
     fn calls(&mut self, calls: &str) {
         for call in calls.chars() {
             self.call(match call {
@@ -66,7 +66,7 @@ fn it_opens_at_the_failure_ratio_after_the_minimum_number_of_calls() {
         ("FFFF", CircuitState::Open, "all failed"),
         ("SSFF", CircuitState::Open, "half failed"),
         ("SSSF", CircuitState::Closed, "a quarter failed"),
-        ("FFNN", CircuitState::Closed, "calls that say nothing are no calls"),
+        ("FFNN", CircuitState::Closed, "neutral calls do not count"),
         ("SSSSSSFFFFF", CircuitState::Closed, "5 of 11"),
         ("SSSSSSFFFFFF", CircuitState::Open, "6 of 12"),
         ("FFSS", CircuitState::Closed, "a success does not open it"),
@@ -86,7 +86,7 @@ fn it_opens_after_consecutive_failures_despite_earlier_successes() {
         ("FF", CircuitState::Closed, "too few"),
         ("FFF", CircuitState::Open, "one after another"),
         ("FFSFF", CircuitState::Closed, "a success between them"),
-        ("FFNF", CircuitState::Open, "a call that says nothing is none between them"),
+        ("FFNF", CircuitState::Open, "a neutral call does not end the streak"),
     ];
     for (calls, expected, why) in table {
         let mut test = BreakerTest::new(config::Breaker { consecutive_failures: 3, ..breaker_settings() });
@@ -135,10 +135,10 @@ fn a_late_failure_counts_once_while_other_calls_succeed() {
 fn failures_that_have_left_the_window_do_not_count() {
     let mut test = BreakerTest::new(breaker_settings());
     test.calls("FFF");
-    test.pass(31);
+    test.advance(31);
     test.call(FAILURE);
     assert_eq!(test.circuit(), CircuitState::Closed);
-    test.pass(15);
+    test.advance(15);
     test.calls("FFF");
     assert_eq!(test.circuit(), CircuitState::Open);
 }
@@ -147,21 +147,21 @@ fn failures_that_have_left_the_window_do_not_count() {
 fn it_becomes_half_open_without_a_call() {
     let mut test = BreakerTest::open();
     assert_eq!(test.open_for(), 10);
-    test.pass(9);
+    test.advance(9);
     assert_eq!(test.circuit(), CircuitState::Open);
     assert!(test.breaker.start_call(test.now).is_err());
-    test.pass(1);
+    test.advance(1);
     assert_eq!(test.circuit(), CircuitState::HalfOpen);
     assert_eq!(test.breaker.check(test.now), Ok(()));
 }
 
 #[test]
 fn a_wait_that_the_provider_asked_for_replaces_the_backoff() {
-    for named in [3, 90] {
+    for retry_after_secs in [3, 90] {
         let mut test = BreakerTest::new(breaker_settings());
         test.calls("FFF");
-        test.call(CallResult::Failure { retry_after: Some(Duration::from_secs(named)) });
-        assert_eq!(test.open_for(), named);
+        test.call(CallResult::Failure { retry_after: Some(Duration::from_secs(retry_after_secs)) });
+        assert_eq!(test.open_for(), retry_after_secs);
     }
 }
 
@@ -170,10 +170,10 @@ fn it_stays_open_twice_as_long_after_each_failed_probe_and_starts_again_once_clo
     let mut test = BreakerTest::open();
     for expected in [10, 20, 40, 60, 60] {
         assert_eq!(test.open_for(), expected);
-        test.pass(expected);
+        test.advance(expected);
         test.call(FAILURE);
     }
-    test.pass(60);
+    test.advance(60);
     test.call(CallResult::Success);
     test.call(CallResult::Success);
     assert_eq!(test.circuit(), CircuitState::Closed);
@@ -182,9 +182,9 @@ fn it_stays_open_twice_as_long_after_each_failed_probe_and_starts_again_once_clo
 }
 
 #[test]
-fn half_open_it_admits_as_many_calls_as_needed_to_close_it() {
+fn a_half_open_circuit_admits_as_many_calls_as_needed_to_close_it() {
     let mut test = BreakerTest::open();
-    test.pass(10);
+    test.advance(10);
     let first = test.breaker.start_call(test.now).unwrap();
     let second = test.breaker.start_call(test.now).unwrap();
     assert_eq!(test.breaker.start_call(test.now), Err(Unavailable::being_probed(test.now)));
@@ -204,7 +204,7 @@ fn half_open_it_admits_as_many_calls_as_needed_to_close_it() {
 #[test]
 fn a_neutral_probe_allows_another_one() {
     let mut test = BreakerTest::open();
-    test.pass(10);
+    test.advance(10);
     for _ in 0..10 {
         test.call(CallResult::Neutral);
         assert_eq!(test.circuit(), CircuitState::HalfOpen);
@@ -215,7 +215,7 @@ fn a_neutral_probe_allows_another_one() {
 #[test]
 fn one_failed_probe_reopens_it_and_later_results_are_ignored() {
     let mut test = BreakerTest::open();
-    test.pass(10);
+    test.advance(10);
     let first = test.breaker.start_call(test.now).unwrap();
     let second = test.breaker.start_call(test.now).unwrap();
     test.breaker.finish_call(first, FAILURE, test.now);
@@ -235,7 +235,7 @@ fn the_result_of_a_call_from_an_earlier_state_is_ignored() {
     test.breaker.finish_call(old[1], CallResult::Failure { retry_after: Some(Duration::from_secs(500)) }, test.now);
     assert_eq!(test.open_for(), 10, "a late failure does not keep it open");
 
-    test.pass(10);
+    test.advance(10);
     let probe = test.breaker.start_call(test.now).unwrap();
     test.breaker.finish_call(old[2], FAILURE, test.now);
     assert_eq!(test.circuit(), CircuitState::HalfOpen, "a late failure is no failed probe");
@@ -268,7 +268,7 @@ fn no_setting_makes_it_stay_open_for_ever_or_panic() {
     assert_eq!(test.circuit(), CircuitState::Closed);
 }
 
-fn opened(test: &BreakerTest, seconds: u64) -> Option<OpenCircuit<Instant>> {
+fn open_elsewhere(test: &BreakerTest, seconds: u64) -> Option<OpenCircuit<Instant>> {
     Some(OpenCircuit { until: test.now + Duration::from_secs(seconds), reopened: 2 })
 }
 
@@ -277,13 +277,13 @@ fn it_opens_when_another_process_reports_failures_unless_its_own_calls_succeed()
     for calls in ["", "FFF", "S"] {
         let mut test = BreakerTest::new(breaker_settings());
         test.calls(calls);
-        let remote = opened(&test, 40);
+        let remote = open_elsewhere(&test, 40);
         test.breaker.merge(remote, test.now);
         let expected = if calls == "S" { CircuitState::Closed } else { CircuitState::Open };
         assert_eq!(test.circuit(), expected, "{calls}");
         if expected == CircuitState::Open {
             assert_eq!((test.open_for(), test.breaker.snapshot()), (40, remote));
-            test.pass(40);
+            test.advance(40);
             test.call(FAILURE);
             assert_eq!(test.open_for(), 60, "it goes on where the other was");
         }
@@ -293,7 +293,7 @@ fn it_opens_when_another_process_reports_failures_unless_its_own_calls_succeed()
 #[test]
 fn a_circuit_opened_by_others_is_probed_before_it_closes() {
     let mut test = BreakerTest::new(breaker_settings());
-    test.pass(100);
+    test.advance(100);
     let remote = OpenCircuit { until: test.now - Duration::from_secs(5), reopened: 0 };
     test.breaker.merge(Some(remote), test.now);
     assert_eq!((test.circuit(), test.breaker.probes_left()), (CircuitState::HalfOpen, Some(2)));
@@ -311,15 +311,15 @@ fn a_circuit_closed_by_others_becomes_half_open_immediately() {
 #[test]
 fn the_longer_open_time_applies_and_successful_probes_continue() {
     let mut test = BreakerTest::open();
-    let (shorter, longer) = (opened(&test, 5), opened(&test, 50));
+    let (shorter, longer) = (open_elsewhere(&test, 5), open_elsewhere(&test, 50));
     test.breaker.merge(shorter, test.now);
     assert_eq!(test.open_for(), 10);
     test.breaker.merge(longer, test.now);
     assert_eq!(test.open_for(), 50);
 
-    test.pass(50);
+    test.advance(50);
     test.call(CallResult::Success);
-    test.breaker.merge(opened(&test, 50), test.now);
+    test.breaker.merge(open_elsewhere(&test, 50), test.now);
     test.call(CallResult::Success);
     assert_eq!((test.circuit(), test.breaker.snapshot()), (CircuitState::Closed, None));
 }
@@ -332,14 +332,14 @@ fn a_provider_is_down_until_a_call_succeeds() {
     test.call(FAILURE);
     for _ in 0..3 {
         assert!(test.breaker.is_down());
-        test.pass(60);
+        test.advance(60);
         test.call(FAILURE);
     }
-    test.pass(60);
+    test.advance(60);
     test.call(CallResult::Success);
     test.call(FAILURE);
     assert!(!test.breaker.is_down(), "another message was taken");
-    test.pass(60);
+    test.advance(60);
     test.call(FAILURE);
     assert!(test.breaker.is_down());
 }

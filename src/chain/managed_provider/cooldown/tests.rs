@@ -18,7 +18,7 @@ impl CooldownTest {
         Self { cooldowns: Cooldowns::new(ACCOUNT_COOLDOWN, now), now }
     }
 
-    fn pass(&mut self, seconds: u64) {
+    fn advance(&mut self, seconds: u64) {
         self.now += Duration::from_secs(seconds);
     }
 
@@ -53,7 +53,7 @@ fn a_misconfigured_provider_is_probed_by_one_call_at_a_time() {
     test.call("a.example", CallReport::AccountMisconfigured);
     assert_eq!(test.wait("b.example"), Some((UnavailableReason::Misconfigured, 300)));
 
-    test.pass(300);
+    test.advance(300);
     assert_eq!(test.cooldowns.probe_capacity(), Some(1));
     let probe = test.begin("a.example");
     assert_eq!(test.wait("b.example"), Some((UnavailableReason::Misconfigured, 1)));
@@ -61,7 +61,7 @@ fn a_misconfigured_provider_is_probed_by_one_call_at_a_time() {
 
     test.end(probe, "a.example", CallReport::AccountMisconfigured);
     assert_eq!(test.wait("b.example"), Some((UnavailableReason::Misconfigured, 300)));
-    test.pass(300);
+    test.advance(300);
     test.call("a.example", CallReport::Works);
     assert_eq!(test.wait("b.example"), None);
     assert_eq!(test.cooldowns.probe_capacity(), None);
@@ -71,7 +71,7 @@ fn a_misconfigured_provider_is_probed_by_one_call_at_a_time() {
 fn a_neutral_probe_allows_the_next_one() {
     let mut test = CooldownTest::new();
     test.call("a.example", CallReport::AccountMisconfigured);
-    test.pass(300);
+    test.advance(300);
     for _ in 0..3 {
         test.call("a.example", CallReport::Nothing);
         assert_eq!(test.wait("a.example"), None);
@@ -87,7 +87,7 @@ fn an_earlier_call_neither_ends_nor_starts_a_misconfiguration() {
     test.end(first, "a.example", CallReport::Works);
     assert_eq!(test.wait("a.example"), Some((UnavailableReason::Misconfigured, 300)));
 
-    test.pass(300);
+    test.advance(300);
     test.call("a.example", CallReport::Works);
     test.end(second, "a.example", CallReport::AccountMisconfigured);
     assert_eq!(test.wait("a.example"), None);
@@ -102,21 +102,22 @@ fn each_domain_is_unavailable_and_probed_separately() {
     assert_eq!(test.cooldowns.admits(None, test.now), Ok(()));
     assert_eq!(test.cooldowns.unavailable(test.now), None);
 
-    test.pass(300);
+    test.advance(300);
     let [a, b] = [test.begin("a.example"), test.begin("b.example")];
-    let out = |domain: &str, seconds| Some((UnavailableReason::MisconfiguredForSenderDomain(domain.into()), seconds));
-    assert_eq!(test.wait("a.example"), out("a.example", 1));
+    let misconfigured =
+        |domain: &str, seconds| Some((UnavailableReason::MisconfiguredForSenderDomain(domain.into()), seconds));
+    assert_eq!(test.wait("a.example"), misconfigured("a.example", 1));
     test.end(a, "a.example", CallReport::Works);
     test.end(b, "b.example", CallReport::DomainMisconfigured);
     assert_eq!(test.wait("a.example"), None);
-    assert_eq!(test.wait("b.example"), out("b.example", 300));
+    assert_eq!(test.wait("b.example"), misconfigured("b.example", 300));
 }
 
 #[test]
 fn a_misconfigured_domain_shows_that_the_account_works() {
     let mut test = CooldownTest::new();
     test.call("a.example", CallReport::AccountMisconfigured);
-    test.pass(300);
+    test.advance(300);
     test.call("a.example", CallReport::DomainMisconfigured);
     assert_eq!(test.wait("b.example"), None);
     assert!(test.wait("a.example").is_some());
@@ -129,7 +130,7 @@ fn a_cooldown_is_never_shortened_and_the_longest_wait_is_named() {
     test.end(first, "a.example", cooldown(UnavailableReason::QuotaUsedUp, 100));
     test.end(second, "a.example", cooldown(UnavailableReason::Throttled, 10));
     assert_eq!(test.wait("a.example"), Some((UnavailableReason::QuotaUsedUp, 100)));
-    test.pass(100);
+    test.advance(100);
     assert_eq!(test.wait("a.example"), None);
 }
 
@@ -138,7 +139,7 @@ fn slow_start_admits_one_call_and_more_with_each_success() {
     let mut test = CooldownTest::new();
     let [first, late] = [test.begin("a.example"), test.begin("a.example")];
     test.end(first, "a.example", cooldown(UnavailableReason::Throttled, 10));
-    test.pass(10);
+    test.advance(10);
     for capacity in [1, 2, 4, 8, 16] {
         assert_eq!(test.cooldowns.slow_start_capacity(), Some(capacity));
         let calls: Vec<CooldownCall> = (0..capacity).map(|_| test.begin("a.example")).collect();
@@ -159,13 +160,13 @@ fn slow_start_admits_one_call_and_more_with_each_success() {
 fn slow_start_begins_again_after_another_cooldown() {
     let mut test = CooldownTest::new();
     test.call("a.example", cooldown(UnavailableReason::Throttled, 10));
-    test.pass(10);
+    test.advance(10);
     test.call("a.example", CallReport::Works);
     let [one, other] = [test.begin("a.example"), test.begin("a.example")];
     test.end(one, "a.example", cooldown(UnavailableReason::Throttled, 10));
     test.end(other, "a.example", CallReport::Works);
     assert_eq!(test.wait("a.example"), Some((UnavailableReason::Throttled, 10)));
-    test.pass(10);
+    test.advance(10);
     assert_eq!(test.cooldowns.slow_start_capacity(), Some(1));
 }
 
@@ -176,7 +177,7 @@ fn a_cooldown_has_jitter_here_and_is_shared_without_it() {
     test.call("a.example", CallReport::Cooldown { reason: UnavailableReason::Throttled, duration, jitter });
     assert_eq!(test.wait("a.example"), Some((UnavailableReason::Throttled, 22)));
     assert_eq!(
-        test.cooldowns.known().cooldown.map(|cooldown| cooldown.until - test.now),
+        test.cooldowns.snapshot().cooldown.map(|cooldown| cooldown.until - test.now),
         Some(Duration::from_secs(20))
     );
 }
@@ -196,18 +197,18 @@ fn findings_of_others_apply_and_are_not_shared_again() {
     assert_eq!(test.wait("a.example"), Some((UnavailableReason::QuotaUsedUp, 60)), "the provider's own word");
 
     // But it may work with our settings.
-    test.pass(60);
+    test.advance(60);
     let probe = test.begin("a.example");
     assert_eq!(test.wait("c.example"), Some((UnavailableReason::Misconfigured, 1)));
     test.end(probe, "a.example", CallReport::Works);
-    let of_domain = test.begin("b.example");
+    let domain_probe = test.begin("b.example");
     assert!(matches!(test.wait("b.example"), Some((UnavailableReason::MisconfiguredForSenderDomain(_), 1))));
-    test.end(of_domain, "b.example", CallReport::Works);
+    test.end(domain_probe, "b.example", CallReport::Works);
     assert_eq!(test.wait("b.example"), None);
 }
 
 /// Another process has just found that the account and a domain are misconfigured.
-fn found_out_at(now: Instant) -> ProviderHealth<Instant> {
+fn misconfigured_at(now: Instant) -> ProviderHealth<Instant> {
     let until = now + ACCOUNT_COOLDOWN;
     ProviderHealth {
         misconfigured_until: Some(until),
@@ -219,18 +220,18 @@ fn found_out_at(now: Instant) -> ProviderHealth<Instant> {
 #[test]
 fn a_misconfiguration_found_by_others_applies_here() {
     let mut test = CooldownTest::new();
-    test.pass(10);
-    let found = found_out_at(test.now);
-    test.pass(1);
+    test.advance(10);
+    let found = misconfigured_at(test.now);
+    test.advance(1);
     test.merge(found);
     assert_eq!(test.wait("a.example"), Some((UnavailableReason::Misconfigured, 299)));
     assert_eq!(test.cooldowns.unavailable(test.now).map(|wait| wait.until - test.now), Some(Duration::from_secs(299)));
 
     // Others have checked the account again without a message.
-    test.pass(60);
-    test.merge(found_out_at(test.now));
+    test.advance(60);
+    test.merge(misconfigured_at(test.now));
     assert_eq!(test.wait("a.example"), Some((UnavailableReason::Misconfigured, 300)));
-    test.pass(300);
+    test.advance(300);
     test.call("a.example", CallReport::Works);
     assert_eq!(test.wait("a.example"), None);
 }
@@ -238,10 +239,10 @@ fn a_misconfiguration_found_by_others_applies_here() {
 #[test]
 fn credentials_that_work_here_are_probed_whatever_others_found() {
     let mut test = CooldownTest::new();
-    test.pass(10);
+    test.advance(10);
     test.call("a.example", CallReport::Works);
-    test.pass(299);
-    test.merge(found_out_at(test.now));
+    test.advance(299);
+    test.merge(misconfigured_at(test.now));
     assert_eq!((test.wait("a.example"), test.cooldowns.probe_capacity()), (None, Some(1)));
     test.call("a.example", CallReport::AccountMisconfigured);
     assert_eq!(test.wait("a.example"), Some((UnavailableReason::Misconfigured, 300)));
@@ -275,7 +276,7 @@ fn unused_domains_are_forgotten() {
     let mut test = CooldownTest::new();
     for n in 0..1000 {
         test.call(&format!("{n}.example"), CallReport::DomainMisconfigured);
-        test.pass(60);
+        test.advance(60);
     }
     assert!(test.cooldowns.domains.len() <= 11, "{}", test.cooldowns.domains.len());
 }

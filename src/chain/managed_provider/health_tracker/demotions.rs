@@ -24,12 +24,9 @@ pub(super) struct TrialPacing {
 impl HealthTracker {
     /// The demotion that applies to any of the open recipients. If several apply, the one that covers all emails wins.
     pub(in crate::chain) fn demotion_for(&self, email: &Email, open: &[RecipientIndex]) -> Option<Demotion> {
-        let applies = |demotion: &&Demotion| {
-            let mut recipients = open.iter().filter_map(|index| email.recipient(*index));
-            recipients.any(|recipient| demotion.scope.covers(email.from.address.domain(), recipient.address.domain()))
-        };
         let state = self.shared.state.lock();
-        state.demotions.iter().filter(applies).min_by_key(|demotion| !demotion.scope.is_all()).cloned()
+        let applicable = state.demotions.iter().filter(|demotion| covers_any(demotion, email, open));
+        applicable.min_by_key(|demotion| !demotion.scope.is_all()).cloned()
     }
 
     pub(in crate::chain) fn is_demoted_for_all(&self) -> bool {
@@ -44,7 +41,7 @@ impl HealthTracker {
         pacing.emails
     }
 
-    /// Returns whether the caller may claim the trial now. If so, no other caller may for a moment.
+    /// Returns whether the caller may claim the trial. If so, no other caller may for [`CLAIM_INTERVAL`].
     pub(in crate::chain) fn reserve_trial_claim(&self, scope: &DemotionScope) -> bool {
         let now = Instant::now();
         let mut state = self.shared.state.lock();
@@ -62,4 +59,10 @@ impl HealthTracker {
             pacing.emails = 0;
         }
     }
+}
+
+fn covers_any(demotion: &Demotion, email: &Email, open: &[RecipientIndex]) -> bool {
+    let sender_domain = email.from.address.domain();
+    let mut recipients = open.iter().filter_map(|index| email.recipient(*index));
+    recipients.any(|recipient| demotion.scope.covers(sender_domain, recipient.address.domain()))
 }

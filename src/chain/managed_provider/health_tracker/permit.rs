@@ -18,8 +18,8 @@ use crate::{
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::chain::managed_provider::health_tracker";
 
-/// The right to make one call. Its result is reported once. If it is dropped without an outcome (the call was
-/// canceled), it says nothing about the provider.
+/// The right to make one call. Its result is reported once. Dropping it without an outcome, because the call was
+/// canceled, does not affect the provider's health.
 pub(in crate::chain::managed_provider) struct HealthPermit {
     pub(super) health: HealthTracker,
     pub(super) domain: String,
@@ -48,8 +48,8 @@ impl HealthPermit {
     pub(in crate::chain::managed_provider) fn finish(mut self, message: MessageId, outcome: &Outcome) -> bool {
         let TrackerInner { settings, context, .. } = &*self.health.shared;
         let report = CallReport::of(outcome, settings, context.random);
-        let enough = settings.breaker.consecutive_failures;
-        let defers_all = self.health.shared.state.lock().deferrals.record(message, outcome.signal, enough);
+        let threshold = settings.breaker.consecutive_failures;
+        let defers_all = self.health.shared.state.lock().deferrals.record(message, outcome.signal, threshold);
         let result = if defers_all { CallResult::Outage } else { CallResult::of(outcome.signal) };
         self.report(result, Some(report), outcome.health_cause());
         defers_all
@@ -60,22 +60,29 @@ impl HealthPermit {
     fn report(&mut self, result: CallResult, report: Option<CallReport>, cause: Option<HealthCause>) {
         let now = Instant::now();
         let Self { health, domain, breaker, cooldowns } = self;
-        let domain_failed = health.shared.change(now, |state| {
+        let logs_domain = health.shared.change(now, |state| {
             if let Some(call) = breaker.take() {
                 state.report_to_breaker(call, result, cause.as_ref(), now);
             }
             let Some(report) = report else { return false };
             let Some(call) = cooldowns.take() else { return false };
-            let (revision, reason) = (state.cooldowns.revision(), report.reason(domain));
-            let mut domain_failed = state.cooldowns.finish_call(call, domain, report, now);
-            if let Some(reason) = reason.filter(|_| state.cooldowns.revision() != revision) {
-                let is_of_domain = matches!(reason, UnavailableReason::MisconfiguredForSenderDomain(_));
-                domain_failed |= is_of_domain && cause.is_some() && state.causes.get(&reason) != cause.as_ref();
+
+            let revision_before = state.cooldowns.revision();
+            let reason = report.reason(domain);
+            let mut logs_domain = state.cooldowns.finish_call(call, domain, report, now);
+            if state.cooldowns.revision() != revision_before
+                && let Some(reason) = reason
+            {
+                // A misconfigured domain is logged when it is first found, and again when its cause changes.
+                let is_about_domain = matches!(reason, UnavailableReason::MisconfiguredForSenderDomain(_));
+                let has_other_cause = cause.is_some() && state.causes.get(&reason) != cause.as_ref();
+                logs_domain |= is_about_domain && has_other_cause;
                 state.set_cause(reason, cause.clone());
             }
-            domain_failed
+            logs_domain
         });
-        if domain_failed {
+
+        if logs_domain {
             let provider = health.shared.provider.as_str();
             let cause = cause.as_ref().map(HealthCause::as_str);
             tracing::error!(

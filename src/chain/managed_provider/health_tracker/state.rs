@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// When to ask again for a provider that an operator turned off.
-const MODE_RETRY: Duration = Duration::from_secs(30);
+const MODE_RECHECK_DELAY: Duration = Duration::from_secs(30);
 
 /// For the log line about failover, an outage is over when the provider succeeds this long after the last message that
 /// was sent without it.
@@ -40,12 +40,12 @@ pub(super) struct TrackerState {
     pub(super) is_unconfirmed: bool,
     pub(super) logged: LoggedHealth,
     /// When a message was last sent through another provider in the current outage.
-    pub(super) failed_over: Option<Instant>,
+    pub(super) last_failover_at: Option<Instant>,
     /// The changes to share with other processes.
     pub(super) unshared: HealthChange<Instant>,
-    /// The health, and the state of breaker and cooldowns, when changes were last collected.
+    /// The health and the change token at the time when changes were last collected.
     collected: ProviderHealth<Instant>,
-    collected_at: (Generation, u64),
+    collected_token: (Generation, u64),
     /// The last merged version.
     pub(super) version: i64,
     /// A reload has removed or replaced the provider, so changes are neither published nor logged.
@@ -57,7 +57,7 @@ impl TrackerState {
         let breaker = CircuitBreaker::new(settings.breaker.clone(), now);
         let cooldowns = Cooldowns::new(settings.account_rest, now);
         Self {
-            collected_at: (breaker.generation(), cooldowns.revision()),
+            collected_token: (breaker.generation(), cooldowns.revision()),
             breaker,
             cooldowns,
             deferrals: Deferrals::default(),
@@ -68,7 +68,7 @@ impl TrackerState {
             causes: BTreeMap::new(),
             is_unconfirmed: false,
             logged: LoggedHealth::HEALTHY,
-            failed_over: None,
+            last_failover_at: None,
             unshared: HealthChange::default(),
             collected: ProviderHealth::default(),
             version: 0,
@@ -79,21 +79,35 @@ impl TrackerState {
     /// Merges health that was found elsewhere, without marking it as a change to share.
     pub(super) fn adopt(&mut self, remote: ProviderHealth<Instant>, random: f64, now: Instant) {
         let cooldown =
-            remote.cooldown.as_ref().map_or(Duration::ZERO, |last| last.until.saturating_duration_since(now));
+            remote.cooldown.as_ref().map_or(Duration::ZERO, |cooldown| cooldown.until.saturating_duration_since(now));
         // Keep our causes only for the reasons that the remote health does not report.
         self.causes.retain(|reason, _| !remote.is_unavailable_for(reason));
         self.causes.extend(remote.causes.clone());
         self.breaker.merge(remote.circuit, now);
         self.cooldowns.merge(remote, jitter(cooldown, random), now);
         self.collected = self.health();
-        self.collected_at = self.changed_at();
+        self.collected_token = self.change_token();
+    }
+
+    /// Whether a misconfigured account is still unconfirmed once the remote health is merged.
+    pub(super) fn is_unconfirmed_after(&self, remote: &ProviderHealth<Instant>) -> bool {
+        let is_first_merge = self.version == 0;
+        if is_first_merge {
+            return remote.misconfigured_until.is_some() && !self.cooldowns.is_misconfigured();
+        }
+
+        let local_cause = self.causes.get(&UnavailableReason::Misconfigured);
+        let remote_cause = remote.causes.get(&UnavailableReason::Misconfigured);
+        let has_same_cause = remote_cause.is_none() || remote_cause == local_cause;
+        self.is_unconfirmed && self.cooldowns.is_misconfigured() && has_same_cause
     }
 
     pub(super) fn admits(&self, call: CallContext<'_>, now: Instant) -> Result<(), Unavailable> {
-        let by_operator = self.mode.unavailable_reason();
-        if let Some(reason) = by_operator.filter(|_| !(self.mode == ProviderMode::Drain && call.is_retry)) {
-            return Err(Unavailable::ask_again_at(now + MODE_RETRY, reason));
+        let is_retry_while_draining = self.mode == ProviderMode::Drain && call.is_retry;
+        if !is_retry_while_draining && let Some(reason) = self.mode.unavailable_reason() {
+            return Err(Unavailable::ask_again_at(now + MODE_RECHECK_DELAY, reason));
         }
+
         let circuit = self.breaker.check(now);
         match (circuit, self.cooldowns.admits(call.domain, now)) {
             (Err(circuit), Err(cooldown)) if circuit.until >= cooldown.until => Err(circuit),
@@ -108,7 +122,7 @@ impl TrackerState {
     }
 
     pub(super) fn health(&self) -> ProviderHealth<Instant> {
-        let mut health = ProviderHealth { circuit: self.breaker.snapshot(), ..self.cooldowns.known() };
+        let mut health = ProviderHealth { circuit: self.breaker.snapshot(), ..self.cooldowns.snapshot() };
         let causes = self.causes.iter().filter(|(reason, _)| health.is_unavailable_for(reason));
         health.causes = causes.map(|(reason, cause)| (reason.clone(), cause.clone())).collect();
         health
@@ -117,23 +131,23 @@ impl TrackerState {
     pub(super) fn set_cause(&mut self, reason: UnavailableReason, cause: Option<HealthCause>) {
         self.is_unconfirmed &= reason != UnavailableReason::Misconfigured;
         match cause {
-            Some(cause) => _ = self.causes.insert(reason, cause),
-            None => _ = self.causes.remove(&reason),
-        }
+            Some(cause) => self.causes.insert(reason, cause),
+            None => self.causes.remove(&reason),
+        };
     }
 
     /// A token that changes whenever there is something to share, so that the whole health need not be compared after
     /// each call.
-    fn changed_at(&self) -> (Generation, u64) {
+    fn change_token(&self) -> (Generation, u64) {
         (self.breaker.generation(), self.cooldowns.revision())
     }
 
     /// Collects the changes to share. Returns whether there are any.
     pub(super) fn collect_changes(&mut self) -> bool {
-        if self.collected_at == self.changed_at() {
+        if self.collected_token == self.change_token() {
             return false;
         }
-        self.collected_at = self.changed_at();
+        self.collected_token = self.change_token();
         let health = self.health();
         let changes = HealthChange::changes_since(&self.collected, &health);
         self.causes.clone_from(&health.causes);
@@ -152,7 +166,7 @@ impl TrackerState {
     ) {
         let generation = self.breaker.generation();
         // An outage in which no circuit opened ends once the provider has been healthy for a while.
-        self.failed_over.take_if(|last| result == CallResult::Success && *last + OUTAGE_ENDS_AFTER <= now);
+        self.last_failover_at.take_if(|last| result == CallResult::Success && *last + OUTAGE_ENDS_AFTER <= now);
         self.breaker.finish_call(call, result, now);
         if self.breaker.generation() != generation {
             self.set_cause(UnavailableReason::CircuitOpen, cause.cloned());
@@ -160,36 +174,41 @@ impl TrackerState {
     }
 
     pub(super) fn to_log(&self, now: Instant) -> LoggedHealth {
-        let open = self.breaker.check(now).err().filter(|unavailable| unavailable.has_known_end);
-        let cause = |reason, applies: bool| applies.then(|| self.causes.get(&reason).cloned()).flatten();
+        let open_circuit = self.breaker.check(now).err().filter(|unavailable| unavailable.has_known_end);
+        let reasons = self.cooldowns.unavailable(now).into_iter().chain(open_circuit);
         let is_misconfigured = self.cooldowns.is_misconfigured();
+        let is_closed = self.breaker.snapshot().is_none();
         LoggedHealth {
-            account_cause: cause(UnavailableReason::Misconfigured, is_misconfigured),
+            account_cause: if is_misconfigured { self.cause(&UnavailableReason::Misconfigured) } else { None },
             is_unconfirmed: self.is_unconfirmed && is_misconfigured,
-            circuit_cause: cause(UnavailableReason::CircuitOpen, self.breaker.snapshot().is_some()),
+            circuit_cause: if is_closed { None } else { self.cause(&UnavailableReason::CircuitOpen) },
             circuit: self.breaker.circuit_state(now),
-            unavailable: self.cooldowns.unavailable(now).into_iter().chain(open).max_by_key(|reason| reason.until),
+            unavailable: reasons.max_by_key(|reason| reason.until),
             is_misconfigured,
             mode: self.mode,
         }
     }
+
+    fn cause(&self, reason: &UnavailableReason) -> Option<HealthCause> {
+        self.causes.get(reason).cloned()
+    }
 }
 
-/// The different messages deferred since the provider was last healthy. One message may be deferred for its content;
-/// several in a row show that the provider is unhealthy, though it answers.
+/// The distinct messages deferred since the provider was last healthy. One message may be deferred for its content;
+/// several in a row show that the provider is unhealthy, although it answers.
 #[derive(Debug, Default)]
 pub(super) struct Deferrals(Vec<MessageId>);
 
 impl Deferrals {
-    /// Records how a call ended. Returns whether this message was deferred and at least `enough` different messages
+    /// Records how a call ended. Returns whether this message was deferred and at least `threshold` distinct messages
     /// have been deferred in a row.
-    pub(super) fn record(&mut self, message: MessageId, signal: ProviderSignal, enough: u32) -> bool {
-        let enough = usize::try_from(enough).unwrap_or(usize::MAX);
+    pub(super) fn record(&mut self, message: MessageId, signal: ProviderSignal, threshold: u32) -> bool {
+        let threshold = usize::try_from(threshold).unwrap_or(usize::MAX);
         match signal {
             ProviderSignal::Healthy => self.0.clear(),
-            ProviderSignal::Deferring if self.0.len() < enough && !self.0.contains(&message) => self.0.push(message),
+            ProviderSignal::Deferring if self.0.len() < threshold && !self.0.contains(&message) => self.0.push(message),
             _ => {}
         }
-        signal == ProviderSignal::Deferring && self.0.len() >= enough
+        signal == ProviderSignal::Deferring && self.0.len() >= threshold
     }
 }

@@ -124,8 +124,8 @@ fn log_of_this_thread() -> (Log, tracing::subscriber::DefaultGuard) {
     (log, tracing::subscriber::set_default(tracing_subscriber::registry().with(layer)))
 }
 
-fn count(lines: &[String], words: &str) -> usize {
-    lines.iter().filter(|line| line.contains(words)).count()
+fn count(lines: &[String], text: &str) -> usize {
+    lines.iter().filter(|line| line.contains(text)).count()
 }
 
 #[tokio::test(start_paused = true)]
