@@ -46,9 +46,12 @@ impl Acceptor {
     ///
     /// After an error, retry the call later. The content of a request never causes an error.
     pub async fn accept(&self, requests: Vec<SqlRequest>) -> Result<(), intake::Error> {
-        let (mut chunk, mut bytes) = (Vec::new(), 0);
+        let mut chunk = Vec::new();
+        let mut bytes = 0;
         for SqlRequest { id, json } in requests {
-            if id.as_uuid().as_u128() >> 80 >= LATEST_ID_MS {
+            // A UUID of version 7 begins with 48 bits of milliseconds.
+            let id_ms = id.as_uuid().as_u128() >> 80;
+            if id_ms >= LATEST_ID_MS {
                 tracing::error!(source = self.source, message_id = %id, "request skipped: its id is out of range");
                 let reason = RefusalCode::INVALID.as_str();
                 telemetry::count_intake_refusal(&self.source, reason);

@@ -1,5 +1,5 @@
--- The checks that run in the caller's transaction. They refuse only what is wrong with any settings of Postrider, and
--- what is too large. An error names the field but not its value, since errors are logged.
+-- The checks that run in the caller's transaction. They refuse only requests that are too large, or that are invalid
+-- whatever Postrider's settings are. An error names the field but not its value, since errors are logged.
 --
 -- These functions run with the settings and the privileges of `send_email`. They keep few copies of bodies and
 -- attachments in variables, since that is memory of the caller's server. The script has no question mark, which some
@@ -12,14 +12,14 @@ begin
 end
 $$;
 
--- Checks the names and the types of an object's fields. `types` has the JSON types of each field, by its name in the
--- contract. Returns the object with those names instead of the ones in camel case, without null values, and without
--- the fields that can be large.
+-- Checks the names and types of an object's fields. `types` maps each field's name in the contract to its JSON types.
+-- Returns the object with camel-case names converted to those of the contract, without null values, and without the
+-- fields that can be large.
 create or replace function postrider_intake.read_object(object jsonb, path text, types jsonb) returns jsonb
 language plpgsql as $$
 declare
     fields jsonb;
-    given text;
+    json_key text;
     name text;
     type text;
 begin
@@ -27,23 +27,23 @@ begin
         perform postrider_intake.refuse(coalesce(path, 'request'), 'is not a JSON object');
     end if;
     fields := object - '{email,text,html,attachments,content}'::text[];
-    for given in select jsonb_object_keys(object) loop
-        name := given;
-        type := jsonb_typeof(object -> given);
+    for json_key in select jsonb_object_keys(object) loop
+        name := json_key;
+        type := jsonb_typeof(object -> json_key);
         if not jsonb_exists(types, name) and strpos(name, '_') = 0 then
-            name := lower(regexp_replace(given, '([A-Z])', '_\1', 'g') collate "C");
+            name := lower(regexp_replace(json_key, '([A-Z])', '_\1', 'g') collate "C");
         end if;
         if not jsonb_exists(types, name) then
-            perform postrider_intake.refuse(concat_ws('.', path, left(given, 64)), 'is an unknown field');
+            perform postrider_intake.refuse(concat_ws('.', path, left(json_key, 64)), 'is an unknown field');
         elsif type = 'null' then
-            fields := fields - given;
+            fields := fields - json_key;
         elsif strpos(types ->> name, type) = 0 then
             perform postrider_intake.refuse(
                 concat_ws('.', path, name), format('has the type %s; expected %s', type, types ->> name));
-        elsif name <> given and object -> name <> 'null' then
+        elsif name <> json_key and object -> name <> 'null' then
             perform postrider_intake.refuse(concat_ws('.', path, name), 'is given twice');
-        elsif name <> given then
-            fields := jsonb_set(fields - given, array[name], object -> given);
+        elsif name <> json_key then
+            fields := jsonb_set(fields - json_key, array[name], object -> json_key);
         end if;
     end loop;
     return fields;
@@ -57,7 +57,7 @@ begin
         perform postrider_intake.refuse(field, format('is longer than %s characters', max_characters));
     elsif line ~ '[\r\n]' then
         perform postrider_intake.refuse(field, 'has a line break');
-    -- In other encodings the second set of numbers stands for other characters.
+    -- The second pattern needs UTF-8: in other encodings, its code points are other characters.
     elsif line ~ '[\x01-\x1f\x7f]' or getdatabaseencoding() = 'UTF8' and line ~ E'[\\x80-\\x9f\\x2028\\x2029]' then
         perform postrider_intake.refuse(field, 'has a control character, such as a tab');
     end if;
@@ -93,13 +93,13 @@ $$;
 create or replace function postrider_intake.check_attachment(attachment jsonb, path text) returns bigint
 language plpgsql as $$
 declare
-    -- A regular expression takes four bytes for each character of its text.
+    -- The content is checked in parts, because matching a regular expression takes four bytes for each character.
     part_bytes constant integer := 262144;
     filename text := postrider_intake.read_object(attachment, path,
         '{"filename": "string", "content_type": "string", "content": "string", "content_id": "string"}') ->> 'filename';
     content bytea := convert_to(attachment ->> 'content', 'UTF8');
     ending bytea := substr(content, octet_length(content) - part_bytes);
-    -- Without the padding.
+    -- The size of the content without its base64 padding.
     size integer := octet_length(content) - octet_length(ending) + octet_length(rtrim(ending, E'= \r\n'::bytea));
     part text;
     digits bigint := 0;
@@ -147,25 +147,25 @@ declare
     path text;
     bytes bigint := 0;
 begin
-    for nth in 0 .. jsonb_array_length(list) - 1 loop
-        path := format('email.%s[%s]', name, nth);
+    for item_index in 0 .. jsonb_array_length(list) - 1 loop
+        path := format('email.%s[%s]', name, item_index);
         if name = 'attachments' then
-            bytes := bytes + postrider_intake.check_attachment(list -> nth, path);
+            bytes := bytes + postrider_intake.check_attachment(list -> item_index, path);
         elsif name = 'headers' then
-            perform postrider_intake.check_header(list -> nth, path);
+            perform postrider_intake.check_header(list -> item_index, path);
         elsif name <> 'tags' then
-            perform postrider_intake.check_mailbox(list -> nth, path);
-        elsif jsonb_typeof(list -> nth) <> 'string' then
+            perform postrider_intake.check_mailbox(list -> item_index, path);
+        elsif jsonb_typeof(list -> item_index) <> 'string' then
             perform postrider_intake.refuse(path, 'is not a string');
         else
-            perform postrider_intake.check_line(list ->> nth, path, 64);
+            perform postrider_intake.check_line(list ->> item_index, path, 64);
         end if;
     end loop;
     return bytes;
 end
 $$;
 
--- Checks all but the items of `attachments`. Returns the size of the bodies in bytes.
+-- Checks the email, except for the items of `attachments`. Returns the size of the bodies in bytes.
 create or replace function postrider_intake.check_email(email jsonb) returns bigint
 language plpgsql as $$
 declare
@@ -238,7 +238,7 @@ declare
     -- The default of Postrider's `policy.max_message_bytes`.
     max_bytes constant bigint :=
         coalesce(nullif(current_setting('postrider_intake.max_message_bytes', true), '')::bigint, 26214400);
-    -- With room for base64 and for the other fields.
+    -- The limit of the whole request leaves room for base64 and for the other fields.
     max_request_bytes constant bigint := max_bytes * 7 / 5 + 1048576;
     fields jsonb := postrider_intake.read_object(request, null, '{
         "idempotency_key": "string", "email": "object", "send_at": "string", "expire_at": "string",

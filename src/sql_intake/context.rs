@@ -47,7 +47,9 @@ impl ReaderContext {
         let retained_bytes = state.slot.as_ref().map_or(0, |slot| slot.retained_bytes);
         self.health.measure(&self.source.name, state.oldest_seconds, retained_bytes);
         let mut problems = state.warnings(&self.source.settings);
-        problems.extend((!state.takes_writes).then(|| connection.close_read_only()));
+        if !state.takes_writes {
+            problems.push(connection.close_read_only());
+        }
         Ok(problems)
     }
 }

@@ -55,15 +55,17 @@ impl SourceState {
             has_publication: row.try_get("has_publication")?,
             takes_writes: row.try_get("takes_writes")?,
             table_with_hidden_rows: row.try_get("table_with_hidden_rows")?,
-            oldest_seconds: amount(row, "oldest_seconds")?.unwrap_or(0),
+            oldest_seconds: non_negative(row, "oldest_seconds")?.unwrap_or(0),
             slot: slot_name.map(|name| Slot::from_row(name, row)).transpose()?,
         })
     }
 
     /// The key with which the function signs messages in the log.
     pub fn secret(&self) -> Result<SecretSlice<u8>, SourceFault> {
-        let is_empty = || Reason::NotInstalled.with("postrider_intake.installation is empty");
-        self.secret.clone().ok_or_else(|| self.hidden_rows().unwrap_or_else(is_empty))
+        if let Some(secret) = &self.secret {
+            return Ok(secret.clone());
+        }
+        Err(self.hidden_rows().unwrap_or_else(|| Reason::NotInstalled.with("postrider_intake.installation is empty")))
     }
 
     /// Returns the slot if it is usable and reading from it would skip no request.
@@ -113,12 +115,15 @@ impl SourceState {
     }
 
     fn missing_for_log(&self) -> Option<&'static str> {
-        match self {
+        if self.secret.is_none() {
             // The method `secret` reports a missing secret.
-            Self { secret: None, .. } => None,
-            Self { uses_log: false, .. } => Some("it is installed for the table reader"),
-            Self { has_publication: false, .. } => Some("the publication postrider_intake does not exist"),
-            _ => None,
+            None
+        } else if !self.uses_log {
+            Some("it is installed for the table reader")
+        } else if !self.has_publication {
+            Some("the publication postrider_intake does not exist")
+        } else {
+            None
         }
     }
 }
@@ -130,27 +135,31 @@ impl Slot {
             name,
             confirmed_lsn: row.try_get("confirmed_lsn")?,
             end_lsn: row.try_get("end_lsn")?,
-            retained_bytes: amount(row, "retained_bytes")?.unwrap_or(0),
+            retained_bytes: non_negative(row, "retained_bytes")?.unwrap_or(0),
             active_pid: row.try_get("active_pid")?,
             application_name: row.try_get("application_name")?,
-            safe_bytes: amount(row, "safe_wal_size")?,
+            safe_bytes: non_negative(row, "safe_wal_size")?,
             is_lost: row.try_get("is_lost")?,
         })
     }
 
     fn check_position(&self, stored: &IntakePosition) -> Result<(), SourceFault> {
-        let detail = if stored.slot != self.identity {
-            format!("the slot is {}, but {} was read before", self.identity, stored.slot)
-        } else if self.confirmed_lsn > stored.lsn {
-            format!("{} is {} bytes ahead of what was read", self.name, self.confirmed_lsn - stored.lsn)
-        } else {
-            return stored.failure.as_ref().map_or(Ok(()), |failure| Err(Reason::SlotStuck.with(failure)));
-        };
-        Err(Reason::SlotAdvanced.with(detail))
+        if stored.slot != self.identity {
+            let detail = format!("the slot is {}, but {} was read before", self.identity, stored.slot);
+            return Err(Reason::SlotAdvanced.with(detail));
+        }
+        if self.confirmed_lsn > stored.lsn {
+            let detail = format!("{} is {} bytes ahead of what was read", self.name, self.confirmed_lsn - stored.lsn);
+            return Err(Reason::SlotAdvanced.with(detail));
+        }
+        match &stored.failure {
+            Some(failure) => Err(Reason::SlotStuck.with(failure)),
+            None => Ok(()),
+        }
     }
 }
 
-/// Reads a number, of which negative values count as zero.
-fn amount(row: &PgRow, column: &str) -> sqlx::Result<Option<u64>> {
-    Ok(row.try_get::<Option<i64>, _>(column)?.map(|amount| u64::try_from(amount).unwrap_or(0)))
+/// Reads a number. A negative value counts as zero.
+fn non_negative(row: &PgRow, column: &str) -> sqlx::Result<Option<u64>> {
+    Ok(row.try_get::<Option<i64>, _>(column)?.map(|number| u64::try_from(number).unwrap_or(0)))
 }

@@ -18,8 +18,8 @@ create table if not exists postrider_intake.installation (
     secret bytea not null default uuid_send(gen_random_uuid()) || uuid_send(gen_random_uuid())
 );
 
--- Whether a message that this transaction writes to the log will be read. Where that is in doubt, the table is used: it
--- survives a failover and the loss of the slot.
+-- Whether a message that this transaction writes to the log will be read. If that is uncertain, the result is false
+-- and the table is used, because the table survives a failover and the loss of the slot.
 create or replace function postrider_intake.log_is_read() returns boolean
 language plpgsql set lock_timeout = '1ms'
 as $$
@@ -43,7 +43,7 @@ begin
             not between age(pg_snapshot_xmax(pg_current_snapshot())::xid) and age(slot.catalog_xmin);
     -- Postrider holds this lock while it keeps up with the log.
     if not found or pg_try_advisory_xact_lock_shared(hashtextextended('postrider_intake', reader_pid)) then
-        -- The handler releases the locks.
+        -- The exception handler releases the locks.
         raise undefined_object;
     end if;
     return true;
@@ -63,14 +63,14 @@ as $$
 declare
     called_at timestamptz := clock_timestamp();
     microseconds bigint := extract(epoch from called_at) * 1000000;
-    -- A UUID of version 7 (RFC 9562, 5.7). It has the fraction of the millisecond too, so IDs sort in the order of calls.
+    -- A UUID of version 7 (RFC 9562, 5.7). It includes the fraction of the millisecond, so IDs sort in call order.
     message_id uuid := lpad(to_hex(microseconds / 1000), 12, '0')
         || '7' || lpad(to_hex(microseconds % 1000 * 4096 / 1000), 3, '0') || substr(gen_random_uuid()::text, 19);
     request_text text;
     log_secret bytea;
     payload bytea;
 begin
-    -- It could write to the log, but would fail whenever the table is used.
+    -- A read-only transaction could write to the log, but would fail whenever the table is used.
     if current_setting('transaction_read_only')::boolean then
         raise read_only_sql_transaction using message = 'cannot send an email in a read-only transaction';
     end if;
@@ -81,7 +81,7 @@ begin
         perform convert_to(request_text, 'UTF8');
     end if;
 
-    -- The log reader skips larger messages, since any role can write them.
+    -- Requests above 16 MiB use the table. The log reader skips such messages, since any role can write them.
     select secret into log_secret from postrider_intake.installation where reader = 'log';
     if found and octet_length(request_text) < 16 * 1024 * 1024 then
         payload := uuid_send(message_id) || convert_to(request_text, 'UTF8');

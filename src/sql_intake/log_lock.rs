@@ -32,7 +32,7 @@ pub(super) struct LogLock {
 impl LogLock {
     /// Creates the lock, not yet held, for a slot that this process is reading.
     pub fn new(slot: &Slot) -> Self {
-        let progress = Progress { end_lsn: slot.end_lsn, read_lsn: slot.confirmed_lsn, at: Instant::now() };
+        let progress = Progress { end_lsn: slot.end_lsn, read_lsn: slot.confirmed_lsn, advanced_at: Instant::now() };
         Self { pid: slot.active_pid, slot: slot.name.clone(), is_held: false, progress, is_final: false }
     }
 
@@ -71,7 +71,8 @@ impl LogLock {
         }
         let rows = connection.transact(END_OF_LOG).await?;
         let row = rows.first().ok_or(sqlx::Error::RowNotFound)?;
-        (self.is_final, self.progress.end_lsn) = (row.try_get("is_final")?, row.try_get("end_lsn")?);
+        self.is_final = row.try_get("is_final")?;
+        self.progress.end_lsn = row.try_get("end_lsn")?;
         Ok(())
     }
 }
@@ -81,16 +82,17 @@ struct Progress {
     end_lsn: i64,
     read_lsn: i64,
     /// When the reader last advanced or was caught up.
-    at: Instant,
+    advanced_at: Instant,
 }
 
 impl Progress {
     /// Records the reader's position, and returns for how long it has not moved although there is more to read.
     fn stalled_for(&mut self, read_lsn: i64, now: Instant) -> Duration {
         if read_lsn > self.read_lsn || read_lsn >= self.end_lsn {
-            (self.read_lsn, self.at) = (read_lsn, now);
+            self.read_lsn = read_lsn;
+            self.advanced_at = now;
         }
-        now - self.at
+        now - self.advanced_at
     }
 }
 
@@ -101,7 +103,7 @@ mod tests {
     #[test]
     fn only_a_reader_that_is_behind_and_does_not_move_has_stalled() {
         let start = Instant::now();
-        let mut progress = Progress { end_lsn: 0, read_lsn: 0, at: start };
+        let mut progress = Progress { end_lsn: 0, read_lsn: 0, advanced_at: start };
         let checks = [(10, 5, 5, 0), (20, 5, 5, 0), (30, 9, 5, 10), (40, 9, 5, 20), (50, 9, 6, 0), (60, 9, 6, 10)];
         for (second, end_lsn, read_lsn, stalled) in checks {
             progress.end_lsn = end_lsn;

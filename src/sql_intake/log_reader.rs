@@ -36,8 +36,8 @@ const RETRY_DELAYS: u32 = 3;
 pub(super) async fn run(context: &ReaderContext) {
     let mut reader = LogReader { context, connection: context.source.connection(), failed_to_decode: false };
     while !context.stop.is_cancelled() {
-        let ended = reader.read_if_free().await;
-        context.report(Reporter::Log, ended.err().as_slice());
+        let result = reader.read_if_free().await;
+        context.report(Reporter::Log, result.err().as_slice());
         context.sleep(context.source.delay()).await;
     }
 }
@@ -55,31 +55,36 @@ impl LogReader<'_> {
         let state = SourceState::read(&mut self.connection).await?;
         let intact = state.intact_slot(&source.name, positions).await;
         // A server that takes no writes can still have requests in its log.
-        let is_unread = |slot: &&Slot| slot.active_pid.is_none() && slot.confirmed_lsn < slot.end_lsn;
-        if !state.takes_writes && !intact.as_ref().is_ok_and(is_unread) {
+        let has_unread_log =
+            intact.as_ref().is_ok_and(|slot| slot.active_pid.is_none() && slot.confirmed_lsn < slot.end_lsn);
+        if !state.takes_writes && !has_unread_log {
             return Err(self.connection.close_read_only());
         }
-        let (secret, slot) = (state.secret()?, intact?);
+        let secret = state.secret()?;
+        let slot = intact?;
         if slot.active_pid.is_some() {
             return Ok(());
         }
+
         // Store the position before reading, so that a later loss of the slot is detected.
         let position =
             IntakePosition { slot: slot.identity.clone(), lsn: slot.confirmed_lsn, committed_at: None, failure: None };
-        store(self.context, &position).await?;
+        store_position(self.context, &position).await?;
         let started = LogStream::start(&self.connection.options(), &slot.name, source.settings.timeout).await;
         // After an error, reconnect: that picks up a changed password or a new primary.
         let Some(stream) = started.inspect_err(|_| self.connection.close())? else { return Ok(()) };
+
         // Check the slot again: another process could have changed it before this one acquired it.
         let state = SourceState::read(&mut self.connection).await?;
-        let held = state.intact_slot(&source.name, positions).await?;
-        let position = IntakePosition { lsn: held.confirmed_lsn, ..position };
+        let acquired_slot = state.intact_slot(&source.name, positions).await?;
+        let position = IntakePosition { lsn: acquired_slot.confirmed_lsn, ..position };
         // A stored position beyond the end of the log would hide every gap until the log has reached it again.
-        if positions.intake_position(&source.name).await?.is_some_and(|stored| stored.lsn > held.end_lsn) {
+        if positions.intake_position(&source.name).await?.is_some_and(|stored| stored.lsn > acquired_slot.end_lsn) {
             tracing::warn!(source = source.name, "SQL intake: the source was restored; reading continues at its slot");
             positions.remove_intake_position(&source.name).await?;
-            store(self.context, &position).await?;
+            store_position(self.context, &position).await?;
         }
+
         let mut session = LogSession {
             context: self.context,
             stream,
@@ -87,12 +92,14 @@ impl LogReader<'_> {
             position,
             in_transaction: false,
             confirm_at: Instant::now() + source.delay(),
-            lock: LogLock::new(held),
+            lock: LogLock::new(acquired_slot),
         };
-        let ended = session.run(&mut self.connection).await;
+        let result = session.run(&mut self.connection).await;
         self.connection.close();
-        self.failed_to_decode &= !session.lock.is_held;
-        match ended? {
+        if session.lock.is_held {
+            self.failed_to_decode = false;
+        }
+        match result? {
             Some(failure) => Err(self.record_failure(session.position, failure).await?),
             None => Ok(()),
         }
@@ -101,9 +108,11 @@ impl LogReader<'_> {
     /// Records a decoding failure. The second in a row is stored with the position, and then no process takes the slot.
     async fn record_failure(&mut self, position: IntakePosition, failure: String) -> Result<SourceFault, SourceFault> {
         let is_stuck = self.failed_to_decode;
-        store(self.context, &IntakePosition { failure: is_stuck.then(|| failure.clone()), ..position }).await?;
+        let stored_failure = if is_stuck { Some(failure.clone()) } else { None };
+        store_position(self.context, &IntakePosition { failure: stored_failure, ..position }).await?;
         self.failed_to_decode = !is_stuck;
-        Ok(if is_stuck { Reason::SlotStuck } else { Reason::Unreadable }.with(failure))
+        let reason = if is_stuck { Reason::SlotStuck } else { Reason::Unreadable };
+        Ok(reason.with(failure))
     }
 }
 
@@ -122,10 +131,11 @@ struct LogSession<'a> {
 impl LogSession<'_> {
     /// Reads until the process stops. If Postgres cannot decode the log after `position`, returns its error message.
     async fn run(&mut self, connection: &mut SourceConnection<'_>) -> Result<Option<String>, SourceFault> {
-        let (timeout, silence) = (self.context.source.settings.timeout, connection.timeout_token());
+        let timeout = self.context.source.settings.timeout;
+        let timed_out = connection.timeout_token();
         // While Postgres decodes a large transaction, it may answer only after half of its own timeout.
         let silence_limit = timeout * 2;
-        let mut heard_at = Instant::now();
+        let mut last_event_at = Instant::now();
         while !self.context.stop.is_cancelled() {
             let wake_at = self.confirm_at.min(self.stream.heartbeat_at());
             tokio::select! {
@@ -138,10 +148,10 @@ impl LogSession<'_> {
                         return Ok(failure);
                     }
                     self.lock.take_if_caught_up(self.position.lsn, connection).await?;
-                    heard_at = Instant::now();
+                    last_event_at = Instant::now();
                 }
-                () = sleep_until(heard_at + silence_limit) => return Err(no_answer(silence_limit).into()),
-                () = silence.cancelled() => return Err(no_answer(timeout).into()),
+                () = sleep_until(last_event_at + silence_limit) => return Err(no_answer(silence_limit).into()),
+                () = timed_out.cancelled() => return Err(no_answer(timeout).into()),
                 () = sleep_until(wake_at) => {}
                 () = self.context.stop.cancelled() => {}
             }
@@ -158,7 +168,9 @@ impl LogSession<'_> {
     /// Takes the events that have arrived, up to a batch, and returns their messages and the failure that ended
     /// them. Postgres sends only committed transactions, so a batch may end in the middle of one.
     fn collect(&mut self, first: LogEvent) -> sqlx::Result<(Vec<Bytes>, Option<String>)> {
-        let (mut messages, mut bytes, mut events) = (Vec::new(), 0, 0);
+        let mut messages = Vec::new();
+        let mut bytes = 0;
+        let mut events = 0;
         let mut next = Some(first);
         while let Some(event) = next.take() {
             match event {
@@ -207,7 +219,8 @@ impl LogSession<'_> {
                 requests.extend(signed_request(message, &self.secret));
             }
         }
-        let (source, count) = (&self.context.source.name, messages.len() - requests.len());
+        let source = &self.context.source.name;
+        let count = messages.len() - requests.len();
         if count > 0 {
             telemetry::count_unsigned_requests(source, count as u64);
             tracing::warn!(source, count, "SQL intake: ignored messages in the log that send_email has not signed");
@@ -225,7 +238,7 @@ impl LogSession<'_> {
     }
 
     async fn confirm(&mut self) -> Result<(), SourceFault> {
-        with_heartbeats(&mut self.stream, store(self.context, &self.position)).await?;
+        with_heartbeats(&mut self.stream, store_position(self.context, &self.position)).await?;
         self.stream.confirm(self.position.lsn).await?;
         self.confirm_at = Instant::now() + self.context.source.settings.check_interval;
         self.context.report(Reporter::Log, &[]);
@@ -234,20 +247,22 @@ impl LogSession<'_> {
 }
 
 async fn accept_with_retries(context: &ReaderContext, requests: Vec<SqlRequest>) -> Result<(), SourceFault> {
-    let (began, delay) = (Instant::now(), context.source.delay());
+    let started_at = Instant::now();
+    let delay = context.source.delay();
     loop {
         match context.acceptor.accept(requests.clone()).await {
-            Err(error) if began.elapsed() < delay * RETRY_DELAYS => context.report(Reporter::Log, &[error.into()]),
+            Err(error) if started_at.elapsed() < delay * RETRY_DELAYS => context.report(Reporter::Log, &[error.into()]),
             accepted => return Ok(accepted?),
         }
         sleep(delay).await;
     }
 }
 
-async fn store(context: &ReaderContext, position: &IntakePosition) -> Result<(), SourceFault> {
-    match context.positions.advance_intake(&context.source.name, position).await? {
-        true => Ok(()),
-        false => Err(Reason::SlotAdvanced.with("another process reads this source from another slot")),
+async fn store_position(context: &ReaderContext, position: &IntakePosition) -> Result<(), SourceFault> {
+    if context.positions.advance_intake(&context.source.name, position).await? {
+        Ok(())
+    } else {
+        Err(Reason::SlotAdvanced.with("another process reads this source from another slot"))
     }
 }
 
@@ -272,5 +287,6 @@ fn signed_request(message: &Bytes, secret: &SecretSlice<u8>) -> Option<SqlReques
     let (id, json) = payload.split_first_chunk()?;
     let id = MessageId::from_uuid(Uuid::from_bytes(*id)).ok()?;
     let expected = sha256::hash_parts([secret.expose_secret(), sha256::hash(payload).as_slice()]);
-    bool::from(expected.as_slice().ct_eq(signature)).then(|| SqlRequest { id, json: message.slice_ref(json) })
+    let is_signed = bool::from(expected.as_slice().ct_eq(signature));
+    if is_signed { Some(SqlRequest { id, json: message.slice_ref(json) }) } else { None }
 }

@@ -89,7 +89,7 @@ impl Reason {
     }
 
     /// The entry of a source in the list of problems.
-    fn listed(self, source: &str) -> Problem {
+    fn to_problem(self, source: &str) -> Problem {
         let resume = format!("Run `postrider intake resume {source}`, which says since when requests may be missing.");
         let install = format!("Run `postrider intake install {source}`.");
         let (fault, next_step) = match self {
@@ -134,7 +134,8 @@ impl From<sqlx::Error> for SourceFault {
         let Some(refusal) = error.as_database_error() else { return Reason::Unreadable.with(error) };
         // The schema, a table or a column is undefined.
         let is_missing = matches!(refusal.code().as_deref(), Some("3F000" | "42P01" | "42703"));
-        if is_missing { Reason::NotInstalled } else { Reason::Unreadable }.with(refusal.message())
+        let reason = if is_missing { Reason::NotInstalled } else { Reason::Unreadable };
+        reason.with(refusal.message())
     }
 }
 
@@ -161,13 +162,13 @@ pub(super) enum Reporter {
 /// The problems and measurements of all sources. Clones share them.
 #[derive(Clone)]
 pub(super) struct SourceHealth {
-    sources: Arc<Mutex<BTreeMap<String, Reported>>>,
+    sources: Arc<Mutex<BTreeMap<String, SourceRecord>>>,
     /// The most serious problem, in words.
     warning: watch::Sender<Option<&'static str>>,
 }
 
 #[derive(Default)]
-struct Reported {
+struct SourceRecord {
     problems: BTreeMap<Reporter, Vec<SourceFault>>,
     /// Since when this source has been in the list of problems.
     listed_since: Option<OffsetDateTime>,
@@ -180,46 +181,47 @@ impl SourceHealth {
     pub fn exported(warning: watch::Sender<Option<&'static str>>) -> Self {
         let health = Self { sources: Arc::default(), warning };
         let sources = health.sources.clone();
-        telemetry::observe_sources(move || sources.lock().iter().map(|(name, seen)| seen.gauges(name)).collect());
+        telemetry::observe_sources(move || sources.lock().iter().map(|(name, record)| record.gauges(name)).collect());
         health
     }
 
     /// Replaces what one loop has reported of a source, and logs the problems that begin or end.
     pub fn report(&self, source: &str, reporter: Reporter, problems: &[SourceFault]) {
         let mut sources = self.sources.lock();
-        let reported = sources.entry(source.to_owned()).or_default();
-        for SourceFault { reason, detail } in problems.iter().filter(|problem| !reported.has(problem.reason)) {
+        let record = sources.entry(source.to_owned()).or_default();
+        for SourceFault { reason, detail } in problems.iter().filter(|problem| !record.has(problem.reason)) {
             tracing::error!(source, reason = reason.as_str(), detail, "SQL intake: {}", reason.describe());
         }
-        let before = reported.problems.insert(reporter, problems.to_vec());
-        for SourceFault { reason, .. } in before.into_iter().flatten().filter(|problem| !reported.has(problem.reason)) {
+        let before = record.problems.insert(reporter, problems.to_vec());
+        for SourceFault { reason, .. } in before.into_iter().flatten().filter(|problem| !record.has(problem.reason)) {
             tracing::info!(source, reason = reason.as_str(), "SQL intake: a problem has ended");
         }
-        let worst = sources.values().flat_map(Reported::reasons).min().map(Reason::describe);
+        let worst = sources.values().flat_map(SourceRecord::reasons).min().map(Reason::describe);
         self.warning.send_if_modified(|warning| std::mem::replace(warning, worst) != worst);
     }
 
     pub fn measure(&self, source: &str, oldest_seconds: u64, retained_bytes: u64) {
         let mut sources = self.sources.lock();
-        let reported = sources.entry(source.to_owned()).or_default();
-        (reported.oldest_seconds, reported.retained_bytes) = (oldest_seconds, retained_bytes);
+        let record = sources.entry(source.to_owned()).or_default();
+        record.oldest_seconds = oldest_seconds;
+        record.retained_bytes = retained_bytes;
     }
 }
 
 impl ProblemSource for SourceHealth {
     fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
-        self.sources.lock().iter_mut().filter_map(|(source, reported)| reported.listed(source, now)).collect()
+        self.sources.lock().iter_mut().filter_map(|(source, record)| record.worst_problem(source, now)).collect()
     }
 }
 
-impl Reported {
+impl SourceRecord {
     /// Returns the most serious problem, for the list of problems. The others usually follow from it.
-    fn listed(&mut self, source: &str, now: OffsetDateTime) -> Option<Problem> {
+    fn worst_problem(&mut self, source: &str, now: OffsetDateTime) -> Option<Problem> {
         let worst = self.problems.values().flatten().min_by_key(|problem| (problem.reason.severity(), problem.reason));
         self.listed_since = worst.map(|_| self.listed_since.unwrap_or(now));
         let SourceFault { reason, detail } = worst?;
         let detail = format!("{}: {detail}.", reason.as_str());
-        Some(Problem { detail, since: self.listed_since, ..reason.listed(source) })
+        Some(Problem { detail, since: self.listed_since, ..reason.to_problem(source) })
     }
 
     fn reasons(&self) -> impl Iterator<Item = Reason> {

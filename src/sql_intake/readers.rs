@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// How long shutdown waits for batches in progress. An interrupted batch is read again later.
-const STOP_LIMIT: Duration = Duration::from_secs(2);
+const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The readers of all sources in the settings.
 pub struct Readers {
@@ -63,7 +63,7 @@ impl Readers {
             () = self.stop.cancelled() => {}
             Some(Err(_)) = tasks.join_next() => return,
         }
-        if tokio::time::timeout(STOP_LIMIT, tasks.join_all()).await.is_err() {
+        if tokio::time::timeout(STOP_TIMEOUT, tasks.join_all()).await.is_err() {
             tracing::warn!("SQL intake: a reader was interrupted; its requests will be read again");
         }
     }

@@ -41,19 +41,21 @@ pub enum ResumeResult {
 
 /// Returns the SQL that installs or upgrades the function. It is idempotent, and can run in a transaction.
 pub fn script(reader: IntakeReader) -> String {
-    let of_reader = match reader {
+    let reader_sql = match reader {
         IntakeReader::Table => "update postrider_intake.installation set reader = 'table' where reader <> 'table';\n",
         IntakeReader::Log => &format!("{}-- {CREATE_SLOT}\n", include_str!("install_log.sql")),
     };
-    [include_str!("install_schema.sql"), include_str!("check.sql"), include_str!("install.sql"), of_reader].join("\n")
+    [include_str!("install_schema.sql"), include_str!("check.sql"), include_str!("install.sql"), reader_sql].join("\n")
 }
 
 /// Runs [`script`] in the source of that name, and creates the slot of a log reader if there is none.
 pub async fn install(settings: &Settings, name: &str) -> Result<(), SetupError> {
     let source = Source::new(settings, name)?;
-    let (mut connection, reader) = (source.connection(), source.settings.reader);
-    let one_at_a_time = "select pg_advisory_xact_lock(hashtext('postrider_intake'));";
-    connection.transact(&format!("{one_at_a_time}\n{}", script(reader))).await?;
+    let mut connection = source.connection();
+    let reader = source.settings.reader;
+    // The lock serializes concurrent installations.
+    let lock = "select pg_advisory_xact_lock(hashtext('postrider_intake'));";
+    connection.transact(&format!("{lock}\n{}", script(reader))).await?;
     if reader == IntakeReader::Log && SourceState::read(&mut connection).await?.slot.is_none() {
         create_slot(&mut connection).await?;
     }

@@ -29,7 +29,7 @@ pub(super) struct Source {
     pub settings: IntakeSource,
     servers: Servers,
     /// Canceled when a connection times out. The others are then probably dead too, so all open ones are replaced.
-    silence: Mutex<CancellationToken>,
+    timed_out: Mutex<CancellationToken>,
 }
 
 impl Source {
@@ -39,7 +39,7 @@ impl Source {
         let url = source.url_or(&settings.database).ok_or(SetupError::Settings("url is not set"))?;
         let servers = Servers::parse(url, source.url_file_or(&settings.database))
             .map_err(|_| SetupError::Settings("url cannot be parsed"))?;
-        Ok(Self { name: name.to_owned(), settings: source.clone(), servers, silence: Mutex::default() })
+        Ok(Self { name: name.to_owned(), settings: source.clone(), servers, timed_out: Mutex::default() })
     }
 
     /// A connection that is opened at its first use.
@@ -70,11 +70,11 @@ impl Source {
 
     async fn open(&self) -> sqlx::Result<OpenConnection> {
         let connection = within(self.settings.timeout, self.servers.connect_plain()).await?;
-        let mut silence = self.silence.lock();
-        if silence.is_cancelled() {
-            *silence = CancellationToken::new();
+        let mut timed_out = self.timed_out.lock();
+        if timed_out.is_cancelled() {
+            *timed_out = CancellationToken::new();
         }
-        Ok(OpenConnection { connection, server: self.servers.first(), silence: silence.clone() })
+        Ok(OpenConnection { connection, server: self.servers.first(), timed_out: timed_out.clone() })
     }
 }
 
@@ -87,7 +87,7 @@ pub(super) struct SourceConnection<'a> {
 struct OpenConnection {
     connection: PgConnection,
     server: usize,
-    silence: CancellationToken,
+    timed_out: CancellationToken,
 }
 
 impl SourceConnection<'_> {
@@ -99,10 +99,11 @@ impl SourceConnection<'_> {
 
     /// Runs statements in one round trip, and returns the rows of all.
     pub async fn run(&mut self, statements: &str) -> sqlx::Result<Vec<PgRow>> {
-        let (mut open, limit) = (self.take().await?, self.source.settings.timeout);
+        let mut open = self.take().await?;
+        let limit = self.source.settings.timeout;
         let answer = timeout(limit, open.connection.fetch_all(sqlx::raw_sql(AssertSqlSafe(statements))));
-        let Some(Ok(answer)) = open.silence.run_until_cancelled(answer).await else {
-            open.silence.cancel();
+        let Some(Ok(answer)) = open.timed_out.run_until_cancelled(answer).await else {
+            open.timed_out.cancel();
             return Err(no_answer(limit));
         };
         match &answer {
@@ -128,7 +129,7 @@ impl SourceConnection<'_> {
 
     /// Returns a token that is canceled when this connection, or any other to the source, times out.
     pub fn timeout_token(&self) -> CancellationToken {
-        self.open.as_ref().map(|open| open.silence.clone()).unwrap_or_default()
+        self.open.as_ref().map(|open| open.timed_out.clone()).unwrap_or_default()
     }
 
     /// Closes the connection, which releases its locks.

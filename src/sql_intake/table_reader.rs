@@ -18,13 +18,13 @@ use super::{
 use crate::{config::IntakeReader, message::MessageId};
 
 /// The delay after the first empty poll. It doubles with each further one.
-const POLL_SHORTEST: Duration = Duration::from_millis(5);
+const MIN_POLL_DELAY: Duration = Duration::from_millis(5);
 
 /// While a long transaction keeps vacuum from removing deleted rows, each poll scans all of them. So after an empty
 /// poll that takes longer than `SLOW_POLL`, the reader waits `SLOW_POLL_FACTOR` times as long, up to a limit.
 const SLOW_POLL: Duration = Duration::from_millis(5);
 const SLOW_POLL_FACTOR: u32 = 20;
-const SLOW_POLL_LONGEST_DELAY: Duration = Duration::from_secs(5);
+const MAX_SLOW_POLL_DELAY: Duration = Duration::from_secs(5);
 
 /// Forces an index scan. The table is usually empty, so by its statistics Postgres would scan a whole backlog for each
 /// batch.
@@ -41,7 +41,7 @@ enum Poll {
 /// Polls the table until the process stops.
 pub(super) async fn run(context: &ReaderContext) {
     let source = &context.source;
-    let longest = match source.settings.reader {
+    let max_delay = match source.settings.reader {
         IntakeReader::Table => source.settings.poll_longest,
         // The table gets requests only while nobody reads the log.
         IntakeReader::Log => source.delay(),
@@ -51,7 +51,7 @@ pub(super) async fn run(context: &ReaderContext) {
     while !context.stop.is_cancelled() {
         let read = read_batch(context, &mut connection).await;
         delay = match read {
-            Ok(Poll::Empty { cost }) => delay_after_empty_poll(delay, longest, cost),
+            Ok(Poll::Empty { cost }) => delay_after_empty_poll(delay, max_delay, cost),
             Ok(Poll::Accepted) => Duration::ZERO,
             Err(_) => source.delay(),
         };
@@ -60,20 +60,21 @@ pub(super) async fn run(context: &ReaderContext) {
     }
 }
 
-fn delay_after_empty_poll(last_delay: Duration, longest: Duration, cost: Duration) -> Duration {
-    let usual = (last_delay * 2).max(POLL_SHORTEST).min(longest);
-    if cost > SLOW_POLL { usual.max((cost * SLOW_POLL_FACTOR).min(SLOW_POLL_LONGEST_DELAY)) } else { usual }
+fn delay_after_empty_poll(last_delay: Duration, max_delay: Duration, cost: Duration) -> Duration {
+    let usual = (last_delay * 2).max(MIN_POLL_DELAY).min(max_delay);
+    if cost > SLOW_POLL { usual.max((cost * SLOW_POLL_FACTOR).min(MAX_SLOW_POLL_DELAY)) } else { usual }
 }
 
 async fn read_batch(context: &ReaderContext, connection: &mut SourceConnection<'_>) -> Result<Poll, SourceFault> {
     connection.connect().await?;
-    let began = Instant::now();
+    let started_at = Instant::now();
     let rows = connection.run(&format!("{} {BY_INDEX} {}", context.source.begin(), include_str!("take.sql"))).await?;
     if rows.is_empty() {
-        let (taking, answered) = (began.elapsed(), Instant::now());
+        let poll_time = started_at.elapsed();
+        let commit_started_at = Instant::now();
         connection.run("commit").await?;
         // The empty commit measures one round trip. Subtract it, because network time is no load on the source.
-        return Ok(Poll::Empty { cost: taking.saturating_sub(answered.elapsed()) });
+        return Ok(Poll::Empty { cost: poll_time.saturating_sub(commit_started_at.elapsed()) });
     }
     let accepted = accept(context, rows).await;
     connection.run(if accepted.is_ok() { "commit" } else { "rollback" }).await?;
@@ -81,12 +82,12 @@ async fn read_batch(context: &ReaderContext, connection: &mut SourceConnection<'
 }
 
 async fn accept(context: &ReaderContext, rows: Vec<PgRow>) -> Result<(), SourceFault> {
-    let mut requests = rows.into_iter().map(request_of).collect::<sqlx::Result<Vec<_>>>()?;
+    let mut requests = rows.into_iter().map(request_from_row).collect::<sqlx::Result<Vec<_>>>()?;
     requests.sort_by_key(|request| request.id.as_uuid());
     Ok(context.acceptor.accept(requests).await?)
 }
 
-fn request_of(row: PgRow) -> sqlx::Result<SqlRequest> {
+fn request_from_row(row: PgRow) -> sqlx::Result<SqlRequest> {
     let id = MessageId::from_uuid(row.try_get("id")?).map_err(sqlx::Error::decode)?;
     Ok(SqlRequest { id, json: row.try_get::<String, _>("body")?.into() })
 }

@@ -1,4 +1,4 @@
--- Deletes the oldest requests that no other reader holds: up to 500, and no more once 4 MiB are reached.
+-- Deletes the oldest requests that no other reader has locked: up to 500, and no more once 4 MiB are reached.
 with locked as (
     select id, octet_length(body) as bytes
     from postrider_intake.request

@@ -51,7 +51,8 @@ impl ReplicationConnection {
         let url = options.clone().username("user").host("host").to_url_lossy();
         let socket = negotiate_tls(connect(options, &url).await?, options, &url).await?;
         let mut connection = Self { socket, chunk: vec![0; READ_BYTES], frames: Frames::default() };
-        let (user, timeout_ms) = (options.get_username(), timeout.as_millis().to_string());
+        let user = options.get_username();
+        let timeout_ms = timeout.as_millis().to_string();
         let parameters = [
             ("user", user),
             ("database", options.get_database().unwrap_or(user)),
@@ -121,12 +122,18 @@ impl ReplicationConnection {
 }
 
 async fn connect(options: &PgConnectOptions, url: &Url) -> sqlx::Result<Box<dyn Socket>> {
-    let (host, port) = (options.get_host(), options.get_port());
-    let address = url.query_pairs().find(|(name, _)| name == "hostaddr").map_or(host.into(), |(_, address)| address);
-    match options.get_socket().cloned().or_else(|| host.starts_with('/').then(|| host.into())) {
-        Some(folder) => net::connect_uds(folder.join(format!(".s.PGSQL.{port}")), SocketIntoBox).await,
-        None => net::connect_tcp(SocketHost::Str(&address), port, SocketIntoBox).await,
+    let host = options.get_host();
+    let port = options.get_port();
+    let socket_folder = match options.get_socket() {
+        Some(folder) => Some(folder.clone()),
+        None if host.starts_with('/') => Some(host.into()),
+        None => None,
+    };
+    if let Some(folder) = socket_folder {
+        return net::connect_uds(folder.join(format!(".s.PGSQL.{port}")), SocketIntoBox).await;
     }
+    let address = url.query_pairs().find(|(name, _)| name == "hostaddr").map_or(host.into(), |(_, address)| address);
+    net::connect_tcp(SocketHost::Str(&address), port, SocketIntoBox).await
 }
 
 async fn negotiate_tls(
@@ -138,7 +145,8 @@ async fn negotiate_tls(
     if matches!(mode, PgSslMode::Disable | PgSslMode::Allow) {
         return Ok(socket);
     }
-    let (mut request, mut answer) = (BytesMut::new(), [0]);
+    let mut request = BytesMut::new();
+    let mut answer = [0];
     frontend::ssl_request(&mut request);
     write_all(&mut socket, &request).await?;
     socket.read(&mut answer.as_mut_slice()).await?;

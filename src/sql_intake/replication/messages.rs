@@ -6,7 +6,7 @@ use bytes::{Buf as _, Bytes, BytesMut, TryGetError};
 use time::{OffsetDateTime, macros::datetime};
 
 /// Longer frames are skipped. `install.sql` emits at most 16 MiB, but other programs may write larger messages.
-const LONGEST_FRAME: usize = 17 << 20;
+const MAX_FRAME_BYTES: usize = 17 << 20;
 
 /// A tag and a length.
 const HEADER_BYTES: usize = 5;
@@ -61,8 +61,7 @@ impl Frame {
 
     /// Decodes a frame of the replication stream.
     pub fn into_event(self) -> sqlx::Result<LogEvent> {
-        let is_lasting = |code: Cow<'_, str>| !TEMPORARY_ERRORS.iter().any(|prefix| code.starts_with(prefix));
-        if self.error_code().is_some_and(is_lasting) {
+        if self.error_code().is_some_and(|code| !is_temporary(&code)) {
             return Ok(LogEvent::Undecodable(self.error_field(b'M').unwrap_or_default().into_owned()));
         }
         match self.into_result()? {
@@ -75,9 +74,16 @@ impl Frame {
     }
 
     fn error_field(&self, kind: u8) -> Option<Cow<'_, str>> {
-        let mut fields = (self.tag == b'E').then(|| self.body.split(|byte| *byte == 0))?;
+        if self.tag != b'E' {
+            return None;
+        }
+        let mut fields = self.body.split(|byte| *byte == 0);
         fields.find_map(|field| field.strip_prefix(&[kind])).map(String::from_utf8_lossy)
     }
+}
+
+fn is_temporary(sqlstate: &str) -> bool {
+    TEMPORARY_ERRORS.iter().any(|prefix| sqlstate.starts_with(prefix))
 }
 
 /// Buffers received bytes and splits them into frames.
@@ -100,7 +106,7 @@ impl Frames {
             let Some(&[tag, ref length @ ..]) = self.received.first_chunk::<HEADER_BYTES>() else { return Ok(None) };
             match u32::from_be_bytes(*length) as usize + 1 {
                 ..HEADER_BYTES => return Err(sqlx::Error::protocol("a frame is shorter than its header")),
-                bytes @ LONGEST_FRAME.. => self.skip_bytes = bytes,
+                bytes @ MAX_FRAME_BYTES.. => self.skip_bytes = bytes,
                 bytes if bytes > self.received.len() => return Ok(None),
                 bytes => {
                     let body = self.received.split_to(bytes).freeze().slice(HEADER_BYTES..);
@@ -118,11 +124,15 @@ impl Frames {
 fn decode_copy_data(mut body: Bytes) -> Result<LogEvent, TryGetError> {
     match body.try_get_u8()? {
         b'k' => {
-            let (lsn, _sent_at, wants_reply) = (body.try_get_i64()?, body.try_get_i64()?, body.try_get_u8()? == 1);
+            let lsn = body.try_get_i64()?;
+            let _sent_at = body.try_get_i64()?;
+            let wants_reply = body.try_get_u8()? == 1;
             Ok(LogEvent::Keepalive { lsn, wants_reply })
         }
         b'w' => {
-            let (_start_lsn, _end_lsn, _sent_at) = (body.try_get_i64()?, body.try_get_i64()?, body.try_get_i64()?);
+            let _start_lsn = body.try_get_i64()?;
+            let _end_lsn = body.try_get_i64()?;
+            let _sent_at = body.try_get_i64()?;
             decode_pgoutput(body)
         }
         _ => Ok(LogEvent::Other),
@@ -133,12 +143,15 @@ fn decode_pgoutput(mut body: Bytes) -> Result<LogEvent, TryGetError> {
     match body.try_get_u8()? {
         b'B' => Ok(LogEvent::Begin),
         b'C' => {
-            let (_flags, _commit_lsn, end_lsn) = (body.try_get_u8()?, body.try_get_i64()?, body.try_get_i64()?);
+            let _flags = body.try_get_u8()?;
+            let _commit_lsn = body.try_get_i64()?;
+            let end_lsn = body.try_get_i64()?;
             let at = POSTGRES_EPOCH.saturating_add(time::Duration::microseconds(body.try_get_i64()?));
             Ok(LogEvent::Commit { end_lsn, at })
         }
         b'M' => {
-            let (is_transactional, _lsn) = (body.try_get_u8()? == 1, body.try_get_i64()?);
+            let is_transactional = body.try_get_u8()? == 1;
+            let _lsn = body.try_get_i64()?;
             let Some(mut content) = body.strip_prefix(PREFIX).filter(|_| is_transactional) else {
                 return Ok(LogEvent::Other);
             };
@@ -201,13 +214,13 @@ mod tests {
                 let Ok(event) = frame.and_then(Frame::into_event) else { return events };
                 events.push(event);
             }
-            assert!(frames.received.len() < LONGEST_FRAME);
+            assert!(frames.received.len() < MAX_FRAME_BYTES);
         }
         events
     }
 
     #[test]
-    fn streams_by_machine_are_read_in_any_chunks_and_damage_spoils_nothing_before_it() {
+    fn generated_streams_are_read_in_any_chunks_and_corruption_affects_no_earlier_event() {
         let damage = vec((any::<Index>(), any::<u8>()), 1..4);
         generated::check(500, (vec(sent(), 1..8), 1..100usize, damage), |(sent, chunk_bytes, damage)| {
             let (frames, events): (Vec<_>, Vec<_>) = sent.into_iter().unzip();
@@ -222,14 +235,14 @@ mod tests {
 
     #[test]
     fn a_frame_that_is_too_long_is_skipped_without_being_held() {
-        let bytes = [log_message(true, PREFIX, &vec![0; LONGEST_FRAME]), log_message(true, PREFIX, b"next")].concat();
+        let bytes = [log_message(true, PREFIX, &vec![0; MAX_FRAME_BYTES]), log_message(true, PREFIX, b"next")].concat();
         let mut events = received(&bytes, 64 << 10);
         events.retain(|event| *event != LogEvent::Other);
         assert_eq!(events, [LogEvent::Message("next".into())]);
     }
 
     #[test]
-    fn an_error_that_can_pass_does_not_count_against_the_log() {
+    fn a_temporary_error_does_not_mark_the_log_as_undecodable() {
         for code in ["57P01", "53100", "55000", "58030", "08006"] {
             assert_eq!(received(&frame(b'E', &[b"C", code.as_bytes(), b"\0Mlater\0\0"]), 9), [], "{code}");
         }

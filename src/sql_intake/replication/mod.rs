@@ -106,7 +106,7 @@ impl LogStream {
 /// or passes the command on to an ordinary connection.
 fn explain_pooler(error: sqlx::Error) -> sqlx::Error {
     let text = error.to_string();
-    if !["unsupported startup parameter", "\"START_REPLICATION\""].iter().any(|words| text.contains(words)) {
+    if !["unsupported startup parameter", "\"START_REPLICATION\""].iter().any(|phrase| text.contains(phrase)) {
         return error;
     }
     io::Error::other(format!("the log reader needs a direct connection, not one through a pooler: {text}")).into()
