@@ -263,14 +263,14 @@ impl StatusPoller {
 
     /// Polls once for all watches. Returns whether that succeeded.
     async fn poll(&self) -> bool {
-        let (poll, requested) = self.watched.lock().begin();
-        match self.outbox.changes(&requested).await {
+        let (poll, versions) = self.watched.lock().begin();
+        match self.outbox.changes(&versions).await {
             Ok(changes) => {
-                self.watched.lock().publish(poll, &requested, changes);
+                self.watched.lock().publish(poll, &versions, changes);
                 true
             }
             Err(error) => {
-                tracing::debug!(%error, watched = requested.len(), "watched messages could not be polled; trying again");
+                tracing::debug!(%error, watched = versions.len(), "watched messages could not be polled; trying again");
                 self.watched.lock().fail(poll, &error);
                 false
             }
@@ -336,9 +336,9 @@ impl Watched {
         (self.polls, versions)
     }
 
-    fn publish(&mut self, poll: u64, requested: &[(MessageId, Option<StatusVersion>)], changes: Vec<StatusSnapshot>) {
+    fn publish(&mut self, poll: u64, versions: &[(MessageId, Option<StatusVersion>)], changes: Vec<StatusSnapshot>) {
         let mut missing: HashSet<MessageId> =
-            requested.iter().filter(|(_, version)| version.is_none()).map(|(id, _)| *id).collect();
+            versions.iter().filter(|(_, version)| version.is_none()).map(|(id, _)| *id).collect();
         for StatusSnapshot { id, version, status } in changes {
             missing.remove(&id);
             let Some(entry) = self.messages.get_mut(&id) else { continue };

@@ -42,7 +42,11 @@ fn draft(email: pb::Email) -> Draft {
         text: email.text,
         html: email.html,
         attachments: email.attachments.into_iter().map(attachment).collect(),
-        headers: email.headers.into_iter().map(|h| DraftHeader { name: h.name, value: h.value }).collect(),
+        headers: email
+            .headers
+            .into_iter()
+            .map(|header| DraftHeader { name: header.name, value: header.value })
+            .collect(),
         tags: email.tags,
         metadata: email.metadata.into_iter().collect(),
         document_type: email.document_type,
@@ -65,8 +69,12 @@ fn attachment(attachment: pb::Attachment) -> DraftAttachment {
 /// Reads a time. The range is that of `google.protobuf.Timestamp`, years 1 to 9999.
 pub(crate) fn time(field: &str, time: Option<Timestamp>) -> Result<Option<OffsetDateTime>, Violation> {
     let Some(Timestamp { seconds, nanos }) = time else { return Ok(None) };
-    let whole = OffsetDateTime::from_unix_timestamp(seconds).ok().filter(|_| (0..1_000_000_000).contains(&nanos));
-    check_time(field, whole.map(|whole| whole + Duration::nanoseconds(i64::from(nanos)))).map(Some)
+    let is_valid_fraction = (0..1_000_000_000).contains(&nanos);
+    let time = match OffsetDateTime::from_unix_timestamp(seconds) {
+        Ok(whole_seconds) if is_valid_fraction => Some(whole_seconds + Duration::nanoseconds(i64::from(nanos))),
+        _ => None,
+    };
+    check_time(field, time).map(Some)
 }
 
 fn priority(value: i32) -> Result<Priority, Violation> {
@@ -87,7 +95,10 @@ pub(crate) fn lane(priority: i32, client: &str) -> Result<(Priority, ClientId), 
     if !is_client_name(client) {
         violations.add("client", "is not the name of a client");
     }
-    priority.filter(|_| violations.is_empty()).map(|priority| (priority, ClientId::new(client))).ok_or(violations)
+    match priority {
+        Some(priority) if violations.is_empty() => Ok((priority, ClientId::new(client))),
+        _ => Err(violations),
+    }
 }
 
 fn unknown_outcome(value: i32) -> Result<UnknownOutcome, Violation> {

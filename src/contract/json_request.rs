@@ -45,12 +45,12 @@ pub(crate) enum JsonError {
 }
 
 impl JsonError {
-    fn of_value(field: &str, value: &str, cause: &str) -> Self {
+    fn invalid_value(field: &str, value: &str, cause: &str) -> Self {
         Self::Field { field: field.into(), cause: cause.into(), message: format!("{field}: {value} {cause}") }
     }
 
     /// Builds the error for an unknown field or a value of the wrong type. serde's errors differ only in their text.
-    pub(crate) fn of_structure(field: String, error: &serde_json::Error) -> Self {
+    pub(crate) fn from_serde(field: String, error: &serde_json::Error) -> Self {
         let message = error.to_string().replace(", expected a sequence", ", expected a list");
         let text = message.trim_end_matches(&format!(" at line {} column {}", error.line(), error.column()));
         let cause = match text.rsplit_once("expected ") {
@@ -79,10 +79,11 @@ pub(crate) fn email_request(json: &[u8]) -> Result<EmailRequest, Violations> {
 /// Reads a request. If `folder` is given, an attachment may name a file by `path` instead of holding its content.
 pub(crate) fn read(json: &[u8], folder: Option<&Path>) -> Result<v1::SendEmailRequest, JsonError> {
     if json.len() > MAX_VALUES && count_values(json) > MAX_VALUES {
-        return Err(JsonError::of_value("request", "it", &format!("has more than {MAX_VALUES} values")));
+        return Err(JsonError::invalid_value("request", "it", &format!("has more than {MAX_VALUES} values")));
     }
     let request = match shortened(json) {
         Some(short) if serde_json::from_slice::<JsonRequest>(&short).is_err() => {
+            // The shortened copy is read first, so that an error quotes no long string.
             read_with_nulls(&short).map_err(|error| syntax_error(json).map_or(error, JsonError::Syntax))?;
             read_with_nulls(json)?
         }
@@ -94,14 +95,13 @@ pub(crate) fn read(json: &[u8], folder: Option<&Path>) -> Result<v1::SendEmailRe
 /// The slow path: it accepts nulls, and names the field in an error. Null means unset, as in protobuf's JSON mapping.
 fn read_with_nulls(json: &[u8]) -> Result<JsonRequest, JsonError> {
     let mut value: Value = serde_json::from_slice(json).map_err(JsonError::Syntax)?;
-    let request = match remove_nulls(&mut value) {
-        true => serde_path_to_error::deserialize(value),
-        false => {
-            drop(value);
-            serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_slice(json))
-        }
+    let request = if remove_nulls(&mut value) {
+        serde_path_to_error::deserialize(value)
+    } else {
+        drop(value);
+        serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_slice(json))
     };
-    request.map_err(|error| JsonError::of_structure(error.path().to_string(), error.inner()))
+    request.map_err(|error| JsonError::from_serde(error.path().to_string(), error.inner()))
 }
 
 /// The part of a value that an error quotes.
@@ -112,7 +112,7 @@ fn excerpt(text: &str) -> &str {
 /// Parses an RFC 3339 timestamp.
 pub(crate) fn timestamp(field: &str, text: &str) -> Result<Timestamp, JsonError> {
     let time = OffsetDateTime::parse(text, &Rfc3339).map_err(|_| {
-        JsonError::of_value(field, &format!("{:?}", excerpt(text)), "is not a time like 2026-12-24T18:00:00Z")
+        JsonError::invalid_value(field, &format!("{:?}", excerpt(text)), "is not a time like 2026-12-24T18:00:00Z")
     })?;
     Ok(Timestamp { seconds: time.unix_timestamp(), nanos: i32::try_from(time.nanosecond()).unwrap_or(0) })
 }
@@ -145,7 +145,7 @@ struct JsonRequest {
 #[serde(untagged, expecting = "expected a name or a number")]
 enum ProtoEnum {
     Number(i32),
-    Word(String),
+    Name(String),
 }
 
 /// A timestamp as RFC 3339 text, or as the `seconds` and `nanos` that some protobuf libraries write.
@@ -234,15 +234,15 @@ impl JsonRequest {
         }
         if let Some(value) = self.unknown_outcome_policy {
             let policy = value.read("UNKNOWN_OUTCOME_POLICY_", v1::UnknownOutcomePolicy::from_str_name);
-            let wrong = |value: String| wrong_enum("unknown_outcome_policy", &value, "RESEND, HOLD");
-            request.set_unknown_outcome_policy(policy.map_err(wrong)?);
+            let policy = policy.map_err(|value| wrong_enum("unknown_outcome_policy", &value, "RESEND, HOLD"))?;
+            request.set_unknown_outcome_policy(policy);
         }
         Ok(request)
     }
 }
 
 fn wrong_enum(field: &str, value: &str, known: &str) -> JsonError {
-    JsonError::of_value(field, value, &format!("is not one of {known}"))
+    JsonError::invalid_value(field, value, &format!("is not one of {known}"))
 }
 
 impl ProtoTime {
@@ -250,25 +250,26 @@ impl ProtoTime {
         match self {
             Self::Text(text) => timestamp(field, &text),
             Self::Parts { seconds: ProtoInteger::Number(seconds), nanos } => Ok(Timestamp { seconds, nanos }),
-            Self::Parts { seconds: ProtoInteger::Text(text), nanos } => {
-                let invalid =
-                    |_| JsonError::of_value(field, &format!("{:?}", excerpt(&text)), "is not a number of seconds");
-                Ok(Timestamp { seconds: text.parse().map_err(invalid)?, nanos })
-            }
+            Self::Parts { seconds: ProtoInteger::Text(text), nanos } => match text.parse() {
+                Ok(seconds) => Ok(Timestamp { seconds, nanos }),
+                Err(_) => {
+                    Err(JsonError::invalid_value(field, &format!("{:?}", excerpt(&text)), "is not a number of seconds"))
+                }
+            },
         }
     }
 }
 
 impl ProtoEnum {
     /// Reads a number, or a case-insensitive name with or without its prefix. The error is the unknown value.
-    fn read<T: TryFrom<i32>>(self, prefix: &str, named: fn(&str) -> Option<T>) -> Result<T, String> {
+    fn read<T: TryFrom<i32>>(self, prefix: &str, from_name: fn(&str) -> Option<T>) -> Result<T, String> {
         match self {
             Self::Number(number) => T::try_from(number).map_err(|_| number.to_string()),
-            Self::Word(word) => {
-                let word = excerpt(word.trim());
-                let name = word.to_ascii_uppercase();
+            Self::Name(text) => {
+                let text = excerpt(text.trim());
+                let name = text.to_ascii_uppercase();
                 let name = if name.starts_with(prefix) { name } else { format!("{prefix}{name}") };
-                named(&name).ok_or_else(|| format!("{word:?}"))
+                from_name(&name).ok_or_else(|| format!("{text:?}"))
             }
         }
     }
@@ -276,9 +277,10 @@ impl ProtoEnum {
 
 impl Email {
     fn into_proto(self, folder: Option<&Path>) -> Result<v1::Email, JsonError> {
-        let mailbox = |Mailbox { address, name }| v1::Mailbox { address, name };
-        let mailboxes = |list: Vec<Mailbox>| list.into_iter().map(mailbox).collect();
-        let attachments = self.attachments.into_iter().enumerate().map(|(index, each)| each.into_proto(index, folder));
+        let mut attachments = Vec::new();
+        for (index, attachment) in self.attachments.into_iter().enumerate() {
+            attachments.push(attachment.into_proto(index, folder)?);
+        }
         Ok(v1::Email {
             from: self.from.map(mailbox),
             to: mailboxes(self.to),
@@ -288,8 +290,12 @@ impl Email {
             subject: self.subject,
             text: self.text,
             html: self.html,
-            attachments: attachments.collect::<Result<_, _>>()?,
-            headers: self.headers.into_iter().map(|h| v1::Header { name: h.name, value: h.value }).collect(),
+            attachments,
+            headers: self
+                .headers
+                .into_iter()
+                .map(|header| v1::Header { name: header.name, value: header.value })
+                .collect(),
             tags: self.tags,
             metadata: self.metadata,
             document_type: self.document_type,
@@ -297,45 +303,66 @@ impl Email {
     }
 }
 
+fn mailbox(Mailbox { address, name }: Mailbox) -> v1::Mailbox {
+    v1::Mailbox { address, name }
+}
+
+fn mailboxes(list: Vec<Mailbox>) -> Vec<v1::Mailbox> {
+    list.into_iter().map(mailbox).collect()
+}
+
 impl Attachment {
     fn into_proto(self, index: usize, folder: Option<&Path>) -> Result<v1::Attachment, JsonError> {
-        let wrong = |cause: &str| JsonError::Field {
-            field: format!("email.attachments[{index}]"),
-            cause: cause.to_owned(),
-            message: format!("attachment {:?}: {cause}", excerpt(&self.filename)),
-        };
         let content = match (&self.content, &self.path, folder) {
-            (Some(content), None, _) => decode_base64(content).ok_or_else(|| wrong("content is not base64"))?,
-            (None, Some(path), Some(folder)) => {
-                std::fs::read(folder.join(path)).map_err(|error| wrong(&format!("{}: {error}", path.display())))?
+            (Some(content), None, _) => {
+                decode_base64(content).ok_or_else(|| self.error(index, "content is not base64"))?
             }
-            (_, Some(_), None) => return Err(wrong("path is not a known field")),
+            (None, Some(path), Some(folder)) => std::fs::read(folder.join(path))
+                .map_err(|error| self.error(index, &format!("{}: {error}", path.display())))?,
+            (_, Some(_), None) => return Err(self.error(index, "path is not a known field")),
             // Protobuf's JSON mapping leaves out empty content.
             (None, None, None) => Vec::new(),
-            _ => return Err(wrong("either content (base64) or path is needed")),
+            _ => return Err(self.error(index, "either content (base64) or path is needed")),
         };
-        let name_of_file = self.path.as_deref().and_then(Path::file_name).map(|n| n.to_string_lossy().into_owned());
+        let name_from_path =
+            self.path.as_deref().and_then(Path::file_name).map(|name| name.to_string_lossy().into_owned());
         Ok(v1::Attachment {
-            filename: if self.filename.is_empty() { name_of_file.unwrap_or_default() } else { self.filename },
+            filename: if self.filename.is_empty() { name_from_path.unwrap_or_default() } else { self.filename },
             content_type: self.content_type,
             content: Bytes::from(content),
             content_id: self.content_id,
         })
     }
+
+    fn error(&self, index: usize, cause: &str) -> JsonError {
+        JsonError::Field {
+            field: format!("email.attachments[{index}]"),
+            cause: cause.to_owned(),
+            message: format!("attachment {:?}: {cause}", excerpt(&self.filename)),
+        }
+    }
 }
 
 /// Removes fields that are null. Returns whether there were any.
 fn remove_nulls(value: &mut Value) -> bool {
+    let mut has_nulls = false;
     match value {
         Value::Object(fields) => {
             let count = fields.len();
             fields.retain(|_, value| !value.is_null());
-            let found = fields.len() < count;
-            fields.values_mut().fold(found, |found, value| remove_nulls(value) | found)
+            has_nulls = fields.len() < count;
+            for value in fields.values_mut() {
+                has_nulls |= remove_nulls(value);
+            }
         }
-        Value::Array(items) => items.iter_mut().fold(false, |found, value| remove_nulls(value) | found),
-        _ => false,
+        Value::Array(items) => {
+            for item in items {
+                has_nulls |= remove_nulls(item);
+            }
+        }
+        _ => {}
     }
+    has_nulls
 }
 
 /// Decodes base64 with or without line breaks and padding, in either alphabet (RFC 4648), also in a `data:` URL.
@@ -349,13 +376,16 @@ fn decode_base64(text: &str) -> Option<Vec<u8>> {
     if let Ok(content) = ENGINE.decode(text) {
         return Some(content);
     }
-    let standard = |byte| match byte {
+    let digits: Vec<u8> = text.bytes().filter(|byte| !byte.is_ascii_whitespace()).map(to_standard_alphabet).collect();
+    ENGINE.decode(digits).ok()
+}
+
+fn to_standard_alphabet(byte: u8) -> u8 {
+    match byte {
         b'-' => b'+',
         b'_' => b'/',
         byte => byte,
-    };
-    let digits: Vec<u8> = text.bytes().filter(|byte| !byte.is_ascii_whitespace()).map(standard).collect();
-    ENGINE.decode(digits).ok()
+    }
 }
 
 #[cfg(test)]

@@ -25,23 +25,25 @@ pub(crate) fn count_values(mut json: &[u8]) -> usize {
 /// serde's errors quote an unknown name or a string of the wrong type in full, in several copies, and escaping can turn
 /// one byte into six. Decoding this copy first finds the same errors, with short quotes.
 pub(crate) fn shortened(json: &[u8]) -> Option<Vec<u8>> {
-    let (mut short, mut copied) = (Vec::new(), 0);
-    while let Some(string) = next_long_string(json, copied) {
-        short.extend_from_slice(&json[copied..string.start]);
+    let mut short = Vec::new();
+    let mut copied_bytes = 0;
+    while let Some(string) = next_long_string(json, copied_bytes) {
+        short.extend_from_slice(&json[copied_bytes..string.start]);
         if json[string.end..].trim_ascii_start().starts_with(b":") {
-            let start = &json[string.start + 1..][..SHOWN_NAME_BYTES];
-            let start = start.split(|byte| *byte == b'\\').next().unwrap_or_default();
-            short.extend_from_slice(format!("\"{}…\"", String::from_utf8_lossy(start)).as_bytes());
+            // A name keeps its beginning, up to the first escape sequence.
+            let prefix = &json[string.start + 1..][..SHOWN_NAME_BYTES];
+            let prefix = prefix.split(|byte| *byte == b'\\').next().unwrap_or_default();
+            short.extend_from_slice(format!("\"{}…\"", String::from_utf8_lossy(prefix)).as_bytes());
         } else {
             // This is base64 too, so it is valid wherever a long string is.
             short.extend_from_slice(b"\"long\"");
         }
-        copied = string.end;
+        copied_bytes = string.end;
     }
-    if copied == 0 {
+    if copied_bytes == 0 {
         return None;
     }
-    short.extend_from_slice(&json[copied..]);
+    short.extend_from_slice(&json[copied_bytes..]);
     Some(short)
 }
 

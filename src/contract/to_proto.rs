@@ -53,30 +53,38 @@ pub(crate) fn message_status(message: MessageStatus, waiting_for: Option<String>
 }
 
 pub(crate) fn overview(counts: &[(Status, u64)], oldest_due: &[(Priority, Duration)]) -> pb::GetOverviewResponse {
-    let count = |&(of, count): &(Status, u64)| pb::StatusCount { status: status(of).into(), count };
-    let oldest =
-        |&(of, age): &(Priority, Duration)| pb::OldestDue { priority: priority(of).into(), age: age.try_into().ok() };
     pb::GetOverviewResponse {
-        counts: counts.iter().map(count).collect(),
-        oldest_due: oldest_due.iter().map(oldest).collect(),
+        counts: counts.iter().map(status_count).collect(),
+        oldest_due: oldest_due.iter().map(oldest_due_age).collect(),
         deliveries: None,
         demotions: Vec::new(),
         clients: None,
     }
 }
 
+fn status_count(&(value, count): &(Status, u64)) -> pb::StatusCount {
+    pb::StatusCount { status: status(value).into(), count }
+}
+
+fn oldest_due_age(&(value, age): &(Priority, Duration)) -> pb::OldestDue {
+    pb::OldestDue { priority: priority(value).into(), age: age.try_into().ok() }
+}
+
 /// Converts lanes, sorted by chain, priority and client.
 pub(crate) fn lanes(mut lanes: Vec<LaneDue>, backlog: Option<&Backlog>, now: OffsetDateTime) -> Vec<pb::Lane> {
     lanes.sort_by_cached_key(|LaneDue { lane, .. }| (lane.chain.clone(), lane.priority, lane.client.clone()));
-    let lane = |LaneDue { lane, earliest }: LaneDue| pb::Lane {
+    lanes.into_iter().map(|due| lane(due, backlog, now)).collect()
+}
+
+fn lane(LaneDue { lane, earliest }: LaneDue, backlog: Option<&Backlog>, now: OffsetDateTime) -> pb::Lane {
+    pb::Lane {
         chain: lane.chain,
         priority: priority(lane.priority).into(),
         client: lane.client.as_str().to_owned(),
         paused: lane.paused,
         next_due_at: earliest.map(timestamp),
         counts: backlog.map(|backlog| lane_counts(backlog, lane.id, now)),
-    };
-    lanes.into_iter().map(lane).collect()
+    }
 }
 
 fn lane_counts(backlog: &Backlog, lane: LaneId, now: OffsetDateTime) -> pb::LaneCounts {
@@ -92,7 +100,8 @@ fn lane_counts(backlog: &Backlog, lane: LaneId, now: OffsetDateTime) -> pb::Lane
     }
 }
 
-/// Defines the conversion of an enum whose variants have the same names in protobuf. `A = B` gives an exception.
+/// Defines the conversion of an enum whose variants have the same names in protobuf. `A = B` maps a variant whose
+/// name differs.
 macro_rules! same_names {
     ($visibility:vis fn $convert:ident($domain:ident -> $contract:ident): $($value:ident $(= $other:ident)?)+) => {
         $visibility fn $convert(value: $domain) -> pb::$contract {
@@ -196,8 +205,12 @@ fn skipped(skip: Skip) -> pb::SkippedProvider {
 
 fn recipient(recipient: Recipient<'_>) -> pb::RecipientStatus {
     let Recipient { address, state, verdict, provider, delivery } = recipient;
-    let (address, verdict, provider) = (address.as_str().to_owned(), verdict.cloned(), provider.cloned());
-    let result = recipient_result(RecipientResult { address, state, verdict, provider });
+    let result = recipient_result(RecipientResult {
+        address: address.as_str().to_owned(),
+        state,
+        verdict: verdict.cloned(),
+        provider: provider.cloned(),
+    });
     pb::RecipientStatus { delivery: delivery.cloned().map(delivery_event), ..result }
 }
 

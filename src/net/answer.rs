@@ -31,7 +31,7 @@ impl AnswerMemory {
         let (sender, pieces) = mpsc::channel(1);
         let remaining = body.size_hint().exact();
         tokio::spawn(async move {
-            pass_on(body, &sender).await;
+            forward(body, &sender).await;
             drop(self);
         });
         PacedBody { pieces, remaining }
@@ -49,7 +49,7 @@ pub(crate) struct PacedBody {
 }
 
 /// Sends the body to the channel in pieces. Returns `None` if the client is gone or has stopped reading.
-async fn pass_on<B>(body: B, sender: &mpsc::Sender<Piece>) -> Option<()>
+async fn forward<B>(body: B, sender: &mpsc::Sender<Piece>) -> Option<()>
 where
     B: Body<Data = Bytes, Error: Into<BoxError>>,
 {

@@ -21,18 +21,20 @@ const SETTING: &str = "server.tls.certificate_file";
 pub(super) struct Expiry {
     at: OffsetDateTime,
     /// Whether it is the certificate of an issuer, and not the server's own.
-    is_of_issuer: bool,
+    is_issuer: bool,
 }
 
 impl Expiry {
     /// Finds the earliest expiry. `chain` begins with the server's own certificate. Those that cannot be parsed are
     /// skipped.
     pub(super) fn of(chain: &[CertificateDer<'_>]) -> Option<Self> {
-        let expiries = chain.iter().enumerate().filter_map(|(index, certificate)| {
-            let at = not_after(certificate)?;
-            Some(Self { at, is_of_issuer: index > 0 })
-        });
-        expiries.min_by_key(|expiry| expiry.at)
+        let mut expiries = Vec::new();
+        for (index, certificate) in chain.iter().enumerate() {
+            if let Some(at) = not_after(certificate) {
+                expiries.push(Self { at, is_issuer: index > 0 });
+            }
+        }
+        expiries.into_iter().min_by_key(|expiry| expiry.at)
     }
 
     pub(super) fn problem(self, now: OffsetDateTime) -> Option<Problem> {
@@ -43,13 +45,10 @@ impl Expiry {
         } else {
             return None;
         };
-        let which = if self.is_of_issuer {
-            "An issuer's certificate in the server's chain"
-        } else {
-            "The server's certificate"
-        };
+        let certificate =
+            if self.is_issuer { "An issuer's certificate in the server's chain" } else { "The server's certificate" };
         let (date, hour, minute) = (self.at.date(), self.at.hour(), self.at.minute());
-        let summary = format!("{which} {verb} on {date} at {hour:02}:{minute:02} UTC");
+        let summary = format!("{certificate} {verb} on {date} at {hour:02}:{minute:02} UTC");
         let next_step = format!("Renew it, and replace the file of `{SETTING}`. That needs no restart.");
         Some(Problem {
             subject: ProblemSubject { name: Some(SETTING.to_owned()), ..ProblemSubject::default() },
@@ -89,20 +88,20 @@ mod tests {
     fn the_certificate_of_a_chain_that_expires_first_counts() {
         let never = datetime!(9999-12-31 23:59:59 UTC);
         let issuer = |end| certificate(end, IsCa::Ca(BasicConstraints::Unconstrained));
-        let own = |end| certificate(end, IsCa::NoCa);
-        for (chain, at, is_of_issuer) in [
-            (vec![own(END), issuer(never)], END, false),
-            (vec![own(never), issuer(END)], END, true),
+        let leaf = |end| certificate(end, IsCa::NoCa);
+        for (chain, at, is_issuer) in [
+            (vec![leaf(END), issuer(never)], END, false),
+            (vec![leaf(never), issuer(END)], END, true),
             (vec![issuer(END), CertificateDer::from(vec![1, 2, 3])], END, false),
-            (vec![own(never)], never, false),
+            (vec![leaf(never)], never, false),
         ] {
-            assert_eq!(Expiry::of(&chain), Some(Expiry { at, is_of_issuer }));
+            assert_eq!(Expiry::of(&chain), Some(Expiry { at, is_issuer }));
         }
     }
 
     #[test]
     fn it_is_a_warning_for_two_weeks_and_then_critical() {
-        let (expiry, second) = (Expiry { at: END, is_of_issuer: false }, time::Duration::SECOND);
+        let (expiry, second) = (Expiry { at: END, is_issuer: false }, time::Duration::SECOND);
         assert_eq!(expiry.problem(END - WARN_BEFORE - second), None);
         let [first, last, expired] = [END - WARN_BEFORE, END, END + second].map(|now| expiry.problem(now).unwrap());
         assert_eq!(first, last);

@@ -14,10 +14,10 @@ use super::{AcceptedConnection, OpenConnections, Protocol, UnauthenticatedConnec
 
 /// The longest wait for the headers of the next request. Common proxies keep an idle connection for 60 s, and a request
 /// fails if we close it first.
-const IDLE: Duration = Duration::from_secs(75);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 
 /// The longest time a connection is used. It also limits a peer that does not read our answers.
-const CONNECTION_AGE: Duration = Duration::from_secs(10 * 60);
+const MAX_CONNECTION_AGE: Duration = Duration::from_secs(10 * 60);
 
 /// Answers the requests of a port.
 pub(crate) trait HttpHandler: Send + Sync + 'static {
@@ -82,11 +82,11 @@ impl<H: HttpHandler> HttpPort<H> {
             Box::pin(async move { Ok(port.handler.answer(request, &peer).await) })
         });
         let mut http = http1::Builder::new();
-        http.timer(TokioTimer::new()).header_read_timeout(IDLE).max_buf_size(self.limits.buffer_bytes);
+        http.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT).max_buf_size(self.limits.buffer_bytes);
         let mut connection = pin!(http.serve_connection(TokioIo::new(stream), service));
         tokio::select! {
             _ = &mut connection => return,
-            _ = timeout(CONNECTION_AGE, self.stop.cancelled()) => {}
+            _ = timeout(MAX_CONNECTION_AGE, self.stop.cancelled()) => {}
         }
         connection.as_mut().graceful_shutdown();
         timeout(self.limits.last_request, connection).await.ok();
@@ -119,6 +119,6 @@ mod tests {
         tokio::spawn(serve_http(socket, EmptyAnswers, limits, CancellationToken::new()));
         let start = Instant::now();
         assert_eq!(silent.read(&mut [0]).await.unwrap(), 0);
-        assert!((IDLE..CONNECTION_AGE).contains(&start.elapsed()), "{:?}", start.elapsed());
+        assert!((IDLE_TIMEOUT..MAX_CONNECTION_AGE).contains(&start.elapsed()), "{:?}", start.elapsed());
     }
 }

@@ -11,7 +11,7 @@ use crate::byte_budget::{ByteBudget, ReservedBytes};
 const SMALL_BYTES: usize = 64 * 1024;
 
 /// This fraction of the budget (one eighth) is reserved for small requests.
-const KEPT_FOR_SMALL: usize = 8;
+const SMALL_RESERVE_DIVISOR: usize = 8;
 
 /// How many bytes one permit of the `content` semaphore stands for. One call can acquire at most `u32::MAX` permits.
 const PERMIT_BYTES: usize = 1024;
@@ -22,7 +22,7 @@ pub struct MemoryBudget(Arc<Limits>);
 
 #[derive(Debug)]
 struct Limits {
-    all: ByteBudget,
+    total: ByteBudget,
     /// Limits the share of stored content, so that operators who read emails leave memory for clients that send.
     content: Arc<Semaphore>,
 }
@@ -42,12 +42,12 @@ impl MemoryBudget {
     /// Creates a budget of `limit` bytes.
     pub fn new(limit: usize) -> Self {
         let content = Arc::new(Semaphore::new(permits(limit / 2) as usize));
-        Self(Arc::new(Limits { all: ByteBudget::new(limit), content }))
+        Self(Arc::new(Limits { total: ByteBudget::new(limit), content }))
     }
 
     /// An empty reservation.
     pub(crate) fn reserve(&self) -> ReservedMemory {
-        ReservedMemory { budget: self.clone(), reserved: self.0.all.empty_reservation() }
+        ReservedMemory { budget: self.clone(), reserved: self.0.total.empty_reservation() }
     }
 
     /// Reserves memory for a response that is already built. Returns `None` if it is too small to count.
@@ -66,19 +66,19 @@ impl MemoryBudget {
     pub(crate) async fn reserve_content(&self, bytes: usize) -> Result<AnswerMemory, MemoryFull> {
         let bytes = bytes.min(self.limit() / 2);
         // The semaphore is never closed.
-        let turn = self.0.content.clone().acquire_many_owned(permits(bytes)).await.ok();
+        let permit = self.0.content.clone().acquire_many_owned(permits(bytes)).await.ok();
         let memory = self.reserve();
         memory.take(bytes)?;
-        Ok(AnswerMemory::new(memory, turn))
+        Ok(AnswerMemory::new(memory, permit))
     }
 
     /// The most that one request may reserve: the budget without the part for small requests.
     pub(crate) fn max_for_one(&self) -> usize {
-        self.limit() - self.limit() / KEPT_FOR_SMALL
+        self.limit() - self.limit() / SMALL_RESERVE_DIVISOR
     }
 
     fn limit(&self) -> usize {
-        self.0.all.limit()
+        self.0.total.limit()
     }
 }
 
@@ -111,12 +111,12 @@ fn permits(bytes: usize) -> u32 {
 /// The memory reserved for a response, released when the last clone is dropped. It is passed as a response extension.
 #[derive(Clone, Debug)]
 pub(crate) struct AnswerMemory {
-    _held: Arc<(ReservedMemory, Option<OwnedSemaphorePermit>)>,
+    _reservation: Arc<(ReservedMemory, Option<OwnedSemaphorePermit>)>,
 }
 
 impl AnswerMemory {
-    fn new(memory: ReservedMemory, turn: Option<OwnedSemaphorePermit>) -> Self {
-        Self { _held: Arc::new((memory, turn)) }
+    fn new(memory: ReservedMemory, permit: Option<OwnedSemaphorePermit>) -> Self {
+        Self { _reservation: Arc::new((memory, permit)) }
     }
 }
 
@@ -153,6 +153,6 @@ mod tests {
         drop(large);
         other.take(SMALL_BYTES).expect("there is room again");
         drop((other, small));
-        assert_eq!(budget.0.all.reserved(), 0);
+        assert_eq!(budget.0.total.reserved(), 0);
     }
 }

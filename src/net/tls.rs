@@ -11,6 +11,7 @@ use rustls::{
     server::{NoServerSessionStorage, WebPkiClientVerifier},
     sign::SingleCertAndKey,
 };
+use rustls_pki_types::CertificateDer;
 use time::OffsetDateTime;
 use tokio::{
     io::{AsyncRead, AsyncWrite},
@@ -36,8 +37,8 @@ pub(crate) struct Tls {
     settings: ServerTls,
     protocols: Protocols,
     /// The hash of the files when they were first read.
-    first: Contents,
-    present: watch::Sender<Loaded>,
+    initial_hash: FilesHash,
+    current: watch::Sender<Loaded>,
 }
 
 /// What was read from the files.
@@ -50,15 +51,15 @@ struct Loaded {
 type Protocols = &'static [&'static str];
 
 /// A hash of all files; `None` if one cannot be read.
-type Contents = Option<[u8; 32]>;
+type FilesHash = Option<[u8; 32]>;
 
 impl Tls {
     /// Returns `None` if the settings name no certificate.
     pub(crate) fn new(settings: &ServerTls, protocols: Protocols) -> Result<Option<Self>, CertificateError> {
         // Hashed before they are read, so that a change in between is detected later.
-        let first = hash_files(settings);
-        let Some(present) = configure(settings, protocols)? else { return Ok(None) };
-        Ok(Some(Self { settings: settings.clone(), protocols, first, present: watch::Sender::new(present) }))
+        let initial_hash = hash_files(settings);
+        let Some(current) = configure(settings, protocols)? else { return Ok(None) };
+        Ok(Some(Self { settings: settings.clone(), protocols, initial_hash, current: watch::Sender::new(current) }))
     }
 
     /// Does the TLS handshake. Also returns the names in the client's certificate, or `None` if it has presented none.
@@ -66,36 +67,31 @@ impl Tls {
         &self,
         stream: S,
     ) -> io::Result<(TlsStream<S>, Option<Vec<String>>)> {
-        let present = self.present.borrow().config.clone();
-        let stream = TlsAcceptor::from(present).accept(stream).await?;
+        let current = self.current.borrow().config.clone();
+        let stream = TlsAcceptor::from(current).accept(stream).await?;
         let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
-        let names = certificate.map(|certificate| match EndEntityCert::try_from(certificate) {
-            Ok(certificate) => {
-                certificate.valid_dns_names().chain(certificate.valid_uri_names()).map(str::to_owned).collect()
-            }
-            Err(_) => Vec::new(),
-        });
+        let names = certificate.map(certificate_names);
         Ok((stream, names))
     }
 
     /// Reloads the files for new connections whenever they change. Never returns.
     pub(crate) async fn reload_on_change(&self) {
-        let mut detector = ChangeDetector::new(Some(self.first));
+        let mut detector = ChangeDetector::new(Some(self.initial_hash));
         loop {
             sleep(CHECK_INTERVAL).await;
             let settings = self.settings.clone();
-            let Ok(found) = spawn_blocking(move || hash_files(&settings)).await else { continue };
-            if detector.observe(found) {
-                self.renew();
-                detector.mark_handled(found);
+            let Ok(hash) = spawn_blocking(move || hash_files(&settings)).await else { continue };
+            if detector.observe(hash) {
+                self.reload();
+                detector.mark_handled(hash);
             }
         }
     }
 
-    fn renew(&self) {
+    fn reload(&self) {
         match configure(&self.settings, self.protocols) {
             Ok(Some(new)) => {
-                self.present.send_replace(new);
+                self.current.send_replace(new);
                 tracing::info!(target: LOG_TARGET, "the changed certificates were loaded; new connections use them");
             }
             Ok(None) => {}
@@ -113,17 +109,23 @@ impl Tls {
 /// The problem is about the certificates in use, so a renewed file that cannot be loaded does not end it.
 impl ProblemSource for Tls {
     fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
-        self.present.borrow().expiry.and_then(|expiry| expiry.problem(now)).into_iter().collect()
+        self.current.borrow().expiry.and_then(|expiry| expiry.problem(now)).into_iter().collect()
     }
 }
 
-fn hash_files(settings: &ServerTls) -> Contents {
+/// The DNS names and URIs in a client's certificate; none if it cannot be parsed.
+fn certificate_names(certificate: &CertificateDer<'_>) -> Vec<String> {
+    let Ok(certificate) = EndEntityCert::try_from(certificate) else { return Vec::new() };
+    certificate.valid_dns_names().chain(certificate.valid_uri_names()).map(str::to_owned).collect()
+}
+
+fn hash_files(settings: &ServerTls) -> FilesHash {
     let ServerTls { certificate_file, key_file, client_ca_file, .. } = settings;
-    let mut all = sha256::Hasher::default();
+    let mut hasher = sha256::Hasher::default();
     for file in [certificate_file, key_file, client_ca_file].into_iter().flatten() {
-        all.update(sha256::hash(fs::read(file).ok()?));
+        hasher.update(sha256::hash(fs::read(file).ok()?));
     }
-    Some(all.finish())
+    Some(hasher.finish())
 }
 
 fn configure(settings: &ServerTls, protocols: Protocols) -> Result<Option<Loaded>, CertificateError> {

@@ -11,18 +11,18 @@ use tokio_util::sync::CancellationToken;
 
 /// The most unauthenticated connections that may have unfinished headers. Each makes the server hold up to about 150
 /// KB.
-const UNFINISHED_HEADERS: usize = 100;
+const MAX_UNFINISHED_HEADERS: usize = 100;
 
 /// The most concurrent calls that need no authentication, such as health watches, on an unauthenticated connection. It
 /// is enough to watch each name of the health service and to use reflection.
-const CALLS_OF_UNAUTHENTICATED: usize = 8;
+const MAX_CALLS_BEFORE_AUTH: usize = 8;
 
 /// The same limit for a connection that has made an authenticated call.
-const CALLS_OF_AUTHENTICATED: usize = 100;
+const MAX_CALLS_AFTER_AUTH: usize = 100;
 
 /// A call with more metadata than this counts as several calls. So an unauthenticated connection can make the server
 /// hold at most 16 KiB of metadata.
-const METADATA_OF_ONE_CALL: usize = 2 * 1024;
+const METADATA_BYTES_PER_CALL: usize = 2 * 1024;
 
 /// The connections without an authenticated call so far. Clones share the list.
 ///
@@ -30,14 +30,14 @@ const METADATA_OF_ONE_CALL: usize = 2 * 1024;
 /// otherwise occupy all connections. Connections with unfinished headers have a lower limit, since no key is checked
 /// before the headers are complete.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct UnauthenticatedConnections(Arc<Mutex<Waiting>>);
+pub(crate) struct UnauthenticatedConnections(Arc<Mutex<EvictionList>>);
 
 #[derive(Debug, Default)]
-struct Waiting {
+struct EvictionList {
     /// How many connections were ever registered.
     count: u64,
     /// The connections by order of arrival, each with the token that evicts it.
-    ends: BTreeMap<u64, CancellationToken>,
+    evictions: BTreeMap<u64, CancellationToken>,
     /// Those with headers that have begun and are not complete.
     unfinished: BTreeSet<u64>,
 }
@@ -46,8 +46,8 @@ struct Waiting {
 #[derive(Debug)]
 pub(crate) struct UnauthenticatedConnection {
     number: u64,
-    all: UnauthenticatedConnections,
-    known: Once,
+    connections: UnauthenticatedConnections,
+    authenticated: Once,
     /// Permits for open calls that need no client.
     calls: Arc<Semaphore>,
     /// Canceled when the connection has to make room for another.
@@ -57,41 +57,51 @@ pub(crate) struct UnauthenticatedConnection {
 impl UnauthenticatedConnections {
     pub(crate) fn register(&self) -> Arc<UnauthenticatedConnection> {
         let evicted = CancellationToken::new();
-        let mut waiting = self.0.lock();
-        waiting.count += 1;
-        let number = waiting.count;
-        waiting.ends.insert(number, evicted.clone());
-        let calls = Arc::new(Semaphore::new(CALLS_OF_UNAUTHENTICATED));
-        Arc::new(UnauthenticatedConnection { number, all: self.clone(), known: Once::new(), calls, evicted })
+        let mut list = self.0.lock();
+        list.count += 1;
+        let number = list.count;
+        list.evictions.insert(number, evicted.clone());
+        let calls = Arc::new(Semaphore::new(MAX_CALLS_BEFORE_AUTH));
+        Arc::new(UnauthenticatedConnection {
+            number,
+            connections: self.clone(),
+            authenticated: Once::new(),
+            calls,
+            evicted,
+        })
     }
 
     /// Acquires a permit for a connection. If none is free, evicts the oldest unauthenticated connection and waits for
     /// its permit. Returns `None` if there is none to evict.
     pub(crate) async fn make_room(&self, permits: &Arc<Semaphore>) -> Option<OwnedSemaphorePermit> {
-        match permits.clone().try_acquire_owned() {
-            Err(_) if self.evict_oldest() => permits.clone().acquire_owned().await.ok(),
-            permit => permit.ok(),
+        if let Ok(permit) = permits.clone().try_acquire_owned() {
+            return Some(permit);
         }
+        if !self.evict_oldest() {
+            return None;
+        }
+        permits.clone().acquire_owned().await.ok()
     }
 
     /// Closes the oldest connection. Returns whether there was one.
     fn evict_oldest(&self) -> bool {
-        let mut waiting = self.0.lock();
-        let first = waiting.ends.keys().next().copied();
-        first.inspect(|number| waiting.evict(*number)).is_some()
+        let mut list = self.0.lock();
+        let Some(&oldest) = list.evictions.keys().next() else { return false };
+        list.evict(oldest);
+        true
     }
 }
 
-impl Waiting {
+impl EvictionList {
     fn evict(&mut self, number: u64) {
-        if let Some(end) = self.remove(number) {
-            end.cancel();
+        if let Some(evicted) = self.remove(number) {
+            evicted.cancel();
         }
     }
 
     fn remove(&mut self, number: u64) -> Option<CancellationToken> {
         self.unfinished.remove(&number);
-        self.ends.remove(&number)
+        self.evictions.remove(&number)
     }
 }
 
@@ -99,14 +109,14 @@ impl UnauthenticatedConnection {
     /// Marks the headers of a call as unfinished until the returned guard is dropped. If too many connections have such
     /// headers, the oldest of them is closed.
     pub(crate) fn begin_headers(self: &Arc<Self>) -> UnfinishedHeaders {
-        let mut waiting = self.all.0.lock();
-        if waiting.ends.contains_key(&self.number) {
-            waiting.unfinished.insert(self.number);
+        let mut list = self.connections.0.lock();
+        if list.evictions.contains_key(&self.number) {
+            list.unfinished.insert(self.number);
         }
-        if waiting.unfinished.len() > UNFINISHED_HEADERS
-            && let Some(first) = waiting.unfinished.first().copied()
+        if list.unfinished.len() > MAX_UNFINISHED_HEADERS
+            && let Some(first) = list.unfinished.first().copied()
         {
-            waiting.evict(first);
+            list.evict(first);
         }
         UnfinishedHeaders(self.clone())
     }
@@ -114,23 +124,23 @@ impl UnauthenticatedConnection {
     /// Removes the connection from the eviction list, and raises its limit of calls that need no authentication.
     pub(crate) fn mark_authenticated(&self) {
         // Runs for each call; only the first one needs the lock.
-        self.known.call_once(|| {
-            self.all.0.lock().remove(self.number);
-            self.calls.add_permits(CALLS_OF_AUTHENTICATED - CALLS_OF_UNAUTHENTICATED);
+        self.authenticated.call_once(|| {
+            self.connections.0.lock().remove(self.number);
+            self.calls.add_permits(MAX_CALLS_AFTER_AUTH - MAX_CALLS_BEFORE_AUTH);
         });
     }
 
     /// Whether one of its calls was authenticated.
     pub(crate) fn is_authenticated(&self) -> bool {
-        self.known.is_completed()
+        self.authenticated.is_completed()
     }
 
     /// Acquires a permit for a call that needs no authentication, to be held until the call ends. If too many are open,
     /// the error is the limit.
     pub(crate) fn open_call(&self, metadata_bytes: usize) -> Result<OwnedSemaphorePermit, usize> {
-        let counts_as = metadata_bytes.div_ceil(METADATA_OF_ONE_CALL).max(1);
+        let counts_as = metadata_bytes.div_ceil(METADATA_BYTES_PER_CALL).max(1);
         let permit = self.calls.clone().try_acquire_many_owned(u32::try_from(counts_as).unwrap_or(u32::MAX));
-        permit.map_err(|_| if self.is_authenticated() { CALLS_OF_AUTHENTICATED } else { CALLS_OF_UNAUTHENTICATED })
+        permit.map_err(|_| if self.is_authenticated() { MAX_CALLS_AFTER_AUTH } else { MAX_CALLS_BEFORE_AUTH })
     }
 }
 
@@ -146,7 +156,7 @@ pub(crate) struct UnfinishedHeaders(Arc<UnauthenticatedConnection>);
 
 impl Drop for UnfinishedHeaders {
     fn drop(&mut self) {
-        self.0.all.0.lock().unfinished.remove(&self.0.number);
+        self.0.connections.0.lock().unfinished.remove(&self.0.number);
     }
 }
 
@@ -158,10 +168,10 @@ mod tests {
     fn the_oldest_unauthenticated_connection_with_unfinished_headers_is_closed() {
         let unauthenticated = UnauthenticatedConnections::default();
         let all: Vec<Arc<UnauthenticatedConnection>> =
-            (0..UNFINISHED_HEADERS + 3).map(|_| unauthenticated.register()).collect();
-        let [known, finished, first, others @ ..] = &all[..] else { panic!("there are more") };
-        known.mark_authenticated();
-        let _headers_of_known = known.begin_headers();
+            (0..MAX_UNFINISHED_HEADERS + 3).map(|_| unauthenticated.register()).collect();
+        let [authenticated, finished, first, others @ ..] = &all[..] else { panic!("there are more") };
+        authenticated.mark_authenticated();
+        let _authenticated_headers = authenticated.begin_headers();
         drop(finished.begin_headers());
         let _first_headers = first.begin_headers();
         let (last, others) = others.split_last().unwrap();

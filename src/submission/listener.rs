@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// How many connections over the limit may do a TLS handshake concurrently, only to be told that the server is full.
-const REFUSED_HANDSHAKES: usize = 32;
+const MAX_REFUSED_HANDSHAKES: usize = 32;
 
 /// The bound SMTP ports. Connections wait in the listen backlog until the server starts to accept them.
 #[derive(Default)]
@@ -62,21 +62,22 @@ impl SubmissionPorts {
         })
     }
 
-    /// Whether no port is open.
     pub fn is_empty(&self) -> bool {
         self.plain.is_none() && self.tls.is_none()
     }
 
     /// Returns the bound addresses. If the settings name port 0, these have the port that the system chose.
     pub fn addresses(&self) -> SubmissionAddresses {
-        let address = |port: &Option<Port>| port.as_ref().map(|port| port.address);
-        SubmissionAddresses { plain: address(&self.plain), tls: address(&self.tls) }
+        SubmissionAddresses {
+            plain: self.plain.as_ref().map(|port| port.address),
+            tls: self.tls.as_ref().map(|port| port.address),
+        }
     }
 }
 
 impl Port {
-    async fn open(wanted: Option<SocketAddr>, setting: &'static str) -> Result<Option<Self>, ListenError> {
-        let Some(address) = wanted else { return Ok(None) };
+    async fn open(address: Option<SocketAddr>, setting: &'static str) -> Result<Option<Self>, ListenError> {
+        let Some(address) = address else { return Ok(None) };
         let cannot_listen = |error| ListenError { address, setting, error };
         let socket = TcpListener::bind(address).await.map_err(cannot_listen)?;
         Ok(Some(Self { address: socket.local_addr().map_err(cannot_listen)?, socket }))
@@ -89,16 +90,16 @@ impl SubmissionServer {
     pub async fn serve(self, ports: SubmissionPorts, stop: CancellationToken) {
         let sessions = Sessions {
             connections: OpenConnections::new(self.max_connections),
-            refused_handshakes: Arc::new(Semaphore::new(REFUSED_HANDSHAKES)),
+            refused_handshakes: Arc::new(Semaphore::new(MAX_REFUSED_HANDSHAKES)),
             server: Arc::new(self),
-            overdue: CancellationToken::new(),
+            stop_timed_out: CancellationToken::new(),
             stop,
         };
         sessions.announce(ports.addresses());
         tokio::select! {
             () = sessions.accept_all(ports.plain, Encryption::None) => {}
             () = sessions.accept_all(ports.tls, Encryption::Tls) => {}
-            () = sessions.follow_certificates() => {}
+            () = sessions.reload_certificates() => {}
             () = sessions.stop.cancelled() => {}
         }
         // The ports are closed here, so new clients connect to another process immediately.
@@ -113,14 +114,14 @@ struct Sessions {
     refused_handshakes: Arc<Semaphore>,
     stop: CancellationToken,
     /// Canceled when the shutdown timeout has passed.
-    overdue: CancellationToken,
+    stop_timed_out: CancellationToken,
 }
 
 impl Sessions {
     fn announce(&self, addresses: SubmissionAddresses) {
         let connections = self.connections.clone();
         telemetry::observe_submission_sessions(move || connections.count());
-        reply::start_counts();
+        reply::init_counters();
         if let Some(address) = addresses.plain {
             tracing::info!(%address, "emails are accepted by SMTP");
         }
@@ -135,7 +136,7 @@ impl Sessions {
         self.connections.accept_all(port.socket, &SmtpPort { sessions: self, encryption }).await;
     }
 
-    async fn follow_certificates(&self) {
+    async fn reload_certificates(&self) {
         match &self.server.tls {
             Some(tls) => tls.reload_on_change().await,
             None => pending().await,
@@ -150,7 +151,7 @@ impl Sessions {
         };
         if timeout(self.server.call_timeout, drained).await.is_err() {
             tracing::warn!("the time limit for stopping has passed; open SMTP sessions are cut off");
-            self.overdue.cancel();
+            self.stop_timed_out.cancel();
             self.connections.closed().await;
         }
     }
@@ -165,8 +166,9 @@ struct SmtpPort<'a> {
 impl SmtpPort<'_> {
     fn session(&self, AcceptedConnection { stream, address, unauthenticated }: AcceptedConnection) -> Session {
         // Each session gets child tokens, so that sessions do not contend for the lock of a shared token.
-        let (stop, overdue) = (self.sessions.stop.child_token(), self.sessions.overdue.child_token());
-        let connection = Connection { address, encryption: self.encryption, unauthenticated, stop, overdue };
+        let stop = self.sessions.stop.child_token();
+        let stop_timed_out = self.sessions.stop_timed_out.child_token();
+        let connection = Connection { address, encryption: self.encryption, unauthenticated, stop, stop_timed_out };
         Session::new(self.sessions.server.clone(), stream, connection)
     }
 }

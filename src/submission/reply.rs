@@ -11,10 +11,10 @@ use crate::{
 };
 
 /// The longest reply without its CRLF (RFC 5321, section 4.5.3.1.5).
-const LONGEST: usize = 510;
+const MAX_REPLY_BYTES: usize = 510;
 
 /// Marks the end of a truncated message.
-const CUT: &str = "...";
+const ELLIPSIS: &str = "...";
 
 /// A reply that refuses a command or an email.
 #[derive(Debug)]
@@ -116,12 +116,12 @@ impl fmt::Display for ErrorReply {
         for c in self.message.chars() {
             match c {
                 ' '..='~' => line.write_char(c)?,
-                '…' => line.write_str(CUT)?,
+                '…' => line.write_str(ELLIPSIS)?,
                 _ => line.write_char('?')?,
             }
         }
-        if line.len() > LONGEST {
-            line.replace_range(LONGEST - CUT.len().., CUT);
+        if line.len() > MAX_REPLY_BYTES {
+            line.replace_range(MAX_REPLY_BYTES - ELLIPSIS.len().., ELLIPSIS);
         }
         f.write_str(&line)
     }
@@ -133,11 +133,15 @@ pub(super) fn count_accepted() {
 }
 
 /// Initializes the counters that alerts use to zero, so that the first reply shows as an increase.
-pub(super) fn start_counts() {
-    let of_server = [reason::DATABASE_UNAVAILABLE, reason::DEADLINE_PASSED, reason::INTERNAL_ERROR].map(|r| ("451", r));
-    for (code, reason) in
-        [("250", "OK"), ("421", reason::OVERLOADED), ("452", reason::OVERLOADED)].into_iter().chain(of_server)
-    {
+pub(super) fn init_counters() {
+    for (code, reason) in [
+        ("250", "OK"),
+        ("421", reason::OVERLOADED),
+        ("452", reason::OVERLOADED),
+        ("451", reason::DATABASE_UNAVAILABLE),
+        ("451", reason::DEADLINE_PASSED),
+        ("451", reason::INTERNAL_ERROR),
+    ] {
         telemetry::count_submission_reply(code, reason, 0);
     }
 }
@@ -161,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn any_message_by_machine_gives_one_line_of_ascii_within_512_bytes() {
+    fn any_message_gives_one_line_of_ascii_within_512_bytes() {
         generated::check(200, "(\\PC|[\r\n\0…]){0,700}", |message| {
             let line = ErrorReply::invalid("554 5.6.0", message).to_string();
             prop_assert!(line.starts_with("554 5.6.0 INVALID_REQUEST: ") && line.len() + 2 <= 512);

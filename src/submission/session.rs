@@ -26,10 +26,10 @@ use crate::{
 };
 
 /// A session is closed after this many refused logins.
-const FAILED_LOGINS: u8 = 5;
+const MAX_FAILED_LOGINS: u8 = 5;
 
 /// How long a client has to read the last replies.
-const LAST_REPLIES: Duration = Duration::from_secs(1);
+const REPLY_GRACE_PERIOD: Duration = Duration::from_secs(1);
 
 /// Whether a connection has TLS.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -47,7 +47,7 @@ pub(super) struct Connection {
     /// Canceled when the process stops.
     pub(super) stop: CancellationToken,
     /// Canceled when the shutdown timeout has passed, which also cuts off an email in progress.
-    pub(super) overdue: CancellationToken,
+    pub(super) stop_timed_out: CancellationToken,
 }
 
 pub(super) struct Session {
@@ -81,8 +81,8 @@ enum Failure {
 }
 
 impl From<ErrorReply> for Failure {
-    fn from(refused: ErrorReply) -> Self {
-        Self::Refused(refused)
+    fn from(refusal: ErrorReply) -> Self {
+        Self::Refused(refusal)
     }
 }
 
@@ -111,12 +111,13 @@ impl Session {
 
     /// Serves the connection to its end.
     pub(super) async fn serve(mut self) {
-        let (evicted, overdue) = (self.connection.unauthenticated.evicted.clone(), self.connection.overdue.clone());
+        let evicted = self.connection.unauthenticated.evicted.clone();
+        let stop_timed_out = self.connection.stop_timed_out.clone();
         let end = tokio::select! {
             biased;
             end = self.run() => end,
             () = evicted.cancelled() => SessionEnd::Full,
-            () = overdue.cancelled() => SessionEnd::Stopping,
+            () = stop_timed_out.cancelled() => SessionEnd::Stopping,
         };
         self.close(end).await;
     }
@@ -144,15 +145,15 @@ impl Session {
         loop {
             match self.next_command().await {
                 Ok(()) => {}
-                Err(Failure::Refused(refused)) => {
-                    self.reply_refused(&refused);
-                    if refused.ends_session() {
+                Err(Failure::Refused(refusal)) => {
+                    self.reply_refused(&refusal);
+                    if refusal.ends_session() {
                         return SessionEnd::Replied;
                     }
                 }
                 Err(Failure::SessionEnd(end)) => return end,
             }
-            if self.failed_logins == FAILED_LOGINS {
+            if self.failed_logins == MAX_FAILED_LOGINS {
                 return SessionEnd::Replied;
             }
         }
@@ -180,40 +181,40 @@ impl Session {
         // The accept loop waits for an evicted session, so such a session only gets what can be written immediately.
         tokio::select! {
             biased;
-            _ = self.timer.within(LAST_REPLIES, closing) => {}
+            _ = self.timer.within(REPLY_GRACE_PERIOD, closing) => {}
             () = self.connection.unauthenticated.evicted.cancelled() => {}
         }
     }
 
-    fn reply_refused(&mut self, refused: &ErrorReply) {
+    fn reply_refused(&mut self, refusal: &ErrorReply) {
         let from = self.connection.address;
-        self.failed_logins += u8::from(refused.is_failed_login());
-        if refused.is_failed_login() && self.server.log_lines.check().is_ok() {
-            tracing::warn!(%from, reason = refused.message, "an SMTP login was refused");
+        self.failed_logins += u8::from(refusal.is_failed_login());
+        if refusal.is_failed_login() && self.server.log_lines.check().is_ok() {
+            tracing::warn!(%from, reason = refusal.message, "an SMTP login was refused");
         } else {
-            tracing::debug!(%from, code = refused.code(), reason = refused.reason, "an SMTP client was refused");
+            tracing::debug!(%from, code = refusal.code(), reason = refusal.reason, "an SMTP client was refused");
         }
-        telemetry::count_submission_reply(refused.code(), refused.reason, 1);
-        if refused.is_server_error() || refused.reason == reason::OVERLOADED {
+        telemetry::count_submission_reply(refusal.code(), refusal.reason, 1);
+        if refusal.is_server_error() || refusal.reason == reason::OVERLOADED {
             self.server.intake.calls().count_failed();
         }
-        if self.refuses_an_email(refused) {
+        if self.refuses_an_email(refusal) {
             self.has_refusal = true;
             let client = self.identity.client(&self.server.clients.get());
             let refusals = self.server.intake.refusals();
-            refusals.record(client.as_ref(), Some(from.ip()), Protocol::Smtp, refused.reason, &refused.message);
+            refusals.record(client.as_ref(), Some(from.ip()), Protocol::Smtp, refusal.reason, &refusal.message);
         }
-        self.stream.reply(refused);
+        self.stream.reply(refusal);
     }
 
-    fn refuses_an_email(&self, refused: &ErrorReply) -> bool {
+    fn refuses_an_email(&self, refusal: &ErrorReply) -> bool {
         match self.stage {
             Stage::Idle => false,
             // After an unknown mechanism, a client tries its next one.
-            Stage::Login => refused.reason != reason::INVALID_REQUEST,
+            Stage::Login => refusal.reason != reason::INVALID_REQUEST,
             // A pipelining client sends the rest of an email's commands before it reads the refusal. Count the email
             // once.
-            Stage::Email => !(self.has_refusal && refused.is_out_of_order()),
+            Stage::Email => !(self.has_refusal && refusal.is_out_of_order()),
         }
     }
 
@@ -228,7 +229,10 @@ impl Session {
         let Command { verb, arguments } = Command::parse(&line);
         match verb {
             Verb::Auth => self.stage = Stage::Login,
-            Verb::Mail => (self.stage, self.has_refusal) = (Stage::Email, false),
+            Verb::Mail => {
+                self.stage = Stage::Email;
+                self.has_refusal = false;
+            }
             Verb::Rcpt | Verb::Data => self.stage = Stage::Email,
             _ => {}
         }
@@ -260,8 +264,8 @@ impl Session {
         Ok(())
     }
 
-    fn end_with(&mut self, refused: &ErrorReply) -> Result<(), Failure> {
-        self.reply_refused(refused);
+    fn end_with(&mut self, refusal: &ErrorReply) -> Result<(), Failure> {
+        self.reply_refused(refusal);
         Err(SessionEnd::Replied.into())
     }
 }
@@ -277,12 +281,14 @@ impl Session {
         if verb == Verb::Helo {
             return self.stream.reply(format_args!("250 {}", self.server.hostname));
         }
-        let more: &[&str] = match (self.offers_tls(), self.server.requires_tls) {
-            (true, true) => &["STARTTLS"],
-            (true, false) => &["STARTTLS", Login::EXTENSION],
-            (false, _) => &[Login::EXTENSION],
+        let extensions: &[&str] = if !self.offers_tls() {
+            &[Login::EXTENSION]
+        } else if self.server.requires_tls {
+            &["STARTTLS"]
+        } else {
+            &["STARTTLS", Login::EXTENSION]
         };
-        self.stream.reply_to_ehlo(&self.server.hostname, self.server.max_bytes, more);
+        self.stream.reply_to_ehlo(&self.server.hostname, self.server.max_bytes, extensions);
     }
 
     fn offers_tls(&self) -> bool {
@@ -312,7 +318,8 @@ impl Session {
         let (transport, names) = until_stop(&self.connection.stop, accepted).await?;
         self.stream = SmtpStream::new(Box::new(transport), Syntax::Lenient);
         self.connection.encryption = Encryption::Tls;
-        (self.identity, self.is_logged_in) = (Identity::new(names), false);
+        self.identity = Identity::new(names);
+        self.is_logged_in = false;
         if self.identity.is_known(&self.server.clients.get()) {
             self.mark_logged_in();
         }
@@ -412,8 +419,10 @@ async fn until_stop<T>(
 
 fn record_answer(span: &Span, answer: &Result<MessageId, ErrorReply>) {
     span.record("code", answer.as_ref().map_or_else(ErrorReply::code, |_| "250"));
-    if let Some(refused) = answer.as_ref().err().filter(|refused| refused.is_server_error()) {
+    if let Err(refusal) = answer
+        && refusal.is_server_error()
+    {
         span.record("otel.status_code", "ERROR");
-        span.record("error.type", refused.reason);
+        span.record("error.type", refusal.reason);
     }
 }

@@ -52,8 +52,7 @@ impl Transaction {
         let path = Path::parse(arguments, "FROM", Syntax::Lenient);
         let path = path.ok_or_else(|| ErrorReply::invalid("501 5.5.4", "expected MAIL FROM:<address>"))?;
         let max_bytes = server.max_bytes;
-        let size = path.parameters().find(|(name, _)| name.eq_ignore_ascii_case("SIZE")).and_then(|(_, size)| size);
-        if size.and_then(|size| size.parse::<u128>().ok()).is_some_and(|size| size > max_bytes as u128) {
+        if declared_size(&path).is_some_and(|size| size > max_bytes as u128) {
             return Err(Refusal::TooLarge { limit_bytes: max_bytes }.into());
         }
         let mail_from = if is_utf8(path.address) { path.address.to_owned() } else { String::new() };
@@ -94,10 +93,11 @@ impl Transaction {
     /// Adds a piece of the data.
     pub(super) fn add_data(&mut self, piece: &[u8]) {
         self.bytes = self.bytes.saturating_add(piece.len());
-        match self.bytes > self.max_bytes {
+        if self.bytes > self.max_bytes {
             // This also replaces an earlier temporary refusal, since a retry could not succeed.
-            true => self.email = Err(Refusal::TooLarge { limit_bytes: self.max_bytes }),
-            false => self.change(|email| email.add_data(piece)),
+            self.email = Err(Refusal::TooLarge { limit_bytes: self.max_bytes });
+        } else {
+            self.change(|email| email.add_data(piece));
         }
     }
 
@@ -110,6 +110,7 @@ impl Transaction {
         Ok(email)
     }
 
+    /// Applies a change to the email, unless it is refused already. If the change fails, the email is refused.
     fn change(&mut self, change: impl FnOnce(&mut ReceivedEmail) -> Result<(), Refusal>) {
         if let Ok(email) = &mut self.email
             && let Err(refusal) = change(email)
@@ -139,6 +140,12 @@ impl ReceivedEmail {
         self.request.data.extend_from_slice(piece);
         Ok(())
     }
+}
+
+/// The value of the parameter SIZE (RFC 1870), if it is a number.
+fn declared_size(path: &Path<'_>) -> Option<u128> {
+    let (_, size) = path.parameters().find(|(name, _)| name.eq_ignore_ascii_case("SIZE"))?;
+    size?.parse().ok()
 }
 
 /// Whether the bytes of this part of a command were UTF-8.

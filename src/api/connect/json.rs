@@ -113,7 +113,7 @@ fn split_batch(json: &str) -> Result<Vec<&RawValue>, Violations> {
     let mut reader = serde_json::Deserializer::from_str(json);
     let batch: Batch<'_> = serde_path_to_error::deserialize(&mut reader).map_err(|error| {
         if error.inner().is_data() {
-            Violations::from(JsonError::of_structure(error.path().to_string(), error.inner()))
+            Violations::from(JsonError::from_serde(error.path().to_string(), error.inner()))
         } else {
             not_json(error.into_inner())
         }

@@ -24,8 +24,8 @@ where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
     S::Future: Send + 'static,
 {
-    /// Answers calls until the client closes the connection, it reaches its maximum age, or the server stops. `negotiated`
-    /// is the HTTP version from ALPN; without one, the first bytes decide.
+    /// Answers calls until the client closes the connection, it reaches its maximum age, or the server stops.
+    /// `negotiated` is the HTTP version from ALPN; without one, the first bytes decide.
     pub(super) async fn serve(
         self,
         mut stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,

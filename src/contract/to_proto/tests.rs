@@ -142,7 +142,7 @@ fn every_kind_of_event_has_its_own_value() {
 }
 
 /// The state and outcome of the first recipient after these verdicts.
-fn first(history: &[(HistoryKind, OutcomeClass)]) -> (pb::RecipientState, pb::OutcomeClass) {
+fn first_recipient(history: &[(HistoryKind, OutcomeClass)]) -> (pb::RecipientState, pb::OutcomeClass) {
     let events =
         history.iter().map(|&(kind, class)| stored_event(kind, "primary", &[(0, class), (7, class)])).collect();
     let response = message_status(message(Status::RequiredResend, events), None);
@@ -168,6 +168,6 @@ fn a_recipients_state_follows_from_the_history() {
         (&[(Attempt, Accepted), (LateOutcome, Unavailable)], State::Accepted, Class::Accepted),
     ];
     for (history, state, class) in cases {
-        assert_eq!(first(history), (state, class), "{history:?}");
+        assert_eq!(first_recipient(history), (state, class), "{history:?}");
     }
 }

@@ -47,9 +47,12 @@ impl<'a> Command<'a> {
         let (word, arguments) = line.split_once(' ').unwrap_or((line, ""));
         // Check this before the verbs, because a web page can choose an SMTP verb as its HTTP method.
         let is_http = matches!(arguments.rsplit_once(' '), Some((_, "HTTP/1.0" | "HTTP/1.1" | "HTTP/2.0")));
-        let verb = match is_http {
-            true => Verb::Http,
-            false => VERBS.iter().find(|(name, _)| name.eq_ignore_ascii_case(word)).map_or(Verb::Unknown, |row| row.1),
+        if is_http {
+            return Self { verb: Verb::Http, arguments };
+        }
+        let verb = match VERBS.iter().find(|(name, _)| name.eq_ignore_ascii_case(word)) {
+            Some((_, verb)) => *verb,
+            None => Verb::Unknown,
         };
         Self { verb, arguments }
     }
@@ -64,26 +67,32 @@ pub(crate) struct Path<'a> {
 }
 
 impl<'a> Path<'a> {
-    /// Reads what follows the verb; `word` is expected before the colon (`FROM` or `TO`).
-    pub(crate) fn parse(arguments: &'a str, word: &str, syntax: Syntax) -> Option<Self> {
-        let (found, rest) = arguments.split_once(':')?;
+    /// Reads what follows the verb; `keyword` is expected before the colon (`FROM` or `TO`).
+    pub(crate) fn parse(arguments: &'a str, keyword: &str, syntax: Syntax) -> Option<Self> {
+        let (prefix, rest) = arguments.split_once(':')?;
         match syntax {
-            Syntax::Strict if found.eq_ignore_ascii_case(word) => Self::strict(rest),
-            Syntax::Lenient if found.trim_ascii().eq_ignore_ascii_case(word) => Some(Self::lenient(rest.trim_ascii())),
+            Syntax::Strict if prefix.eq_ignore_ascii_case(keyword) => Self::strict(rest),
+            Syntax::Lenient if prefix.trim_ascii().eq_ignore_ascii_case(keyword) => {
+                Some(Self::lenient(rest.trim_ascii()))
+            }
             _ => None,
         }
     }
 
     /// The parameters, each as `NAME` or `NAME=value`.
     pub(crate) fn parameters(&self) -> impl Iterator<Item = (&'a str, Option<&'a str>)> + use<'a> {
-        let split = |text: &'a str| text.split_once('=').map_or((text, None), |(name, value)| (name, Some(value)));
-        self.parameters.split_ascii_whitespace().map(split)
+        self.parameters.split_ascii_whitespace().map(|text| match text.split_once('=') {
+            Some((name, value)) => (name, Some(value)),
+            None => (text, None),
+        })
     }
 
     fn strict(text: &'a str) -> Option<Self> {
         let (path, parameters) = split_unquoted(text.strip_prefix('<')?, '>')?;
-        let address = without_route(path).filter(|address| address.is_empty() || is_mailbox(address))?;
-        (parameters.is_empty() || parameters.starts_with(' ')).then_some(Self { address, parameters })
+        let address = without_route(path)?;
+        let is_valid_address = address.is_empty() || is_mailbox(address);
+        let is_separated = parameters.is_empty() || parameters.starts_with(' ');
+        if is_valid_address && is_separated { Some(Self { address, parameters }) } else { None }
     }
 
     fn lenient(text: &'a str) -> Self {
@@ -92,9 +101,10 @@ impl<'a> Path<'a> {
             // Only parameters may follow. Otherwise the first of several addresses would be taken for all of them.
             None => split_unquoted(text, ' ').filter(|(_, rest)| are_parameters(rest)).unwrap_or((text, "")),
         };
-        match are_parameters(parameters) {
-            true => Self { address: without_route(path).unwrap_or(path), parameters },
-            false => Self { address: text, parameters: "" },
+        if are_parameters(parameters) {
+            Self { address: without_route(path).unwrap_or(path), parameters }
+        } else {
+            Self { address: text, parameters: "" }
         }
     }
 }
@@ -110,20 +120,32 @@ fn split_after_path(text: &str) -> Option<(&str, &str)> {
         }
         (path, parameters) = (address, parameters.trim_ascii_start().strip_prefix('>')?);
     }
-    let is_only_comment = |(_, rest): &(&str, &str)| rest.split_once(')').is_some_and(|(_, end)| end.trim().is_empty());
-    let address = split_unquoted(path, '(').filter(is_only_comment).map_or(path, |(address, _)| address);
-    Some((address.trim_ascii(), parameters))
+    Some((without_trailing_comment(path).trim_ascii(), parameters))
+}
+
+/// Removes a comment in parentheses, if nothing follows it.
+fn without_trailing_comment(path: &str) -> &str {
+    if let Some((address, rest)) = split_unquoted(path, '(')
+        && let Some((_, after_comment)) = rest.split_once(')')
+        && after_comment.trim().is_empty()
+    {
+        return address;
+    }
+    path
 }
 
 /// Whether each word begins with an ESMTP keyword (RFC 5321, section 4.1.2).
 fn are_parameters(text: &str) -> bool {
-    let is_of_keyword = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
-    text.split_ascii_whitespace().all(|word| word.bytes().take_while(|byte| *byte != b'=').all(is_of_keyword))
+    text.split_ascii_whitespace().all(|word| {
+        let mut keyword = word.bytes().take_while(|byte| *byte != b'=');
+        keyword.all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
+    })
 }
 
 /// The texts before and after the first separator that is not in quotes.
 fn split_unquoted(text: &str, separator: char) -> Option<(&str, &str)> {
-    let (mut quoted, mut escaped) = (false, false);
+    let mut quoted = false;
+    let mut escaped = false;
     for (at, c) in text.char_indices() {
         match c {
             _ if escaped => escaped = false,
@@ -146,12 +168,16 @@ fn without_route(path: &str) -> Option<&str> {
 
 fn is_mailbox(address: &str) -> bool {
     let Some((local, domain)) = address.rsplit_once('@') else { return false };
-    let plain = |text: &str| !text.is_empty() && !text.contains(|c: char| c.is_control() || "<>".contains(c));
-    let quoted = local.len() > 2 && local.starts_with('"') && local.ends_with('"');
-    let local_is_fine = quoted || (plain(local) && !local.contains([' ', '"', '@', ',', ';', ':']));
-    let domain_is_fine = plain(domain) && !domain.contains([' ', '"', ',', ';']);
+    let is_quoted = local.len() > 2 && local.starts_with('"') && local.ends_with('"');
+    let is_valid_local = is_quoted || (is_plain(local) && !local.contains([' ', '"', '@', ',', ';', ':']));
+    let is_valid_domain = is_plain(domain) && !domain.contains([' ', '"', ',', ';']);
     // 64 and 255 octets: RFC 5321, section 4.5.3.1.
-    local_is_fine && domain_is_fine && local.len() <= 64 && domain.len() <= 255
+    is_valid_local && is_valid_domain && local.len() <= 64 && domain.len() <= 255
+}
+
+/// Whether the text is not empty, and has neither control characters nor angle brackets.
+fn is_plain(text: &str) -> bool {
+    !text.is_empty() && !text.contains(|c: char| c.is_control() || "<>".contains(c))
 }
 
 #[cfg(test)]

@@ -36,15 +36,15 @@ impl DataDecoder {
         Self { syntax, state: State::Text, last: *b"\r\n" }
     }
 
-    /// Passes the content of `input` to `keep`. If the data ends in it, returns the bytes after the end.
-    pub(super) fn decode<'a>(&mut self, mut input: &'a [u8], keep: &mut impl FnMut(&[u8])) -> Option<&'a [u8]> {
+    /// Passes the content of `input` to `sink`. If the data ends in it, returns the bytes after the end.
+    pub(super) fn decode<'a>(&mut self, mut input: &'a [u8], sink: &mut impl FnMut(&[u8])) -> Option<&'a [u8]> {
         while let Some((&next, rest)) = input.split_first() {
             (self.state, input) = match (self.state, next) {
-                (State::Text, _) => self.text(input, keep),
+                (State::Text, _) => self.text(input, sink),
                 (State::Dot, b'\r') => (State::DotCr, rest),
                 (State::DotCr, b'\n') => return Some(rest),
                 (State::DotCr, _) => {
-                    keep(b"\r");
+                    sink(b"\r");
                     (State::Text, input)
                 }
                 (State::DotAfterBareLf, b'.') => (State::Text, rest),
@@ -55,23 +55,24 @@ impl DataDecoder {
     }
 
     /// Reads up to and including the next dot that follows a LF.
-    fn text<'a>(&mut self, input: &'a [u8], keep: &mut impl FnMut(&[u8])) -> (State, &'a [u8]) {
-        let dot = match self.last[1] == b'\n' && input.starts_with(b".") {
-            true => 0,
-            false => DOT_AFTER_LF.find(input).map_or(input.len(), |lf| lf + 1),
-        };
+    fn text<'a>(&mut self, input: &'a [u8], sink: &mut impl FnMut(&[u8])) -> (State, &'a [u8]) {
+        let starts_with_dot = self.last[1] == b'\n' && input.starts_with(b".");
+        let dot = if starts_with_dot { 0 } else { DOT_AFTER_LF.find(input).map_or(input.len(), |lf| lf + 1) };
         let (text, rest) = input.split_at(dot);
-        keep(text);
+        sink(text);
         self.last = match *text {
             [] => self.last,
             [only] => [self.last[1], only],
             [.., before, last] => [before, last],
         };
         let Some(rest) = rest.strip_prefix(b".") else { return (State::Text, rest) };
-        if std::mem::replace(&mut self.last, *b"..") == *b"\r\n" {
+        let is_line_start = self.last == *b"\r\n";
+        self.last = *b"..";
+        if is_line_start {
             return (State::Dot, rest);
         }
-        keep(b".");
-        (if self.syntax == Syntax::Lenient { State::DotAfterBareLf } else { State::Text }, rest)
+        sink(b".");
+        let state = if self.syntax == Syntax::Lenient { State::DotAfterBareLf } else { State::Text };
+        (state, rest)
     }
 }

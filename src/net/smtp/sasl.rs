@@ -33,10 +33,12 @@ impl Login {
         let mechanism = words.next().unwrap_or_default().to_ascii_uppercase();
         let initial = words.next();
         let login = match mechanism.as_str() {
-            "PLAIN" => ask(stream, "", initial).await?.and_then(|response| Self::of_plain(&response)),
+            "PLAIN" => read_response(stream, "", initial).await?.and_then(|response| Self::parse_plain(&response)),
             // The challenges are "Username:" and "Password:".
-            "LOGIN" => match ask(stream, "VXNlcm5hbWU6", initial).await? {
-                Some(username) => ask(stream, "UGFzc3dvcmQ6", None).await?.map(|password| Self { username, password }),
+            "LOGIN" => match read_response(stream, "VXNlcm5hbWU6", initial).await? {
+                Some(username) => {
+                    read_response(stream, "UGFzc3dvcmQ6", None).await?.map(|password| Self { username, password })
+                }
                 None => None,
             },
             _ => return Ok(Err(LoginError::Mechanism)),
@@ -45,7 +47,7 @@ impl Login {
     }
 
     /// Parses a PLAIN response: `authorization NUL user NUL password`.
-    fn of_plain(response: &[u8]) -> Option<Self> {
+    fn parse_plain(response: &[u8]) -> Option<Self> {
         let mut fields = response.splitn(3, |byte| *byte == 0).skip(1);
         Some(Self { username: fields.next()?.to_vec(), password: fields.next()?.to_vec() })
     }
@@ -62,7 +64,7 @@ impl LoginError {
 }
 
 /// The client's decoded response. Asks for it unless it came with the command.
-async fn ask(stream: &mut SmtpStream, challenge: &str, initial: Option<&str>) -> io::Result<Option<Vec<u8>>> {
+async fn read_response(stream: &mut SmtpStream, challenge: &str, initial: Option<&str>) -> io::Result<Option<Vec<u8>>> {
     let encoded = match initial {
         // An empty initial response (RFC 4954, section 4).
         Some("=") => String::new(),

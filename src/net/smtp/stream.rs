@@ -18,7 +18,7 @@ use super::{Syntax, data::DataDecoder};
 
 /// The longest command line with its end, in octets. RFC 5321, section 4.5.3.1.4, requires 512 plus what extensions
 /// add; AUTH (RFC 4954, section 4) requires 12,288.
-pub(super) const LONGEST_COMMAND: usize = 12_288 + 2;
+pub(super) const MAX_COMMAND_BYTES: usize = 12_288 + 2;
 
 /// The read size for commands. It is also how many bytes of replies may be buffered before a flush, and the capacity
 /// that the buffers of an idle connection shrink to.
@@ -71,11 +71,11 @@ impl SmtpStream {
         write!(self.output, "{reply}\r\n").unwrap_or_default();
     }
 
-    /// Adds the reply to EHLO: the server's name, the extensions of all our servers, and those in `more`.
-    pub(crate) fn reply_to_ehlo(&mut self, name: &str, max_bytes: usize, more: &[&str]) {
+    /// Adds the reply to EHLO: the server's name, the extensions of all our servers, and those in `extra`.
+    pub(crate) fn reply_to_ehlo(&mut self, name: &str, max_bytes: usize, extra: &[&str]) {
         self.reply(format_args!("250-{name}\r\n250-SIZE {max_bytes}"));
-        let all = ["8BITMIME", "PIPELINING", "ENHANCEDSTATUSCODES", "SMTPUTF8"];
-        let mut extensions = all.iter().chain(more).peekable();
+        let common = ["8BITMIME", "PIPELINING", "ENHANCEDSTATUSCODES", "SMTPUTF8"];
+        let mut extensions = common.iter().chain(extra).peekable();
         while let Some(extension) = extensions.next() {
             let separator = if extensions.peek().is_some() { '-' } else { ' ' };
             self.reply(format_args!("250{separator}{extension}"));
@@ -112,34 +112,35 @@ impl SmtpStream {
         }
         let mut searched = 0;
         loop {
-            let waiting = &self.input[self.start..];
-            let waiting = &waiting[..waiting.len().min(LONGEST_COMMAND)];
-            let is_end = |lf: &usize| self.syntax == Syntax::Lenient || waiting[..*lf].ends_with(b"\r");
-            if let Some(lf) = memchr::memchr_iter(b'\n', &waiting[searched..]).map(|at| searched + at).find(is_end) {
+            let unread = &self.input[self.start..];
+            let unread = &unread[..unread.len().min(MAX_COMMAND_BYTES)];
+            let mut line_feeds = memchr::memchr_iter(b'\n', &unread[searched..]).map(|offset| searched + offset);
+            if let Some(lf) = line_feeds.find(|&lf| self.syntax == Syntax::Lenient || unread[..lf].ends_with(b"\r")) {
                 self.start += lf + 1;
-                return Ok(read_line(&waiting[..lf], self.syntax));
+                return Ok(read_line(&unread[..lf], self.syntax));
             }
-            if waiting.len() == LONGEST_COMMAND {
+            if unread.len() == MAX_COMMAND_BYTES {
                 return Ok(Err(LineError::TooLong));
             }
-            searched = waiting.len();
+            searched = unread.len();
             self.flush().await?;
             self.drop_used_input();
             read::<COMMAND_CHUNK, _>(&mut self.transport, |bytes| self.input.extend_from_slice(bytes)).await?;
         }
     }
 
-    /// Reads the data of an email up to its final dot, and passes it to `keep` in pieces, with dot-stuffing removed.
-    pub(crate) async fn data(&mut self, mut keep: impl FnMut(&[u8])) -> io::Result<()> {
+    /// Reads the data of an email up to its final dot, and passes it to `sink` in pieces, with dot-stuffing removed.
+    pub(crate) async fn data(&mut self, mut sink: impl FnMut(&[u8])) -> io::Result<()> {
         let mut decoder = DataDecoder::new(self.syntax);
-        if let Some(rest) = decoder.decode(&self.input[self.start..], &mut keep) {
+        if let Some(rest) = decoder.decode(&self.input[self.start..], &mut sink) {
             self.start = self.input.len() - rest.len();
             return Ok(());
         }
         self.start = self.input.len();
         self.drop_used_input();
         self.flush().await?;
-        let mut decode = |bytes: &[u8]| decoder.decode(bytes, &mut keep).map(|rest| self.input.extend_from_slice(rest));
+        // Bytes after the end of the data are pipelined commands, so they go into the input buffer.
+        let mut decode = |bytes: &[u8]| decoder.decode(bytes, &mut sink).map(|rest| self.input.extend_from_slice(rest));
         while read::<DATA_CHUNK, _>(&mut self.transport, &mut decode).await?.is_none() {}
         Ok(())
     }
@@ -157,10 +158,10 @@ impl SmtpStream {
     }
 }
 
-/// Waits for up to `N` bytes, and passes them to `take`.
+/// Waits for up to `N` bytes, and passes them to `consume`.
 async fn read<const N: usize, T>(
     transport: &mut Box<dyn Transport>,
-    mut take: impl FnMut(&[u8]) -> T,
+    mut consume: impl FnMut(&[u8]) -> T,
 ) -> io::Result<T> {
     poll_fn(|context| {
         let mut space = [MaybeUninit::uninit(); N];
@@ -168,7 +169,7 @@ async fn read<const N: usize, T>(
         ready!(Pin::new(&mut *transport).poll_read(context, &mut buffer))?;
         Poll::Ready(match buffer.filled() {
             [] => Err(io::ErrorKind::UnexpectedEof.into()),
-            bytes => Ok(take(bytes)),
+            bytes => Ok(consume(bytes)),
         })
     })
     .await
@@ -177,8 +178,8 @@ async fn read<const N: usize, T>(
 fn read_line(line: &[u8], syntax: Syntax) -> Result<String, LineError> {
     let line = line.strip_suffix(b"\r").unwrap_or(line);
     let is_text = syntax == Syntax::Lenient || str::from_utf8(line).is_ok();
-    match is_text && memchr::memchr3(b'\r', b'\n', b'\0', line).is_none() {
-        true => Ok(String::from_utf8_lossy(line).into_owned()),
-        false => Err(LineError::Malformed),
+    if !is_text || memchr::memchr3(b'\r', b'\n', b'\0', line).is_some() {
+        return Err(LineError::Malformed);
     }
+    Ok(String::from_utf8_lossy(line).into_owned())
 }

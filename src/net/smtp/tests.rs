@@ -11,10 +11,10 @@ use futures_util::FutureExt as _;
 use proptest::{collection::vec, prelude::*, sample::select};
 use tokio::io::{AsyncRead, ReadBuf};
 
-use super::{stream::LONGEST_COMMAND, *};
+use super::{stream::MAX_COMMAND_BYTES, *};
 use crate::generated;
 
-const BOTH: [Syntax; 2] = [Syntax::Strict, Syntax::Lenient];
+const SYNTAXES: [Syntax; 2] = [Syntax::Strict, Syntax::Lenient];
 
 /// Returns at most one piece for each read.
 struct Pieces(VecDeque<Vec<u8>>);
@@ -104,11 +104,12 @@ fn sizes() -> impl Strategy<Value = Vec<usize>> {
     vec(prop_oneof![4 => 1..6_usize, 1 => 1..20_000_usize], 1..8)
 }
 
-const OF_DATA: &[&[u8]] = &[b".", b".", b"\r", b"\n", b"\r\n", b"a", b"0123456789 0123456789 0123456789 0123456789"];
+const DATA_PIECES: &[&[u8]] =
+    &[b".", b".", b"\r", b"\n", b"\r\n", b"a", b"0123456789 0123456789 0123456789 0123456789"];
 
 #[test]
-fn only_crlf_dot_crlf_ends_data_by_machine() {
-    generated::check(2_000, (text(OF_DATA, 40), sizes(), select(&BOTH[..])), |(sent, sizes, syntax)| {
+fn only_crlf_dot_crlf_ends_generated_data() {
+    generated::check(2_000, (text(DATA_PIECES, 40), sizes(), select(&SYNTAXES[..])), |(sent, sizes, syntax)| {
         let mut stream = stream(&sent, &sizes, syntax);
         let expected = model(&sent, syntax);
         prop_assert_eq!(data(&mut stream), expected.as_ref().map(|(data, _)| data.clone()));
@@ -120,8 +121,8 @@ fn only_crlf_dot_crlf_ends_data_by_machine() {
 }
 
 #[test]
-fn content_by_machine_arrives_unchanged_if_a_dot_after_each_lf_is_doubled() {
-    generated::check(1_000, (text(OF_DATA, 40), sizes()), |(content, sizes)| {
+fn generated_content_arrives_unchanged_if_a_dot_after_each_lf_is_doubled() {
+    generated::check(1_000, (text(DATA_PIECES, 40), sizes()), |(content, sizes)| {
         let content = [&content[..], b"\r\n"].concat();
         let lines = content.split_inclusive(|byte| *byte == b'\n');
         let mut sent: Vec<u8> = lines.flat_map(|line| [&b"."[..usize::from(line[0] == b'.')], line].concat()).collect();
@@ -132,7 +133,7 @@ fn content_by_machine_arrives_unchanged_if_a_dot_after_each_lf_is_doubled() {
 }
 
 #[test]
-fn any_split_of_a_session_by_machine_gives_the_same_result() {
+fn any_split_of_a_generated_session_gives_the_same_result() {
     const WORDS: &[&[u8]] = &[
         b"\r\n",
         b"\r\n",
@@ -156,9 +157,9 @@ fn any_split_of_a_session_by_machine_gives_the_same_result() {
         b"\r\nAUTH PLAIN",
         b"\r\nAUTH LOGIN",
         b"AHUAcA==",
-        &[b'x'; LONGEST_COMMAND / 2 - 1],
+        &[b'x'; MAX_COMMAND_BYTES / 2 - 1],
     ];
-    generated::check(300, (text(WORDS, 40), sizes(), select(&BOTH[..])), |(sent, sizes, syntax)| {
+    generated::check(300, (text(WORDS, 40), sizes(), select(&SYNTAXES[..])), |(sent, sizes, syntax)| {
         let [split, whole] = [&sizes[..], &[usize::MAX]].map(|sizes| transcript(stream(&sent, sizes, syntax), syntax));
         prop_assert_eq!(split, whole);
         Ok(())
@@ -176,7 +177,7 @@ fn dots_are_removed_as_clients_add_them() {
         ("a\n..b\n...\r\n", "a\n..b\n...\r\n", "a\n.b\n..\r\n"),
     ];
     for (sent, strict, lenient) in cases {
-        let read = BOTH.map(|syntax| data(&mut stream(format!("{sent}.\r\n").as_bytes(), &[1], syntax)));
+        let read = SYNTAXES.map(|syntax| data(&mut stream(format!("{sent}.\r\n").as_bytes(), &[1], syntax)));
         assert_eq!(read, [Some(strict.into()), Some(lenient.into())], "{sent:?}");
     }
     assert_eq!(data(&mut stream(b"half a mail\r\n.", &[1], Syntax::Lenient)), None);
@@ -184,7 +185,7 @@ fn dots_are_removed_as_clients_add_them() {
 
 #[test]
 fn only_lenient_syntax_takes_a_bare_lf_and_other_charsets_in_commands() {
-    let [strict, lenient] = BOTH.map(|syntax| {
+    let [strict, lenient] = SYNTAXES.map(|syntax| {
         let mut stream = stream(b"NOOP\r\nMAIL\nRCPT\r\nA\0B\r\nA\rB\r\n\xff\r\nhalf", &[1], syntax);
         std::iter::from_fn(|| line(&mut stream)).collect::<Vec<_>>()
     });
