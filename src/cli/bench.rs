@@ -28,7 +28,7 @@ pub(super) struct Bench {
     /// What to measure. Default: everything.
     #[arg(value_name = "SCENARIO", value_parser = scenario_parser())]
     scenarios: Vec<&'static Scenario>,
-    /// Measure less of everything, in under five minutes.
+    /// Run smaller measurements, in under five minutes.
     #[arg(long)]
     quick: bool,
     /// Messages per measurement.
@@ -37,7 +37,7 @@ pub(super) struct Bench {
     /// Concurrent callers.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=10_000))]
     callers: Option<u16>,
-    /// Waiting messages while a claim is timed (backlog).
+    /// Messages in the queue while claims are timed (backlog).
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1_000..=20_000_000))]
     backlog: Option<u64>,
     /// Seconds that a long transaction stays open (held).
@@ -73,7 +73,7 @@ impl Bench {
         let mut signals = StopSignals::new()?;
         let options = self.options()?;
         let report = tokio::select! {
-            report = bench::run(&options, &|step| { output::step(&format!("{step} …")).ok(); }) => report?,
+            report = bench::run(&options, &|step| { output::print_stderr(&format!("{step} …")).ok(); }) => report?,
             () = signals.received() => return Err(CommandError::Other("interrupted".to_owned())),
         };
         self.format.print(&report.to_json(), &report.to_string())?;

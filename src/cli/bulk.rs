@@ -8,7 +8,7 @@ use super::{
     CommandError, ExitStatus,
     confirmation::{self, Confirmation},
     connection::{ConnectionOptions, EmailClient, OperatorClient},
-    filter::{FilterArgs, SelectedMessages, UNFINISHED, selection_of},
+    filter::{FilterArgs, SelectedMessages, UNFINISHED, id_selection},
     output::{self, Format},
     status,
 };
@@ -37,14 +37,14 @@ pub(super) struct BulkOptions {
 }
 
 impl BulkOptions {
-    /// The messages with these IDs, or those that match the filter and have one of the statuses `concerned`.
+    /// The messages with these IDs, or those that match the filter and have one of the `eligible` statuses.
     pub(super) fn select(
         &self,
         ids: &[String],
         all: bool,
-        concerned: &[v1::Status],
+        eligible: &[v1::Status],
     ) -> Result<SelectedMessages, CommandError> {
-        SelectedMessages::read(ids, &self.filter, all, concerned, &self.service)
+        SelectedMessages::read(ids, &self.filter, all, eligible, &self.service)
     }
 
     pub(super) fn needs_confirmation(&self) -> bool {
@@ -84,24 +84,26 @@ impl Cancel {
     async fn cancel_each(&self, message_ids: &[String]) -> Result<ExitStatus, CommandError> {
         let mut client = self.options.service.connect().await?;
         let mut operator = self.options.service.connect_as_operator().await?;
-        let (mut worst, mut failed) = (ExitStatus::Done, None);
+        let mut worst = ExitStatus::Done;
+        let mut first_failure = None;
         for id in message_ids {
             match self.cancel_one(id, &mut client, &mut operator).await {
                 Ok(response) => {
                     self.print(id, &response)?;
-                    worst = worst.max(exit(response.status()));
+                    worst = worst.max(exit_status(response.status()));
                 }
                 Err(status) => {
                     // Continue with the others. The first failure is returned at the end.
-                    let failure = CommandError::from_status(&status).about(id);
-                    match &failed {
-                        None => failed = Some(failure),
-                        Some(_) => output::print_note(&failure.to_string())?,
+                    let failure = CommandError::from_status(&status).with_prefix(id);
+                    if first_failure.is_none() {
+                        first_failure = Some(failure);
+                    } else {
+                        output::print_note(&failure.to_string())?;
                     }
                 }
             }
         }
-        failed.map_or(Ok(worst), Err)
+        first_failure.map_or(Ok(worst), Err)
     }
 
     /// Cancels one message as its client. If that is refused, tries it as an operator, who may cancel the messages of
@@ -124,7 +126,7 @@ impl Cancel {
     }
 
     async fn cancel_as_operator(&self, id: &str, operator: &mut OperatorClient) -> Result<CancelEmailResponse, Status> {
-        let request = CancelMessagesRequest { selection: Some(selection_of(vec![id.to_owned()])), dry_run: false };
+        let request = CancelMessagesRequest { selection: Some(id_selection(vec![id.to_owned()])), dry_run: false };
         operator.cancel_messages(self.options.service.request(request)).await?;
         // `CancelMessages` returns only a count.
         let request =
@@ -136,7 +138,8 @@ impl Cancel {
     }
 
     fn print(&self, id: &str, response: &CancelEmailResponse) -> Result<(), CommandError> {
-        let (status, may_have_been_sent) = (status::word(response.status), response.may_have_been_sent);
+        let status = status::status_name(response.status);
+        let may_have_been_sent = response.may_have_been_sent;
         let remark = match response.status() {
             v1::Status::SuccessSent => "  it was sent",
             _ if may_have_been_sent => "  it may have been sent; no further attempt starts",
@@ -156,7 +159,7 @@ impl Cancel {
             selected = selected.confirm("Cancel", &self.options.service, &mut client, count).await?;
         }
         let mut may_have_been_sent = 0;
-        let count = count_steps(self.options.dry_run, canceled, async || {
+        let count = run_batches(self.options.dry_run, canceled_text, async || {
             let Some(selection) = selected.next(&self.options.service, &mut client).await? else { return Ok(None) };
             let request = CancelMessagesRequest { selection: Some(selection), dry_run: self.options.dry_run };
             let answer = client.cancel_messages(self.options.service.request(request)).await?.into_inner();
@@ -164,30 +167,32 @@ impl Cancel {
             Ok(Some(answer.count))
         });
         let count = count.await?;
-        let done = if self.options.dry_run { format!("{count} would be canceled") } else { canceled(count) };
-        let sent = match may_have_been_sent {
-            0 => String::new(),
-            some => format!("; {some} of them may have been sent"),
+
+        let summary = if self.options.dry_run { format!("{count} would be canceled") } else { canceled_text(count) };
+        let remark = if may_have_been_sent == 0 {
+            String::new()
+        } else {
+            format!("; {may_have_been_sent} of them may have been sent")
         };
         let json = json!({ "count": count, "may_have_been_sent": may_have_been_sent, "dry_run": self.options.dry_run });
-        self.options.format.print_line(&json, &format!("{done}{sent}\n"))?;
+        self.options.format.print_line(&json, &format!("{summary}{remark}\n"))?;
         Ok(ExitStatus::Done)
     }
 }
 
-/// Calls `step` until it returns `None`, and returns the total number of messages that the steps changed. If a step
-/// fails, prints how many were changed before the failure, in the sentence that `done` builds.
-pub(super) async fn count_steps(
+/// Calls `next_batch` until it returns `None`, and returns the total number of messages that the batches changed. If a
+/// batch fails, prints how many were changed before the failure, in the sentence that `describe` builds.
+pub(super) async fn run_batches(
     is_dry_run: bool,
-    done: fn(u64) -> String,
-    mut step: impl AsyncFnMut() -> Result<Option<u64>, CommandError>,
+    describe: fn(u64) -> String,
+    mut next_batch: impl AsyncFnMut() -> Result<Option<u64>, CommandError>,
 ) -> Result<u64, CommandError> {
     let mut count = 0;
     loop {
-        let changed = step().await;
+        let changed = next_batch().await;
         output::progress("");
         if changed.is_err() && count > 0 && !is_dry_run {
-            output::print_note(&format!("{}; run the same command again for the others", done(count)))?;
+            output::print_note(&format!("{}; run the same command again for the others", describe(count)))?;
         }
         let Some(changed) = changed? else { return Ok(count) };
         count += changed;
@@ -195,25 +200,25 @@ pub(super) async fn count_steps(
     }
 }
 
-fn canceled(count: u64) -> String {
+fn canceled_text(count: u64) -> String {
     counted(count, "was canceled", "were canceled")
 }
 
-fn erased(count: u64) -> String {
+fn erased_text(count: u64) -> String {
     counted(count, "was erased", "were erased")
 }
 
 /// The exit code for one message. With several messages, the command exits with the highest code.
-fn exit(status: v1::Status) -> ExitStatus {
+fn exit_status(status: v1::Status) -> ExitStatus {
     match status {
         v1::Status::Canceled | v1::Status::Expired => ExitStatus::Done,
         v1::Status::SuccessSent => ExitStatus::TooLate,
-        status => status::exit(status),
+        status => status::exit_status(status),
     }
 }
 
-/// Messages examined per call, so that a large outbox is processed in steps.
-const STEP: i32 = 20_000;
+/// How many messages one call examines, so that no call takes long in a large outbox.
+const ERASE_PAGE_SIZE: i32 = 20_000;
 
 /// Erase the content of a person's messages, and keep a minimal record.
 ///
@@ -258,14 +263,14 @@ impl Erase {
         }
         let mode = if self.dry_run { Pass::Count } else { Pass::Erase };
         let EraseMessagesResponse { count, as_sender, still_on_their_way, .. } = self.erase(&mut client, mode).await?;
-        let done = if self.dry_run { format!("{count} would be erased") } else { erased(count) };
+        let summary = if self.dry_run { format!("{count} would be erased") } else { erased_text(count) };
         let json = json!({
             "count": count,
             "as_sender": as_sender,
             "still_on_their_way": still_on_their_way,
             "dry_run": self.dry_run,
         });
-        self.format.print_line(&json, &format!("{done}\n"))?;
+        self.format.print_line(&json, &format!("{summary}\n"))?;
         if let Some(warning) = sender_warning(as_sender) {
             output::print_note(&warning)?;
         }
@@ -284,10 +289,12 @@ impl Erase {
     /// Calls `EraseMessages` page by page, and returns the totals.
     async fn erase(&self, client: &mut OperatorClient, mode: Pass) -> Result<EraseMessagesResponse, CommandError> {
         let dry_run = mode == Pass::Count;
-        let (mut sums, mut next_page) = (EraseMessagesResponse::default(), Some(String::new()));
-        let count = count_steps(dry_run, erased, async || {
+        let mut totals = EraseMessagesResponse::default();
+        let mut next_page = Some(String::new());
+        let count = run_batches(dry_run, erased_text, async || {
             let Some(page_token) = next_page.take() else { return Ok(None) };
-            let request = EraseMessagesRequest { address: self.person.clone(), dry_run, page_size: STEP, page_token };
+            let request =
+                EraseMessagesRequest { address: self.person.clone(), dry_run, page_size: ERASE_PAGE_SIZE, page_token };
             let page = client.erase_messages(self.service.request(request)).await?.into_inner();
             sums.as_sender += page.as_sender;
             sums.still_on_their_way += page.still_on_their_way;
@@ -295,7 +302,7 @@ impl Erase {
             Ok(Some(page.count))
         });
         let count = count.await?;
-        Ok(EraseMessagesResponse { count, ..sums })
+        Ok(EraseMessagesResponse { count, ..totals })
     }
 }
 

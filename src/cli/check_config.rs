@@ -5,7 +5,7 @@ use clap::Args;
 use super::{
     CommandError, ConfigFile, ExitStatus,
     output::{self, cell, table},
-    providers::{TestEmailOptions, end_of_tests},
+    providers::{TestEmailOptions, exit_status_of_tests},
 };
 use crate::{
     app,
@@ -62,13 +62,16 @@ impl CheckConfig {
         let providers = tests.providers.into_iter().map(|(name, steps)| (format!("provider {name}"), steps));
         let stores = [("database".to_owned(), tests.database), ("content store".to_owned(), tests.content_store)];
         let tests: Vec<_> = stores.into_iter().chain(providers).collect();
-        let rows = tests.iter().flat_map(|(what, steps)| {
-            steps
-                .iter()
-                .map(|step| [what.clone(), step.name.clone(), step.result.as_str().to_lowercase(), cell(&step.detail)])
-        });
-        output::step(table(["TESTED", "STEP", "RESULT", "DETAIL"], rows).trim_end())?;
+
+        let mut rows = Vec::new();
+        for (name, steps) in &tests {
+            for step in steps {
+                rows.push([name.clone(), step.name.clone(), step.result.as_str().to_lowercase(), cell(&step.detail)]);
+            }
+        }
+        output::print_stderr(table(["TESTED", "STEP", "RESULT", "DETAIL"], rows).trim_end())?;
+
         let failed = tests.iter().filter(|(_, steps)| steps.iter().any(|step| step.result == StepResult::Failed));
-        end_of_tests(failed.map(|(what, _)| what.as_str()))
+        exit_status_of_tests(failed.map(|(name, _)| name.as_str()))
     }
 }

@@ -31,20 +31,20 @@ use crate::{
 };
 
 /// The largest response accepted. `GetMessage` returns an email twice: as fields and as MIME.
-const ANSWER_LIMIT: usize = 256 * 1024 * 1024;
+const MAX_RESPONSE_BYTES: usize = 256 * 1024 * 1024;
 
 const DEFAULT_ADDRESS: &str = "http://127.0.0.1:50051";
 
 const DEFAULT_PROFILE: &str = "default";
 
-/// The service to call, and the credentials. An option takes precedence over its variable, and that over the profile.
+/// The service to call, and the credentials. An option overrides its environment variable, which overrides the profile.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Connection")]
 pub(super) struct ConnectionOptions {
     /// URL of the service; default: 127.0.0.1:50051.
     ///
-    /// https:// is with TLS, http:// without. Without a scheme, this machine (127.0.0.1, ::1, localhost) is called
-    /// without TLS, and every other with it.
+    /// https:// uses TLS, http:// does not. Without a scheme, TLS is used for every host but this machine (127.0.0.1,
+    /// ::1, localhost).
     #[arg(long, global = true, env = "POSTRIDER_ADDRESS", value_name = "URL")]
     address: Option<String>,
     /// Name of the calling client.
@@ -54,7 +54,7 @@ pub(super) struct ConnectionOptions {
     client: Option<Caller>,
     /// The profile to use.
     ///
-    /// It has the values that no option and no variable sets. Default: the profile `default`, if there is one.
+    /// It supplies the values that no option or variable sets. Default: the profile `default`, if there is one.
     #[arg(long, global = true, env = "POSTRIDER_PROFILE", value_name = "NAME")]
     profile: Option<String>,
     /// The file with the profiles.
@@ -69,7 +69,7 @@ pub(super) struct ConnectionOptions {
     ca_file: Option<PathBuf>,
     /// The name in the service's certificate.
     ///
-    /// Needed if the address has another, as with a port forward.
+    /// Needed if it differs from the host of the address, as with a port forward.
     #[arg(long, global = true, env = "POSTRIDER_SERVER_NAME", value_name = "NAME")]
     server_name: Option<String>,
     /// The client certificate (PEM).
@@ -142,23 +142,23 @@ impl Interceptor for CallMetadata {
 }
 
 impl ConnectionOptions {
-    /// Rejects `--client` in commands where a user could mistake it for a filter. `instead` is the advice on how to
+    /// Rejects `--client` in commands where a user could mistake it for a filter. `advice` says how to
     /// filter by client.
-    pub(super) fn refuse_client_option(&self, instead: &str) -> Result<(), CommandError> {
+    pub(super) fn refuse_client_option(&self, advice: &str) -> Result<(), CommandError> {
         match &self.client {
             Some(Caller { is_option: true, .. }) => Err(CommandError::Usage(format!(
-                "--client names the caller and is not a filter: {instead}\n  to name the caller, set POSTRIDER_CLIENT"
+                "--client names the caller and is not a filter: {advice}\n  to name the caller, set POSTRIDER_CLIENT"
             ))),
             _ => Ok(()),
         }
     }
 
     pub(super) async fn connect(&self) -> Result<EmailClient, CommandError> {
-        Ok(EmailServiceClient::new(self.connection().await?).max_decoding_message_size(ANSWER_LIMIT))
+        Ok(EmailServiceClient::new(self.connection().await?).max_decoding_message_size(MAX_RESPONSE_BYTES))
     }
 
     pub(super) async fn connect_as_operator(&self) -> Result<OperatorClient, CommandError> {
-        Ok(OperatorServiceClient::new(self.connection().await?).max_decoding_message_size(ANSWER_LIMIT))
+        Ok(OperatorServiceClient::new(self.connection().await?).max_decoding_message_size(MAX_RESPONSE_BYTES))
     }
 
     async fn connection(&self) -> Result<Connection, CommandError> {
@@ -168,22 +168,22 @@ impl ConnectionOptions {
                 "--address is the URL of the service, and does not select an email address",
             ));
         }
-        let profile = self.over(self.read_profile()?)?;
+        let profile = self.override_profile(self.read_profile()?)?;
         let address = &with_scheme(profile.address.as_deref().unwrap_or(DEFAULT_ADDRESS));
         let endpoint = Endpoint::from_shared(address.clone())
             .ok()
             .filter(|endpoint| matches!(endpoint.uri().scheme_str(), Some("http" | "https")))
-            .ok_or_else(|| CommandError::Usage(self.no_address(address)))?
+            .ok_or_else(|| CommandError::Usage(self.invalid_address(address)))?
             .connect_timeout(Duration::from_secs(5))
             .tcp_nodelay(true);
-        let endpoint = secure(endpoint, &profile)?;
+        let endpoint = configure_tls(endpoint, &profile)?;
         let caller = CallMetadata::new(&profile)?;
-        let channel = endpoint.connect().await.map_err(|error| no_connection(address, &error))?;
+        let channel = endpoint.connect().await.map_err(|error| connection_error(address, &error))?;
         Ok(InterceptedService::new(channel, caller))
     }
 
     /// The error message for an invalid address.
-    fn no_address(&self, address: &str) -> String {
+    fn invalid_address(&self, address: &str) -> String {
         let place = if self.address.is_some() { "--address" } else { "the profile's address" };
         format!("{place}: {address:?} is not a URL such as {DEFAULT_ADDRESS} or https://mail.example.com")
     }
@@ -193,25 +193,28 @@ impl ConnectionOptions {
         let home = env::home_dir();
         let file = self.profiles.clone().or_else(|| default_file(home.as_deref()));
         let name = self.profile.as_deref().unwrap_or(DEFAULT_PROFILE);
-        let missing = |file: &Path| CommandError::Usage(format!("there is no profile {name:?} in {}", file.display()));
-        match file {
-            Some(file) if self.profile.is_some() || self.profiles.is_some() || file.exists() => {
-                let profile = Profile::load(&file, name, home.as_deref()).map_err(|errors| {
-                    CommandError::Usage(format!("{}:\n  {}", file.display(), errors.lines().join("\n  ")))
-                })?;
-                match profile {
-                    None if self.profile.is_some() => Err(missing(&file)),
-                    profile => Ok(profile.unwrap_or_default()),
-                }
+        let Some(file) = file else {
+            if self.profile.is_some() {
+                return Err(CommandError::usage("--profile: there is no home directory"));
             }
-            None if self.profile.is_some() => Err(CommandError::usage("--profile: there is no home directory")),
-            _ => Ok(Profile::default()),
+            return Ok(Profile::default());
+        };
+        let is_requested = self.profile.is_some() || self.profiles.is_some();
+        if !is_requested && !file.exists() {
+            return Ok(Profile::default());
         }
+
+        let profile = Profile::load(&file, name, home.as_deref())
+            .map_err(|errors| CommandError::Usage(format!("{}:\n  {}", file.display(), errors.lines().join("\n  "))))?;
+        if profile.is_none() && self.profile.is_some() {
+            return Err(CommandError::Usage(format!("there is no profile {name:?} in {}", file.display())));
+        }
+        Ok(profile.unwrap_or_default())
     }
 
     /// Overrides the profile with the options. A certificate and its private key are overridden as a pair, and so are
     /// the API key and its file.
-    fn over(&self, profile: Profile) -> Result<Profile, CommandError> {
+    fn override_profile(&self, profile: Profile) -> Result<Profile, CommandError> {
         let api_key = match (&self.api_key, &self.api_key_file) {
             (Some(key), _) => Some(key.clone()),
             (None, Some(file)) => Some(read_key(file)?),
@@ -248,12 +251,14 @@ impl CallMetadata {
     fn new(profile: &Profile) -> Result<Self, CommandError> {
         let mut entries = Vec::new();
         if let Some(name) = &profile.client_id {
-            let invalid = |_| CommandError::Usage(format!("{name:?} is not a valid client name"));
-            entries.push(("x-client-id", name.parse().map_err(invalid)?));
+            let value =
+                name.parse().map_err(|_| CommandError::Usage(format!("{name:?} is not a valid client name")))?;
+            entries.push(("x-client-id", value));
         }
         if let Some(key) = &profile.api_key {
-            let invalid = |_| CommandError::usage("the API key contains invalid characters");
-            let mut value: MetadataValue<Ascii> = format!("Bearer {}", key.expose_secret()).parse().map_err(invalid)?;
+            let bearer = format!("Bearer {}", key.expose_secret());
+            let mut value: MetadataValue<Ascii> =
+                bearer.parse().map_err(|_| CommandError::usage("the API key contains invalid characters"))?;
             value.set_sensitive(true);
             entries.push(("authorization", value));
         }
@@ -268,16 +273,25 @@ fn with_scheme(address: &str) -> String {
 }
 
 fn default_file(home: Option<&Path>) -> Option<PathBuf> {
-    let settings = env::var_os("XDG_CONFIG_HOME").filter(|folder| !folder.is_empty()).map(PathBuf::from);
-    Some(settings.or_else(|| Some(home?.join(".config")))?.join("postrider/profiles.toml"))
+    let config_folder = match env::var_os("XDG_CONFIG_HOME") {
+        Some(folder) if !folder.is_empty() => PathBuf::from(folder),
+        _ => home?.join(".config"),
+    };
+    Some(config_folder.join("postrider/profiles.toml"))
 }
 
 fn read_key(file: &Path) -> Result<SecretString, CommandError> {
-    let wrong = |what: &str| CommandError::Usage(format!("the API key's file {}: {what}", file.display()));
-    let key = config::read_secret(file).map_err(|error| wrong(&error.to_string()))?;
+    let key = config::read_secret(file).map_err(|error| key_file_error(file, &error.to_string()))?;
     // A file often ends with a newline, but no key contains white space.
-    let key = key.map(|key| key.expose_secret().trim().to_owned()).filter(|key| !key.is_empty());
-    key.map(SecretString::from).ok_or_else(|| wrong("it is empty"))
+    let key = key.as_ref().map_or("", |key| key.expose_secret().trim());
+    if key.is_empty() {
+        return Err(key_file_error(file, "it is empty"));
+    }
+    Ok(SecretString::from(key))
+}
+
+fn key_file_error(file: &Path, cause: &str) -> CommandError {
+    CommandError::Usage(format!("the API key's file {}: {cause}", file.display()))
 }
 
 /// Parses a secret option. It never fails, because clap would print the rejected value.
@@ -291,14 +305,15 @@ pub(super) fn seconds(min: u64) -> clap::builder::RangedU64ValueParser {
 }
 
 /// Configures TLS from the profile. Fails if the profile has TLS settings but the address is not `https`.
-fn secure(endpoint: Endpoint, profile: &Profile) -> Result<Endpoint, CommandError> {
+fn configure_tls(endpoint: Endpoint, profile: &Profile) -> Result<Endpoint, CommandError> {
     let files = [&profile.ca_file, &profile.certificate_file, &profile.key_file];
     if endpoint.uri().scheme_str() != Some("https") {
-        return match files.iter().any(|file| file.is_some()) || profile.server_name.is_some() {
-            true => Err(CommandError::usage("certificates need TLS: begin the address with https://")),
-            false => Ok(endpoint),
-        };
+        if files.iter().any(|file| file.is_some()) || profile.server_name.is_some() {
+            return Err(CommandError::usage("certificates need TLS: begin the address with https://"));
+        }
+        return Ok(endpoint);
     }
+
     let roots = match profile.ca_file {
         Some(_) => RootCertStore::empty(),
         None => RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() },
@@ -306,10 +321,14 @@ fn secure(endpoint: Endpoint, profile: &Profile) -> Result<Endpoint, CommandErro
     let ca_file = profile.ca_file.as_deref();
     let verifier = config::ServerVerifier::with_file(roots, ca_file)
         .map_err(|error| CommandError::Usage(format!("{}: {error}", ca_file.unwrap_or(Path::new("")).display())))?;
+
     let tls = ClientTlsConfig::new();
     let tls = match (&profile.certificate_file, &profile.key_file) {
-        (Some(certificate), Some(key)) => tls
-            .identity(Identity::from_pem(read_pem(certificate, read_certificates)?, read_pem(key, read_private_key)?)),
+        (Some(certificate), Some(key)) => {
+            let certificate_pem = read_pem(certificate, read_certificates)?;
+            let key_pem = read_pem(key, read_private_key)?;
+            tls.identity(Identity::from_pem(certificate_pem, key_pem))
+        }
         (None, None) => tls,
         (Some(_), None) => return Err(CommandError::usage("the certificate's private key is missing: --key-file")),
         (None, Some(_)) => {
@@ -333,11 +352,11 @@ fn read_pem<T>(file: &Path, check: fn(&Path) -> Result<T, config::CertificateErr
 
 /// Builds the error for a failed connection, with advice. A TLS failure is not `Unavailable`, since a retry would not
 /// help.
-fn no_connection(address: &str, error: &tonic::transport::Error) -> CommandError {
+fn connection_error(address: &str, error: &tonic::transport::Error) -> CommandError {
     let cause = root_cause(error);
     let Some(tls) = causes(error).find_map(tls_error) else {
-        let is_here = address.parse::<Uri>().is_ok_and(|uri| uri.host().is_some_and(config::is_loopback));
-        let start = if is_here { "start one with `postrider dev`, or " } else { "" };
+        let is_local = address.parse::<Uri>().is_ok_and(|uri| uri.host().is_some_and(config::is_loopback));
+        let start = if is_local { "start one with `postrider dev`, or " } else { "" };
         let advice = format!("{start}name another with --address");
         return CommandError::Unavailable(format!("no service at {address}: {cause}\n  {advice}"));
     };

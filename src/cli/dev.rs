@@ -58,11 +58,8 @@ impl Dev {
         let telemetry = telemetry::init(&config::Telemetry::default(), &config::Web { listen: Some(self.web) })
             .map_err(|error| CommandError::Usage(format!("telemetry: {error}")))?;
         let mut signals = StopSignals::new()?;
-        // Check the ports first, since startup takes some seconds. Each port stays bound until all are checked, which
-        // detects a port that is given twice.
-        let ports = [("--listen", self.listen), ("--inbox", self.inbox), ("--web", self.web)];
-        let ports = ports.into_iter().chain(self.submission.map(|address| ("--submission", address)));
-        drop(ports.map(|(option, address)| take_port(option, address)).collect::<Result<Vec<_>, _>>()?);
+        // Check the ports first, since startup takes some seconds.
+        self.check_ports()?;
         output::print_result(STARTING)?;
         let system = LocalSystem::start(Some(self)).await?;
         let switches = vec![system.primary.switch(), system.backup.switch()];
@@ -75,11 +72,22 @@ impl Dev {
         Ok(ExitStatus::Done)
     }
 
+    /// Each port stays bound until all are checked, which detects a port that is given twice.
+    fn check_ports(&self) -> Result<(), CommandError> {
+        let _api = bind_port("--listen", self.listen)?;
+        let _inbox = bind_port("--inbox", self.inbox)?;
+        let _web = bind_port("--web", self.web)?;
+        if let Some(address) = self.submission {
+            bind_port("--submission", address)?;
+        }
+        Ok(())
+    }
+
     /// Starts the service with SMTP submission. Falls back to a free port if the default port is taken, but not if the
     /// user gave `--submission`.
     async fn start_app(&self, mut settings: Settings) -> Result<App, StartError> {
-        let is_given_away = [self.listen, self.inbox, self.web].iter().any(|other| other.port() == SUBMISSION_PORT);
-        let port = if is_given_away { 0 } else { SUBMISSION_PORT };
+        let is_taken = [self.listen, self.inbox, self.web].iter().any(|other| other.port() == SUBMISSION_PORT);
+        let port = if is_taken { 0 } else { SUBMISSION_PORT };
         settings.submission.listen = Some(self.submission.unwrap_or(([127, 0, 0, 1], port).into()));
         loop {
             match App::start(&settings).await {
@@ -92,7 +100,7 @@ impl Dev {
     }
 }
 
-fn take_port(option: &str, address: SocketAddr) -> Result<TcpListener, CommandError> {
+fn bind_port(option: &str, address: SocketAddr) -> Result<TcpListener, CommandError> {
     let advice = format!("choose another address with {option} HOST:PORT");
     TcpListener::bind(address)
         .map_err(|error| CommandError::Other(format!("cannot listen on {address}: {error}\n  {advice}")))
@@ -170,7 +178,6 @@ pub(super) const BACKUP: &str = "backup";
 /// The third provider of the demo, which has a wrong password.
 pub(super) const SPARE: &str = "spare";
 
-/// Printed before the start, which takes some seconds.
 const STARTING: &str = "Starting a private Postgres, two providers and Postrider …\n";
 
 const DATABASE: &str = "postrider";
@@ -237,12 +244,13 @@ impl LocalSystem {
         settings.retry.pause = Duration::from_secs(2);
         settings.events.listen = Some(([127, 0, 0, 1], 0).into());
         // Use short intervals, so that the user sees a demotion begin and end within seconds.
-        let patience = Duration::from_secs(if options.is_some() { 10 } else { 1 });
-        (settings.events.slow_after, settings.events.trial_interval) = (patience, patience);
+        let interval = Duration::from_secs(if options.is_some() { 10 } else { 1 });
+        settings.events.slow_after = interval;
+        settings.events.trial_interval = interval;
         if options.is_none() {
             settings.policy.resend_blocked = true;
             // Copies are made at least as often as maintenance runs.
-            settings.retention.interval = patience;
+            settings.retention.interval = interval;
         }
         let secret = random_secret();
         settings.providers = [
@@ -293,7 +301,8 @@ async fn add_spare(settings: &mut Settings) -> Result<SmtpServer, CommandError> 
     let server =
         SmtpServer::start(SmtpOptions { name: SPARE.to_owned(), credentials, ..SmtpOptions::default() }).await?;
     let mut spare = relay(server.address());
-    (spare.username, spare.password) = (Some("shop".to_owned()), Some(random_secret().into()));
+    spare.username = Some("shop".to_owned());
+    spare.password = Some(random_secret().into());
     settings.providers.insert(SPARE.to_owned(), Provider::new(ProviderKind::Smtp(spare)));
     settings.chains.insert(DEFAULT_CHAIN.to_owned(), [PRIMARY, BACKUP, SPARE].into_iter().collect());
     Ok(server)

@@ -10,7 +10,7 @@ use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, EmailClient},
     output::{self, Format, cell},
-    status::{bounce_reason, delivery_json, event_cause, or_null, recipient_json, strip, time, word},
+    status::{bounce_reason, delivery_json, enum_name, event_cause, or_null, recipient_json, status_name, time},
 };
 use crate::{
     delivery::text_after_code,
@@ -54,35 +54,36 @@ pub(super) struct Events {
 impl Events {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect().await?;
-        let mut resume = None;
+        let mut resume_cursor = None;
         loop {
-            let mut reached = None;
-            let ended = self.print_stream(&mut client, resume.as_ref().or(self.cursor.as_ref()), &mut reached).await;
-            let may_resume = self.follow && (reached.is_some() || resume.is_some());
-            if !may_resume || !matches!(ended, Err(CommandError::Unavailable(_))) {
-                return ended.map(|()| ExitStatus::Done);
+            let mut printed_cursor = None;
+            let result = self
+                .print_stream(&mut client, resume_cursor.as_ref().or(self.cursor.as_ref()), &mut printed_cursor)
+                .await;
+            let may_resume = self.follow && (printed_cursor.is_some() || resume_cursor.is_some());
+            if !may_resume || !matches!(result, Err(CommandError::Unavailable(_))) {
+                return result.map(|()| ExitStatus::Done);
             }
-            if reached.is_some() {
+            if printed_cursor.is_some() {
                 output::print_note("the stream was interrupted; connecting again")?;
-                resume = reached;
+                resume_cursor = printed_cursor;
             }
             sleep(RECONNECT_DELAY).await;
         }
     }
 
-    /// Prints one stream until it ends or nobody reads the output. Sets `reached` to the cursor of what was printed.
+    /// Prints one stream until it ends or nobody reads the output. Sets `printed_cursor` to the cursor of what was printed.
     async fn print_stream(
         &self,
         client: &mut EmailClient,
         cursor: Option<&String>,
-        reached: &mut Option<String>,
+        printed_cursor: &mut Option<String>,
     ) -> Result<(), CommandError> {
-        let failure = |status| CommandError::from_status(&status);
         let cursor = cursor.cloned().unwrap_or_default();
         let Self { from_now, follow, status_events, .. } = *self;
         let request = StreamEventsRequest { cursor, from_now, until_caught_up: !follow, status_events };
-        let mut stream = client.stream_events(self.service.request(request)).await.map_err(failure)?.into_inner();
-        while let Some(response) = stream.message().await.map_err(failure)? {
+        let mut stream = client.stream_events(self.service.request(request)).await?.into_inner();
+        while let Some(response) = stream.message().await? {
             if status_events && !response.status_events {
                 return Err(CommandError::other("the service is too old for --status-events"));
             }
@@ -90,60 +91,66 @@ impl Events {
             if output::print_part(&lines)?.is_break() {
                 break;
             }
-            *reached = Some(response.cursor);
+            *printed_cursor = Some(response.cursor);
         }
         Ok(())
     }
 
     fn line(&self, mut event: StreamedEvent) -> String {
         let delivery = event.delivery.take().unwrap_or_default();
-        match (event.status.take(), self.format.is_json()) {
-            (Some(status), true) => to_json(event, status_json(&status)).to_string(),
-            (Some(status), false) => status_line(&event, &status),
-            (None, true) => to_json(event, delivery_json(&delivery)).to_string(),
-            (None, false) => delivery_line(&event, &delivery),
+        let is_json = self.format.is_json();
+        match event.status.take() {
+            Some(status) if is_json => to_json(event, status_json(&status)).to_string(),
+            Some(status) => status_line(&event, &status),
+            None if is_json => to_json(event, delivery_json(&delivery)).to_string(),
+            None => delivery_line(&event, &delivery),
         }
     }
 }
 
 fn status_kind(status: &StatusEvent) -> &'static str {
-    strip(status.kind().as_str_name(), "STATUS_EVENT_KIND_")
+    enum_name(status.kind().as_str_name(), "STATUS_EVENT_KIND_")
 }
 
 /// Names each recipient, with the reason for those that were not accepted.
 fn status_line(event: &StreamedEvent, status: &StatusEvent) -> String {
-    let recipient = |recipient: &RecipientStatus| {
-        let state = strip(recipient.state().as_str_name(), "RECIPIENT_STATE_");
-        let code = if recipient.state() == RecipientState::Accepted { "" } else { &recipient.code };
-        format!("{} {state} {code}", recipient.address).trim_end().to_owned()
-    };
-    let recipients = status.recipients.iter().map(recipient).collect::<Vec<_>>().join(", ");
-    let (StreamedEvent { cursor, message_id, .. }, at) = (event, time(status.occurred_at));
-    let line = format!("{cursor}  {at}  {message_id}  {}  {}  {recipients}", status_kind(status), word(status.status));
+    let recipients = status.recipients.iter().map(recipient_text).collect::<Vec<_>>().join(", ");
+    let StreamedEvent { cursor, message_id, .. } = event;
+    let at = time(status.occurred_at);
+    let line =
+        format!("{cursor}  {at}  {message_id}  {}  {}  {recipients}", status_kind(status), status_name(status.status));
     line.trim_end().to_owned()
+}
+
+fn recipient_text(recipient: &RecipientStatus) -> String {
+    let state = enum_name(recipient.state().as_str_name(), "RECIPIENT_STATE_");
+    let code = if recipient.state() == RecipientState::Accepted { "" } else { &recipient.code };
+    format!("{} {state} {code}", recipient.address).trim_end().to_owned()
 }
 
 fn status_json(status: &StatusEvent) -> Value {
     json!({
         "kind": status_kind(status),
-        "status": word(status.status),
+        "status": status_name(status.status),
         "occurred_at": time(status.occurred_at),
         "recipients": status.recipients.iter().map(recipient_json).collect::<Value>(),
     })
 }
 
 fn kind(delivery: &DeliveryEvent) -> &'static str {
-    strip(delivery.kind().as_str_name(), "DELIVERY_EVENT_KIND_")
+    enum_name(delivery.kind().as_str_name(), "DELIVERY_EVENT_KIND_")
 }
 
 fn delivery_line(event: &StreamedEvent, delivery: &DeliveryEvent) -> String {
     let StreamedEvent { cursor, message_id, .. } = event;
-    let (at, kind, recipient) = (time(delivery.occurred_at), kind(delivery), cell(&delivery.recipient));
+    let at = time(delivery.occurred_at);
+    let kind = kind(delivery);
+    let recipient = cell(&delivery.recipient);
     let reason = bounce_reason(delivery).unwrap_or_default();
     let cause = event_cause(delivery).map(|cause| format!("cause {cause}")).unwrap_or_default();
     let text = text_after_code(&delivery.code, &delivery.detail);
-    let words = [cursor, &at, message_id, kind, &recipient, reason, &cause, &delivery.code, text];
-    words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join("  ")
+    let fields = [cursor, &at, message_id, kind, &recipient, reason, &cause, &delivery.code, text];
+    fields.into_iter().filter(|field| !field.is_empty()).collect::<Vec<_>>().join("  ")
 }
 
 /// Adds the fields that all events have.

@@ -10,7 +10,7 @@ use super::{
     connection::{ConnectionOptions, OperatorClient},
     input_files,
     output::{self, table},
-    status::strip,
+    status::enum_name,
 };
 use crate::{
     contract::from_proto::has_recipient_filter,
@@ -34,7 +34,7 @@ pub(super) struct FilterArgs {
     /// Of this client.
     #[arg(long, value_name = "NAME", value_parser = not_blank)]
     of_client: Option<String>,
-    /// For which this provider was called last.
+    /// Whose last attempt was at this provider.
     #[arg(long, value_name = "NAME", value_parser = not_blank)]
     provider: Option<String>,
     /// With this address among the recipients.
@@ -43,7 +43,7 @@ pub(super) struct FilterArgs {
     /// With a recipient at this domain.
     #[arg(long, value_name = "DOMAIN", value_parser = not_blank)]
     recipient_domain: Option<String>,
-    /// Reported last as this, such as `bounced`, `blocked` or `none`.
+    /// With this latest event, such as `bounced`, `blocked` or `none`.
     ///
     /// One of `delivered`, `delayed`, `bounced`, `complained` and `unsubscribed`; `blocked` for a bounce with a cause;
     /// `none` for a recipient that a provider has accepted and has not reported on.
@@ -98,36 +98,35 @@ impl FilterArgs {
     /// Converts the options to the filter of the API.
     pub(super) fn read(&self) -> Result<MessageFilter, CommandError> {
         let mut statuses = Vec::new();
-        for given in &self.statuses {
-            match given.to_ascii_uppercase().as_str() {
+        for text in &self.statuses {
+            match text.to_ascii_uppercase().as_str() {
                 "FAILED" => statuses.extend(FAILED.map(i32::from)),
                 "QUEUED" => statuses.extend(QUEUED.map(i32::from)),
                 "SENT" => statuses.push(Status::SuccessSent.into()),
-                _ => statuses.push(read_word("--status", given, "STATUS_", Status::as_str_name)?.into()),
+                _ => statuses.push(parse_enum("--status", text, "STATUS_", Status::as_str_name)?.into()),
             }
         }
-        let read_class = |given| read_word("--outcome", given, "OUTCOME_CLASS_", OutcomeClass::as_str_name);
-        let outcome = self.outcome.as_deref().map(read_class).transpose()?;
-        let read_delivery = |given| read_word("--delivery", given, "DELIVERY_FILTER_", DeliveryFilter::as_str_name);
-        let delivery = self.delivery.as_deref().map(read_delivery).transpose()?;
-        let read_cause = |given| read_word("--cause", given, "EVENT_CAUSE_", EventCause::as_str_name);
-        let cause = self.cause.as_deref().map(read_cause).transpose()?;
-        let time = |name: &str, text: &Option<String>| text.as_ref().map(|text| read_time(name, text)).transpose();
-        let text = |text: &Option<String>| text.clone().unwrap_or_default();
+        let outcome = parse_optional_enum("--outcome", &self.outcome, "OUTCOME_CLASS_", OutcomeClass::as_str_name)?;
+        let delivery =
+            parse_optional_enum("--delivery", &self.delivery, "DELIVERY_FILTER_", DeliveryFilter::as_str_name)?;
+        let cause = parse_optional_enum("--cause", &self.cause, "EVENT_CAUSE_", EventCause::as_str_name)?;
+        let accepted_after = self.since.as_deref().map(|text| read_time("--since", text)).transpose()?;
+        let accepted_before = self.before.as_deref().map(|text| read_time("--before", text)).transpose()?;
+
         Ok(MessageFilter {
             statuses,
-            client: text(&self.of_client),
-            provider: text(&self.provider),
-            recipient: text(&self.recipient),
-            tag: text(&self.tag),
-            correlation_id: text(&self.correlation_id),
-            document_type: text(&self.document_type),
-            accepted_after: time("--since", &self.since)?,
-            accepted_before: time("--before", &self.before)?,
-            last_outcome: outcome.unwrap_or_default().into(),
-            recipient_domain: text(&self.recipient_domain),
-            delivery: delivery.unwrap_or_default().into(),
-            cause: cause.unwrap_or_default().into(),
+            client: self.of_client.clone().unwrap_or_default(),
+            provider: self.provider.clone().unwrap_or_default(),
+            recipient: self.recipient.clone().unwrap_or_default(),
+            tag: self.tag.clone().unwrap_or_default(),
+            correlation_id: self.correlation_id.clone().unwrap_or_default(),
+            document_type: self.document_type.clone().unwrap_or_default(),
+            accepted_after,
+            accepted_before,
+            last_outcome: outcome.into(),
+            recipient_domain: self.recipient_domain.clone().unwrap_or_default(),
+            delivery: delivery.into(),
+            cause: cause.into(),
         })
     }
 }
@@ -150,73 +149,109 @@ pub(super) fn not_blank(text: &str) -> Result<String, &'static str> {
     if text.trim().is_empty() { Err("it is empty") } else { Ok(text.to_owned()) }
 }
 
-/// Parses `given` as a protobuf enum value, without `prefix` and in any letter case. The error lists the valid words.
-pub(super) fn read_word<T: TryFrom<i32>>(
+/// Parses `text` as a protobuf enum value, without `prefix` and in any letter case. The error lists the valid words.
+pub(super) fn parse_enum<T: TryFrom<i32>>(
     option: &str,
-    given: &str,
+    text: &str,
     prefix: &str,
     name: fn(&T) -> &'static str,
 ) -> Result<T, CommandError> {
-    let known = || (1..).map_while(|number| T::try_from(number).ok());
-    known().find(|value| strip(name(value), prefix).eq_ignore_ascii_case(given)).ok_or_else(|| {
-        let words: Vec<&str> = known().map(|value| strip(name(&value), prefix)).collect();
-        CommandError::Usage(format!("{option}: {given:?} is not one of {}", words.join(", ")))
-    })
+    let mut valid_names = Vec::new();
+    for value in (1..).map_while(|number| T::try_from(number).ok()) {
+        let value_name = enum_name(name(&value), prefix);
+        if value_name.eq_ignore_ascii_case(text) {
+            return Ok(value);
+        }
+        valid_names.push(value_name);
+    }
+    Err(CommandError::Usage(format!("{option}: {text:?} is not one of {}", valid_names.join(", "))))
+}
+
+/// Like `parse_enum`. An option that is not given becomes the enum's unspecified value.
+fn parse_optional_enum<T: TryFrom<i32> + Default>(
+    option: &str,
+    text: &Option<String>,
+    prefix: &str,
+    name: fn(&T) -> &'static str,
+) -> Result<T, CommandError> {
+    match text {
+        Some(text) => parse_enum(option, text, prefix, name),
+        None => Ok(T::default()),
+    }
 }
 
 /// Parses a relative time (`1h` means an hour ago) or an RFC 3339 time. The offset, the seconds and the time of day are
 /// optional.
 fn read_time(option: &str, text: &str) -> Result<Timestamp, CommandError> {
-    let completed = |rest: &&str| input_files::timestamp(option, &format!("{text}{rest}")).ok();
     // Require a unit, because `humantime` accepts a bare "0" as a duration.
-    let ago = humantime::parse_duration(text).ok().filter(|_| text.ends_with(char::is_alphabetic));
-    let past = ago.and_then(|ago| SystemTime::now().checked_sub(ago)).map(Timestamp::from);
-    past.or_else(|| ["", "Z", ":00Z", "T00:00:00Z"].iter().find_map(completed)).ok_or_else(|| {
-        CommandError::Usage(format!("{option}: {text:?} is not a time like 1h, 7d, 2026-12-24 or 2026-12-24T18:00:00Z"))
-    })
+    if text.ends_with(char::is_alphabetic)
+        && let Ok(age) = humantime::parse_duration(text)
+        && let Some(time) = SystemTime::now().checked_sub(age)
+    {
+        return Ok(Timestamp::from(time));
+    }
+    for suffix in ["", "Z", ":00Z", "T00:00:00Z"] {
+        if let Ok(time) = input_files::timestamp(option, &format!("{text}{suffix}")) {
+            return Ok(time);
+        }
+    }
+    Err(CommandError::Usage(format!(
+        "{option}: {text:?} is not a time like 1h, 7d, 2026-12-24 or 2026-12-24T18:00:00Z"
+    )))
 }
 
-pub(super) fn selection_of(message_ids: Vec<String>) -> MessageSelection {
+pub(super) fn id_selection(message_ids: Vec<String>) -> MessageSelection {
     MessageSelection { selection: Some(Selection::Ids(MessageIds { message_ids })) }
 }
 
 /// The maximum number of messages per call, which keeps each call short.
-const STEP: usize = 1_000;
+const BATCH_SIZE: usize = 1_000;
 
 /// Messages that are still to be processed.
 pub(super) enum SelectedMessages {
-    /// Messages with these IDs.
     Ids(Vec<String>),
     /// All that match, from this page on.
-    Matching { filter: Box<MessageFilter>, page_token: String },
-    /// No more messages.
+    Matching {
+        filter: Box<MessageFilter>,
+        page_token: String,
+    },
     Nothing,
 }
 
 impl SelectedMessages {
-    /// Builds the selection from the options. A filter matches only messages whose status is in `concerned`. Fails
+    /// Builds the selection from the options. A filter matches only messages whose status is in `eligible`. Fails
     /// without IDs, a filter or `--all`, so that no command changes every message by mistake.
     pub(super) fn read(
         ids: &[String],
         filter: &FilterArgs,
         all: bool,
-        concerned: &[Status],
+        eligible: &[Status],
         service: &ConnectionOptions,
     ) -> Result<Self, CommandError> {
         if ids.is_empty() {
             filter.check_client(service)?;
         }
         let mut filter = filter.read()?;
-        let names_some = filter != MessageFilter::default();
-        let is_wanted = |status: &i32| filter.statuses.is_empty() || filter.statuses.contains(status);
-        filter.statuses = concerned.iter().map(|&status| status.into()).filter(is_wanted).collect();
-        match (ids.is_empty(), names_some || all) {
-            (true, false) => Err(CommandError::usage("select messages by their IDs, by filter options, or with --all")),
-            (false, true) => Err(CommandError::usage("use either message IDs or filter options, not both")),
-            (false, false) => Ok(Self::Ids(ids.to_vec())),
-            (true, true) if filter.statuses.is_empty() => Ok(Self::Nothing),
-            (true, true) => Ok(Self::Matching { filter: filter.into(), page_token: String::new() }),
+        let has_filter = all || filter != MessageFilter::default();
+        if !ids.is_empty() {
+            if has_filter {
+                return Err(CommandError::usage("use either message IDs or filter options, not both"));
+            }
+            return Ok(Self::Ids(ids.to_vec()));
         }
+        if !has_filter {
+            return Err(CommandError::usage("select messages by their IDs, by filter options, or with --all"));
+        }
+
+        let mut statuses: Vec<i32> = eligible.iter().map(|&status| status.into()).collect();
+        if !filter.statuses.is_empty() {
+            statuses.retain(|status| filter.statuses.contains(status));
+        }
+        if statuses.is_empty() {
+            return Ok(Self::Nothing);
+        }
+        filter.statuses = statuses;
+        Ok(Self::Matching { filter: filter.into(), page_token: String::new() })
     }
 
     /// Shows how many messages of each client would change, and asks whether to `verb` them. `count` makes the dry-run
@@ -231,14 +266,15 @@ impl SelectedMessages {
         if !matches!(self, Self::Matching { .. }) {
             return Ok(self);
         }
-        let (mut counts, mut confirmed) = (BTreeMap::<String, u64>::new(), Vec::new());
+        let mut counts = BTreeMap::<String, u64>::new();
+        let mut confirmed = Vec::new();
         while let Some(page) = self.next_page(service, client).await? {
             let mut by_client = BTreeMap::<String, Vec<String>>::new();
             for message in page {
                 by_client.entry(message.client).or_default().push(message.message_id);
             }
             for (name, ids) in by_client {
-                let found = count(client, selection_of(ids.clone())).await?;
+                let found = count(client, id_selection(ids.clone())).await?;
                 if found > 0 {
                     *counts.entry(name).or_default() += found;
                     confirmed.extend(ids);
@@ -263,10 +299,14 @@ impl SelectedMessages {
         client: &mut OperatorClient,
     ) -> Result<Option<MessageSelection>, CommandError> {
         if let Self::Ids(ids) = self {
-            return Ok((!ids.is_empty()).then(|| selection_of(ids.drain(..ids.len().min(STEP)).collect())));
+            if ids.is_empty() {
+                return Ok(None);
+            }
+            let batch = ids.drain(..ids.len().min(BATCH_SIZE)).collect();
+            return Ok(Some(id_selection(batch)));
         }
         let page = self.next_page(service, client).await?;
-        Ok(page.map(|page| selection_of(page.into_iter().map(|message| message.message_id).collect())))
+        Ok(page.map(|page| id_selection(page.into_iter().map(|message| message.message_id).collect())))
     }
 
     /// The next messages that match the filter; `None` at the end.
@@ -276,7 +316,7 @@ impl SelectedMessages {
         client: &mut OperatorClient,
     ) -> Result<Option<Vec<MessageSummary>>, CommandError> {
         while let Self::Matching { filter, page_token } = self {
-            let page_size = i32::try_from(STEP).unwrap_or(i32::MAX);
+            let page_size = i32::try_from(BATCH_SIZE).unwrap_or(i32::MAX);
             let filter = Some(MessageFilter::clone(filter));
             let request =
                 ListMessagesRequest { filter, page_size, page_token: page_token.clone(), ..Default::default() };

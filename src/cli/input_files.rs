@@ -11,7 +11,7 @@ use bytes::Bytes;
 use prost_types::Timestamp;
 use serde_json::{Value, json};
 
-use super::{CommandError, status::strip};
+use super::{CommandError, status::enum_name};
 use crate::{
     config,
     contract::json_request::{self, JsonError},
@@ -20,19 +20,23 @@ use crate::{
 
 /// Reads a file, or standard input for "-".
 pub(super) fn read_file(path: &Path) -> Result<Vec<u8>, CommandError> {
-    let wrong = |error: std::io::Error| CommandError::Usage(format!("cannot read {}: {error}", path.display()));
     if path != Path::new("-") {
-        return std::fs::read(path).map_err(wrong);
+        return std::fs::read(path).map_err(|error| cannot_read(path, &error));
     }
     let mut bytes = Vec::new();
-    std::io::stdin().read_to_end(&mut bytes).map_err(wrong)?;
+    std::io::stdin().read_to_end(&mut bytes).map_err(|error| cannot_read(path, &error))?;
     Ok(bytes)
 }
 
+fn cannot_read(path: &Path, error: &std::io::Error) -> CommandError {
+    CommandError::Usage(format!("cannot read {}: {error}", path.display()))
+}
+
 pub(super) fn read(path: &Path) -> Result<v1::SendEmailRequest, CommandError> {
-    let wrong = |error: String| CommandError::Usage(format!("{}: {error}", path.display()));
-    let text = config::decode_text(read_file(path)?).map_err(|error| wrong(error.to_string()))?;
-    parse(&text, path.parent().unwrap_or(Path::new("."))).map_err(wrong)
+    let text = config::decode_text(read_file(path)?).map_err(|error| error.to_string());
+    let folder = path.parent().unwrap_or(Path::new("."));
+    let request = text.and_then(|text| parse(&text, folder));
+    request.map_err(|error| CommandError::Usage(format!("{}: {error}", path.display())))
 }
 
 fn parse(text: &str, folder: &Path) -> Result<v1::SendEmailRequest, String> {
@@ -61,8 +65,8 @@ fn explain(text: &str, error: &serde_json::Error) -> String {
 pub(super) fn to_json(request: &v1::SendEmailRequest) -> Value {
     let mut json = json!({
         "email": request.email.as_ref().map(email_json),
-        "priority": strip(request.priority().as_str_name(), "PRIORITY_"),
-        "unknown_outcome_policy": strip(request.unknown_outcome_policy().as_str_name(), "UNKNOWN_OUTCOME_POLICY_"),
+        "priority": enum_name(request.priority().as_str_name(), "PRIORITY_"),
+        "unknown_outcome_policy": enum_name(request.unknown_outcome_policy().as_str_name(), "UNKNOWN_OUTCOME_POLICY_"),
         "correlation_id": request.correlation_id,
     });
     if request.ignore_suppression {
@@ -75,32 +79,42 @@ pub(super) fn to_json(request: &v1::SendEmailRequest) -> Value {
 }
 
 fn email_json(email: &v1::Email) -> Value {
-    let mailbox = |mailbox: &v1::Mailbox| json!({ "address": mailbox.address, "name": mailbox.name });
-    let mailboxes = |list: &[v1::Mailbox]| list.iter().map(mailbox).collect::<Vec<_>>();
-    let attachment = |attachment: &v1::Attachment| {
-        json!({
-            "filename": attachment.filename,
-            "content_type": attachment.content_type,
-            "content": STANDARD.encode(&attachment.content),
-            "content_id": attachment.content_id,
-        })
-    };
-    let header = |header: &v1::Header| json!({ "name": header.name, "value": header.value });
     json!({
-        "from": email.from.as_ref().map(mailbox),
-        "to": mailboxes(&email.to),
-        "cc": mailboxes(&email.cc),
-        "bcc": mailboxes(&email.bcc),
-        "reply_to": mailboxes(&email.reply_to),
+        "from": email.from.as_ref().map(mailbox_json),
+        "to": mailboxes_json(&email.to),
+        "cc": mailboxes_json(&email.cc),
+        "bcc": mailboxes_json(&email.bcc),
+        "reply_to": mailboxes_json(&email.reply_to),
         "subject": email.subject,
         "text": email.text,
         "html": email.html,
-        "attachments": email.attachments.iter().map(attachment).collect::<Vec<_>>(),
-        "headers": email.headers.iter().map(header).collect::<Vec<_>>(),
+        "attachments": email.attachments.iter().map(attachment_json).collect::<Vec<_>>(),
+        "headers": email.headers.iter().map(header_json).collect::<Vec<_>>(),
         "tags": email.tags,
         "metadata": email.metadata,
         "document_type": email.document_type,
     })
+}
+
+fn mailbox_json(mailbox: &v1::Mailbox) -> Value {
+    json!({ "address": mailbox.address, "name": mailbox.name })
+}
+
+fn mailboxes_json(mailboxes: &[v1::Mailbox]) -> Value {
+    mailboxes.iter().map(mailbox_json).collect()
+}
+
+fn attachment_json(attachment: &v1::Attachment) -> Value {
+    json!({
+        "filename": attachment.filename,
+        "content_type": attachment.content_type,
+        "content": STANDARD.encode(&attachment.content),
+        "content_id": attachment.content_id,
+    })
+}
+
+fn header_json(header: &v1::Header) -> Value {
+    json!({ "name": header.name, "value": header.value })
 }
 
 /// Parses `address` or `Name <address>`. The service validates the address.
@@ -114,7 +128,8 @@ pub(super) fn mailbox(text: &str) -> v1::Mailbox {
 /// Removes the quotes and escapes if the whole name is a quoted string (RFC 5322, section 3.2.4).
 fn display_name(text: &str) -> String {
     let Some(inside) = text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) else { return text.to_owned() };
-    let (mut name, mut chars) = (String::with_capacity(inside.len()), inside.chars());
+    let mut name = String::with_capacity(inside.len());
+    let mut chars = inside.chars();
     while let Some(c) = chars.next() {
         match c {
             '"' => return text.to_owned(),
@@ -126,15 +141,14 @@ fn display_name(text: &str) -> String {
 }
 
 pub(super) fn attachment(path: &PathBuf, content_id: String) -> Result<v1::Attachment, CommandError> {
-    let content =
-        std::fs::read(path).map_err(|error| CommandError::Usage(format!("cannot read {}: {error}", path.display())))?;
+    let content = std::fs::read(path).map_err(|error| cannot_read(path, &error))?;
     let filename = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     Ok(v1::Attachment { filename, content_type: String::new(), content: Bytes::from(content), content_id })
 }
 
-/// Parses a time of RFC 3339.
-pub(super) fn timestamp(what: &str, text: &str) -> Result<Timestamp, CommandError> {
-    json_request::timestamp(what, text).map_err(|error| CommandError::Usage(error.to_string()))
+/// Parses an RFC 3339 time. `option` names it in the error.
+pub(super) fn timestamp(option: &str, text: &str) -> Result<Timestamp, CommandError> {
+    json_request::timestamp(option, text).map_err(|error| CommandError::Usage(error.to_string()))
 }
 
 #[cfg(test)]

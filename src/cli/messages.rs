@@ -13,24 +13,22 @@ use super::{
     connection::ConnectionOptions,
     filter::{FilterArgs, check_applied, not_blank},
     output::{self, Format, Table, cell},
-    status::{delivery_json, delivery_words, or_null, strip, time, time_cell, word},
+    status::{delivery_json, delivery_label, enum_name, or_null, status_name, time, time_cell},
 };
 use crate::{
     delivery::text_after_code,
     proto::v1::{DeliveryEventKind, ListMessagesRequest, MessageSummary},
 };
 
-/// The maximum page size.
-const PAGE: usize = 1_000;
+const MAX_PAGE_SIZE: usize = 1_000;
 
 /// The columns of the list.
-const HEADS: [&str; 12] = [
+const HEADERS: [&str; 12] = [
     "MESSAGE", "STATUS", "ACCEPTED", "CLIENT", "ATTEMPTS", "PROVIDER", "OUTCOME", "CODE", "DELIVERY", "TO", "SUBJECT",
     "DETAIL",
 ];
 
-/// The prefix of the `DeliveryEventKind` value names.
-const DELIVERY: &str = "DELIVERY_EVENT_KIND_";
+const DELIVERY_KIND_PREFIX: &str = "DELIVERY_EVENT_KIND_";
 
 /// The fields that a search covers, as told to the user when nothing is found.
 const SEARCHED_FIELDS: &str = "subjects, recipients' addresses and names, tags, document types, keys and IDs";
@@ -76,38 +74,44 @@ impl List {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let mut request = self.first_request()?;
         let mut client = self.service.connect_as_operator().await?;
-        let (mut table, mut left, mut shows_progress) = (Table::new(HEADS), self.limit, false);
-        let began = Instant::now();
+        let mut table = Table::new(HEADERS);
+        let mut remaining = self.limit;
+        let mut shows_progress = false;
+        let started_at = Instant::now();
+
         // A page may be short or empty although others follow.
-        while left > 0 {
-            request.page_size = i32::try_from(left.min(PAGE)).unwrap_or(i32::MAX);
+        while remaining > 0 {
+            request.page_size = i32::try_from(remaining.min(MAX_PAGE_SIZE)).unwrap_or(i32::MAX);
             let page = client.list_messages(self.service.request(request.clone())).await;
             if shows_progress {
                 output::progress("");
             }
             let page = page?.into_inner();
             check_applied(&request, &page)?;
-            left = left.saturating_sub(page.messages.len());
+            remaining = remaining.saturating_sub(page.messages.len());
             request.page_token = page.next_page_token;
             let is_last = request.page_token.is_empty();
+
             // The header row is printed with the first rows, because they determine the column widths.
-            let is_closed =
+            let is_pipe_closed =
                 (is_last || !page.messages.is_empty()) && self.print(&mut table, &page.messages)?.is_break();
-            let has_found_nothing = left == self.limit;
+            let has_found_nothing = remaining == self.limit;
             if is_last && has_found_nothing {
                 self.note_empty_search(page.searched_since)?;
             }
-            if is_last || is_closed {
+            if is_last || is_pipe_closed {
                 return Ok(ExitStatus::Done);
             }
-            shows_progress = left > 0 && page.searched_back_to.is_some();
-            if shows_progress && self.search.is_some() && began.elapsed() > self.search_time {
+
+            shows_progress = remaining > 0 && page.searched_back_to.is_some();
+            if shows_progress && self.search.is_some() && started_at.elapsed() > self.search_time {
                 if has_found_nothing {
                     self.note_empty_search(None)?;
                 }
                 let back_to = time(page.searched_back_to);
                 let advice = "older partial matches need a longer --search-time, or --before";
-                return output::print_note(&format!("searched back to {back_to}: {advice}")).map(|()| ExitStatus::Done);
+                output::print_note(&format!("searched back to {back_to}: {advice}"))?;
+                return Ok(ExitStatus::Done);
             }
             if shows_progress {
                 output::progress(&format!("searched back to {} …", time(page.searched_back_to)));
@@ -131,8 +135,8 @@ impl List {
         self.filter.check_client(&self.service)?;
         let mut filter = self.filter.read()?;
         // An older service reads the event kind only from the request's `delivery` field, not from the filter.
-        let name = strip(filter.delivery().as_str_name(), "DELIVERY_FILTER_");
-        let kind = DeliveryEventKind::from_str_name(&format!("{DELIVERY}{name}"));
+        let name = enum_name(filter.delivery().as_str_name(), "DELIVERY_FILTER_");
+        let kind = DeliveryEventKind::from_str_name(&format!("{DELIVERY_KIND_PREFIX}{name}"));
         if kind.is_some() {
             filter.delivery = 0;
         }
@@ -145,12 +149,11 @@ impl List {
     }
 
     fn print(&self, table: &mut Table<12>, messages: &[MessageSummary]) -> Result<ControlFlow<()>, CommandError> {
-        match self.format.is_json() {
-            true => output::print_part(
-                &messages.iter().map(|message| format!("{}\n", summary_json(message))).collect::<String>(),
-            ),
-            false => output::print_part_for_people(&table.part(messages.iter().map(summary_row))),
+        if self.format.is_json() {
+            let lines: String = messages.iter().map(|message| format!("{}\n", summary_json(message))).collect();
+            return output::print_part(&lines);
         }
+        output::print_part_colored(&table.part(messages.iter().map(summary_row)))
     }
 }
 
@@ -158,7 +161,7 @@ fn summary_json(message: &MessageSummary) -> Value {
     json!({
         "message_id": message.message_id,
         "client": message.client,
-        "status": word(message.status),
+        "status": status_name(message.status),
         "accepted_at": or_null(time(message.accepted_at)),
         "next_attempt_at": or_null(time(message.next_attempt_at)),
         "finished_at": or_null(time(message.finished_at)),
@@ -178,11 +181,11 @@ fn summary_json(message: &MessageSummary) -> Value {
 }
 
 fn outcome(message: &MessageSummary) -> &'static str {
-    strip(message.last_outcome().as_str_name(), "OUTCOME_CLASS_")
+    enum_name(message.last_outcome().as_str_name(), "OUTCOME_CLASS_")
 }
 
 fn delivery(message: &MessageSummary) -> &'static str {
-    strip(message.delivery().as_str_name(), DELIVERY)
+    enum_name(message.delivery().as_str_name(), DELIVERY_KIND_PREFIX)
 }
 
 fn summary_row(message: &MessageSummary) -> [String; 12] {
@@ -193,7 +196,7 @@ fn summary_row(message: &MessageSummary) -> [String; 12] {
     };
     [
         message.message_id.clone(),
-        word(message.status).to_owned(),
+        status_name(message.status).to_owned(),
         time_cell(message.accepted_at),
         message.client.clone(),
         message.attempts.to_string(),
@@ -209,16 +212,19 @@ fn summary_row(message: &MessageSummary) -> [String; 12] {
 
 /// The DETAIL column: whether the message was resent, and why it bounced or is delayed.
 fn detail(message: &MessageSummary) -> String {
-    let is_trouble = matches!(message.delivery(), DeliveryEventKind::Bounced | DeliveryEventKind::Delayed);
-    let report = message.delivery_event.as_ref().filter(|_| is_trouble).map(|event| {
+    let has_problem = matches!(message.delivery(), DeliveryEventKind::Bounced | DeliveryEventKind::Delayed);
+    let mut parts = Vec::new();
+    if message.has_copy {
+        parts.push("sent again".to_owned());
+    }
+    if has_problem && let Some(event) = &message.delivery_event {
         let reply = format!("{} {}", event.code, text_after_code(&event.code, &event.detail));
-        format!("{} {}", delivery_words(event), one_line(reply.trim(), REPLY_WIDTH))
-    });
-    let copy = message.has_copy.then(|| "sent again".to_owned());
-    copy.into_iter().chain(report).collect::<Vec<_>>().join("; ")
+        parts.push(format!("{} {}", delivery_label(event), one_line(reply.trim(), REPLY_WIDTH)));
+    }
+    parts.join("; ")
 }
 
-/// Cuts a text after `width` characters, and removes its line ends, which would look like another message.
+/// Cuts a text after `width` characters, and replaces its newlines, which would look like the start of another row.
 fn one_line(text: &str, width: usize) -> String {
     let mut line = text.replace('\n', " ");
     if let Some((end, _)) = line.char_indices().nth(width) {
@@ -236,12 +242,12 @@ mod tests {
 
     #[test]
     fn a_kind_of_event_is_sent_in_the_field_that_an_older_service_knows() {
-        for (given, in_request, in_filter) in [
+        for (option, in_request, in_filter) in [
             ("bounced", DeliveryEventKind::Bounced, DeliveryFilter::Unspecified),
             ("blocked", DeliveryEventKind::Unspecified, DeliveryFilter::Blocked),
         ] {
             let command = List::augment_args(Command::new("list"));
-            let matches = command.try_get_matches_from(["list", "--delivery", given]).unwrap();
+            let matches = command.try_get_matches_from(["list", "--delivery", option]).unwrap();
             let request = List::from_arg_matches(&matches).unwrap().first_request().unwrap();
             assert_eq!((request.delivery(), request.filter.unwrap().delivery()), (in_request, in_filter));
         }

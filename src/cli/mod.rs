@@ -140,16 +140,21 @@ const GROUPS: [(&str, &[&str]); 5] = [
 /// The layout of the program's help. clap itself has only one heading for all commands.
 fn help_template() -> String {
     let commands = Command::augment_subcommands(clap::Command::new("commands"));
-    let (heading, literal) = (commands.get_styles().get_header(), commands.get_styles().get_literal());
-    let line = |name: &&str| {
-        let about = commands.find_subcommand(name)?.get_about()?;
-        Some(format!("  {literal}{name:<12}{literal:#}  {about}\n"))
-    };
-    let groups = GROUPS.map(|(title, names)| {
-        format!("{heading}{title}:{heading:#}\n{}\n", names.iter().filter_map(line).collect::<String>())
-    });
-    let (head, options) = ("{about-with-newline}\n{usage-heading} {usage}", "{options}{after-help}");
-    format!("{head}\n\n{}{heading}Options:{heading:#}\n{options}", groups.concat())
+    let heading = commands.get_styles().get_header();
+    let literal = commands.get_styles().get_literal();
+
+    let mut template = "{about-with-newline}\n{usage-heading} {usage}\n\n".to_owned();
+    for (title, names) in GROUPS {
+        template += &format!("{heading}{title}:{heading:#}\n");
+        for name in names {
+            if let Some(about) = commands.find_subcommand(name).and_then(clap::Command::get_about) {
+                template += &format!("  {literal}{name:<12}{literal:#}  {about}\n");
+            }
+        }
+        template += "\n";
+    }
+    template += &format!("{heading}Options:{heading:#}\n");
+    template + "{options}{after-help}"
 }
 
 /// The option for the settings file.
@@ -210,26 +215,28 @@ impl Cli {
 /// rejects the others.
 fn command_first(mut arguments: Vec<OsString>) -> Vec<OsString> {
     let options = ConfigFile::augment_args(connection::ConnectionOptions::augment_args(clap::Command::new("options")));
-    let is_known = |name: &str| {
-        options.get_arguments().any(|option| {
-            let long = option.get_long().is_some_and(|long| name.strip_prefix("--") == Some(long));
-            long || option.get_short().is_some_and(|short| name == format!("-{short}"))
-        })
-    };
-    let mut command = 1;
-    while let Some(word) = arguments.get(command).and_then(|word| word.to_str()) {
-        match word.split_once('=') {
-            Some((name, _)) if is_known(name) => command += 1,
-            None if is_known(word) => command += 2,
+    let mut command_index = 1;
+    while let Some(argument) = arguments.get(command_index).and_then(|argument| argument.to_str()) {
+        match argument.split_once('=') {
+            Some((name, _)) if has_option(&options, name) => command_index += 1,
+            None if has_option(&options, argument) => command_index += 2,
             _ => break,
         }
     }
-    match arguments.get_mut(1..=command) {
-        Some(words) => words.rotate_right(1),
+    match arguments.get_mut(1..=command_index) {
+        Some(options_and_command) => options_and_command.rotate_right(1),
         // Without a command, drop the options: clap then prints the help.
         None => arguments.truncate(1),
     }
     arguments
+}
+
+/// Whether `name`, such as `--config` or `-c`, is an option of the command.
+fn has_option(command: &clap::Command, name: &str) -> bool {
+    command.get_arguments().any(|option| {
+        let is_long = option.get_long().is_some_and(|long| name.strip_prefix("--") == Some(long));
+        is_long || option.get_short().is_some_and(|short| name == format!("-{short}"))
+    })
 }
 
 /// Print a script that completes these commands and their options in a shell.
@@ -253,13 +260,13 @@ impl Completions {
 }
 
 /// The prefix of every API key, by which people and secret scanners recognize a leaked one.
-const PREFIX: &str = "postrider_";
+const KEY_PREFIX: &str = "postrider_";
 
 /// Creates a key of 256 random bits. Only the key goes to standard output, so that it can be redirected into a file.
 fn run_key() -> Result<ExitStatus, CommandError> {
     // 43 alphanumeric characters hold 256 bits. The key must stay short, since several applications truncate a password
     // at 64 characters.
-    let key = format!("{PREFIX}{}", Alphanumeric.sample_string(&mut rand::rng(), 43));
+    let key = format!("{KEY_PREFIX}{}", Alphanumeric.sample_string(&mut rand::rng(), 43));
     output::print_result(&format!("{key}\n"))?;
     let hash = KeyHash::of(key.as_bytes());
     output::print_note(&format!(
@@ -276,7 +283,7 @@ mod tests {
 
     #[test]
     fn options_before_the_command_are_moved_behind_it() {
-        for (given, read) in [
+        for (input, expected) in [
             ("postrider status ID --json", "postrider status ID --json"),
             ("postrider --address URL status ID", "postrider status --address URL ID"),
             ("postrider --profile=a --key-file b list --json", "postrider list --profile=a --key-file b --json"),
@@ -286,8 +293,8 @@ mod tests {
             ("postrider --address", "postrider"),
             ("postrider", "postrider"),
         ] {
-            let words = command_first(given.split(' ').map(OsString::from).collect());
-            assert_eq!(words, read.split(' ').collect::<Vec<_>>(), "{given}");
+            let arguments = command_first(input.split(' ').map(OsString::from).collect());
+            assert_eq!(arguments, expected.split(' ').collect::<Vec<_>>(), "{input}");
         }
     }
 

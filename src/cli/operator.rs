@@ -12,11 +12,11 @@ use super::{
     overview_clients::{clients_json, clients_text},
     providers::{demotion_json, demotions_table, time_to_second},
     send::PriorityArg,
-    status::{or_null, strip, time, word},
+    status::{enum_name, or_null, status_name, time},
 };
 use crate::proto::v1::{
-    DeliveryCount, DeliveryOverview, GetOverviewRequest, GetOverviewResponse, Lane, LaneCounts, ListLanesRequest,
-    OldestDue, Priority, SetLaneModeRequest,
+    DeliveryCount, DeliveryOverview, GetOverviewRequest, GetOverviewResponse, Lane, ListLanesRequest, OldestDue,
+    Priority, SetLaneModeRequest,
 };
 
 /// Show the lanes (queues of one chain, priority and client), or pause one.
@@ -74,8 +74,9 @@ impl Lanes {
         let (chain, priority, client) = (&lane.chain, Priority::from(lane.priority), &lane.of_client);
         let request =
             SetLaneModeRequest { chain: chain.clone(), priority: priority.into(), client: client.clone(), paused };
-        let mode = lane_mode(operator.set_lane_mode(self.service.request(request)).await?.into_inner().paused);
-        let priority = strip(priority.as_str_name(), "PRIORITY_");
+        let response = operator.set_lane_mode(self.service.request(request)).await?.into_inner();
+        let mode = lane_mode(response.paused);
+        let priority = enum_name(priority.as_str_name(), "PRIORITY_");
         let json = json!({ "chain": chain, "priority": priority, "client": client, "mode": mode });
         self.format.print_line(&json, &format!("{chain}  {priority}  {client}  {mode}\n"))
     }
@@ -93,7 +94,7 @@ fn lane_json(lane: &Lane) -> Value {
     let counts = lane.counts.as_ref();
     json!({
         "chain": lane.chain,
-        "priority": strip(lane.priority().as_str_name(), "PRIORITY_"),
+        "priority": enum_name(lane.priority().as_str_name(), "PRIORITY_"),
         "client": lane.client,
         "mode": lane_mode(lane.paused),
         "next_due_at": or_null(time(lane.next_due_at)),
@@ -107,22 +108,26 @@ fn lane_json(lane: &Lane) -> Value {
 }
 
 fn lanes_table(lanes: &[Lane]) -> String {
-    let row = |lane: &Lane| {
-        let count = |of: fn(&LaneCounts) -> u64| lane.counts.as_ref().map_or("?".to_owned(), |all| of(all).to_string());
-        [
-            lane.chain.clone(),
-            strip(lane.priority().as_str_name(), "PRIORITY_").to_owned(),
-            lane.client.clone(),
-            lane_mode(lane.paused).to_owned(),
-            cell(&time(lane.next_due_at)),
-            count(|counts| counts.waiting),
-            count(|counts| counts.scheduled),
-            count(|counts| counts.failed),
-            cell(&longest_wait(lane).map(whole_seconds).unwrap_or_default()),
-        ]
+    let headers = ["CHAIN", "PRIORITY", "CLIENT", "MODE", "NEXT DUE", "WAITING", "SCHEDULED", "FAILED", "LONGEST WAIT"];
+    table(headers, lanes.iter().map(lane_row))
+}
+
+fn lane_row(lane: &Lane) -> [String; 9] {
+    let [waiting, scheduled, failed] = match &lane.counts {
+        Some(counts) => [counts.waiting, counts.scheduled, counts.failed].map(|count| count.to_string()),
+        None => ["?"; 3].map(str::to_owned),
     };
-    let heads = ["CHAIN", "PRIORITY", "CLIENT", "MODE", "NEXT DUE", "WAITING", "SCHEDULED", "FAILED", "LONGEST WAIT"];
-    table(heads, lanes.iter().map(row))
+    [
+        lane.chain.clone(),
+        enum_name(lane.priority().as_str_name(), "PRIORITY_").to_owned(),
+        lane.client.clone(),
+        lane_mode(lane.paused).to_owned(),
+        cell(&time(lane.next_due_at)),
+        waiting,
+        scheduled,
+        failed,
+        cell(&longest_wait(lane).map(whole_seconds).unwrap_or_default()),
+    ]
 }
 
 /// Formats a duration in whole seconds. Anything shorter than a second is shown as `1s`.
@@ -161,14 +166,18 @@ fn oldest_age(oldest: &OldestDue) -> Duration {
 }
 
 fn oldest_priority(oldest: &OldestDue) -> &'static str {
-    strip(oldest.priority().as_str_name(), "PRIORITY_")
+    enum_name(oldest.priority().as_str_name(), "PRIORITY_")
 }
 
 fn overview_json(overview: &GetOverviewResponse) -> Value {
-    let counts = overview.counts.iter().map(|count| (word(count.status).to_owned(), count.count.into()));
-    let oldest =
-        overview.oldest_due.iter().map(|one| (oldest_priority(one).to_owned(), oldest_age(one).as_secs_f64().into()));
-    let (counts, oldest): (Map<String, Value>, Map<String, Value>) = (counts.collect(), oldest.collect());
+    let mut counts: Map<String, Value> = Map::new();
+    for count in &overview.counts {
+        counts.insert(status_name(count.status).to_owned(), count.count.into());
+    }
+    let mut oldest: Map<String, Value> = Map::new();
+    for due in &overview.oldest_due {
+        oldest.insert(oldest_priority(due).to_owned(), oldest_age(due).as_secs_f64().into());
+    }
     let deliveries = overview.deliveries.as_ref().map(deliveries_json);
     let demotions: Value = overview.demotions.iter().map(demotion_json).collect();
     json!({
@@ -181,7 +190,7 @@ fn overview_json(overview: &GetOverviewResponse) -> Value {
 }
 
 fn kind(count: &DeliveryCount) -> &'static str {
-    strip(count.kind().as_str_name(), "DELIVERY_EVENT_KIND_")
+    enum_name(count.kind().as_str_name(), "DELIVERY_EVENT_KIND_")
 }
 
 fn rate(count: &DeliveryCount) -> Option<f64> {
@@ -189,13 +198,15 @@ fn rate(count: &DeliveryCount) -> Option<f64> {
 }
 
 fn deliveries_json(deliveries: &DeliveryOverview) -> Value {
-    let entry = |one: &DeliveryCount| {
-        (kind(one).to_owned(), json!({ "count": one.count, "recipients": one.recipients, "rate": rate(one) }))
-    };
+    let mut events: Map<String, Value> = Map::new();
+    for count in &deliveries.counts {
+        let json = json!({ "count": count.count, "recipients": count.recipients, "rate": rate(count) });
+        events.insert(kind(count).to_owned(), json);
+    }
     json!({
         "since": time_to_second(deliveries.since),
         "events_are_set_up": deliveries.events_are_set_up,
-        "events": deliveries.counts.iter().map(entry).collect::<Map<String, Value>>(),
+        "events": events,
     })
 }
 
@@ -204,26 +215,29 @@ fn deliveries_text(deliveries: &DeliveryOverview) -> String {
     if !deliveries.events_are_set_up {
         return "Deliveries, bounces and complaints are unknown: no provider is set up to report them.\n".to_owned();
     }
-    if deliveries.counts.iter().all(|one| one.count == 0) {
+    if deliveries.counts.iter().all(|count| count.count == 0) {
         return format!("No delivery, bounce or complaint was counted since {since}.\n");
     }
-    let row = |one: &DeliveryCount| {
-        let (count, rate) = match rate(one) {
-            Some(rate) => (one.count.to_string(), format!("{:.2}% of {}", rate * 100.0, one.recipients)),
-            None => ("-".to_owned(), "not reported".to_owned()),
-        };
-        [kind(one).to_owned(), count, rate, since.clone()]
+    table(["EVENT", "COUNT", "RATE", "SINCE"], deliveries.counts.iter().map(|count| delivery_row(count, &since)))
+}
+
+fn delivery_row(events: &DeliveryCount, since: &str) -> [String; 4] {
+    let (count, rate) = match rate(events) {
+        Some(rate) => (events.count.to_string(), format!("{:.2}% of {}", rate * 100.0, events.recipients)),
+        None => ("-".to_owned(), "not reported".to_owned()),
     };
-    table(["EVENT", "COUNT", "RATE", "SINCE"], deliveries.counts.iter().map(row))
+    [kind(events).to_owned(), count, rate, since.to_owned()]
+}
+
+fn oldest_row(oldest: &OldestDue) -> [String; 2] {
+    let age = oldest_age(oldest);
+    let age = if age.is_zero() { "-".to_owned() } else { whole_seconds(age) };
+    [oldest_priority(oldest).to_owned(), age]
 }
 
 fn overview_text(overview: &GetOverviewResponse) -> String {
-    let counts = overview.counts.iter().map(|count| [word(count.status).to_owned(), count.count.to_string()]);
-    let due = |oldest: &OldestDue| match oldest_age(oldest) {
-        Duration::ZERO => "-".to_owned(),
-        age => whole_seconds(age),
-    };
-    let oldest = overview.oldest_due.iter().map(|one| [oldest_priority(one).to_owned(), due(one)]);
+    let counts = overview.counts.iter().map(|count| [status_name(count.status).to_owned(), count.count.to_string()]);
+    let oldest = overview.oldest_due.iter().map(oldest_row);
     let mut parts = vec![table(["STATUS", "MESSAGES"], counts), table(["PRIORITY", "OLDEST DUE FOR"], oldest)];
     parts.extend(overview.deliveries.as_ref().map(deliveries_text));
     let events_are_set_up = overview.deliveries.as_ref().is_some_and(|deliveries| deliveries.events_are_set_up);

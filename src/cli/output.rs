@@ -44,12 +44,12 @@ impl Format {
 
     /// Prints a result as JSON on several lines, or as text for people.
     pub(super) fn print(&self, json: &Value, text: &str) -> Result<(), CommandError> {
-        if self.is_json() { print_result(&format!("{json:#}\n")) } else { print_for_people(text) }
+        if self.is_json() { print_result(&format!("{json:#}\n")) } else { print_colored(text) }
     }
 
     /// Prints one of several results, or a short one: as JSON on one line, or as text for people.
     pub(super) fn print_line(&self, json: &Value, text: &str) -> Result<(), CommandError> {
-        if self.is_json() { print_result(&format!("{json}\n")) } else { print_for_people(text) }
+        if self.is_json() { print_result(&format!("{json}\n")) } else { print_colored(text) }
     }
 }
 
@@ -66,7 +66,7 @@ const COLORS: [(&str, &str); 7] = [
 ];
 
 /// Returns to the start of the line and clears it.
-const CLEAR: &str = "\r\x1b[K";
+const CLEAR_LINE: &str = "\r\x1b[K";
 
 /// Writes a result to standard output. A closed pipe is not an error (`postrider status … | head -1`).
 pub(super) fn print_result(text: &str) -> Result<(), CommandError> {
@@ -79,14 +79,14 @@ pub(super) fn print_part(text: &str) -> Result<ControlFlow<()>, CommandError> {
 }
 
 /// Writes a result for people, with colored statuses on a terminal, unless NO_COLOR is set.
-pub(super) fn print_for_people(text: &str) -> Result<(), CommandError> {
-    print_part_for_people(text).map(drop)
+pub(super) fn print_colored(text: &str) -> Result<(), CommandError> {
+    print_part_colored(text).map(drop)
 }
 
-/// Like `print_for_people`, for one part of a streamed result. Returns `Break` if the pipe is closed.
-pub(super) fn print_part_for_people(text: &str) -> Result<ControlFlow<()>, CommandError> {
-    let is_set = |name: &str| env::var_os(name).is_some_and(|value| !value.is_empty());
-    let is_plain = is_set("NO_COLOR") || env::var_os("TERM").is_none_or(|term| term == "dumb");
+/// Like `print_colored`, for one part of a streamed result. Returns `Break` if the pipe is closed.
+pub(super) fn print_part_colored(text: &str) -> Result<ControlFlow<()>, CommandError> {
+    let has_no_color = env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
+    let is_plain = has_no_color || env::var_os("TERM").is_none_or(|term| term == "dumb");
     if is_plain || !io::stdout().is_terminal() {
         return print_part(text);
     }
@@ -103,11 +103,11 @@ pub(super) fn print_file(bytes: &[u8]) -> Result<(), CommandError> {
 
 /// Writes a note to standard error, so that it does not mix with the result.
 pub(super) fn print_note(text: &str) -> Result<(), CommandError> {
-    step(&format!("postrider: {text}"))
+    print_stderr(&format!("postrider: {text}"))
 }
 
 /// Writes a line to standard error.
-pub(super) fn step(text: &str) -> Result<(), CommandError> {
+pub(super) fn print_stderr(text: &str) -> Result<(), CommandError> {
     write(&mut io::stderr().lock(), format!("{}\n", printable(text)).as_bytes())
 }
 
@@ -119,7 +119,7 @@ pub(super) fn prompt(text: &str) -> Result<(), CommandError> {
 /// Replaces the progress line, if standard error is a terminal. Errors are ignored.
 pub(super) fn progress(text: &str) {
     if io::stderr().is_terminal() {
-        write(&mut io::stderr().lock(), format!("{CLEAR}{}", printable(text)).as_bytes()).ok();
+        write(&mut io::stderr().lock(), format!("{CLEAR_LINE}{}", printable(text)).as_bytes()).ok();
     }
 }
 
@@ -146,9 +146,11 @@ fn write_part(stream: &mut impl Write, bytes: &[u8]) -> Result<ControlFlow<()>, 
 }
 
 fn colored(text: &str) -> String {
-    COLORS
-        .iter()
-        .fold(text.to_owned(), |text, (word, color)| text.replace(word, &format!("\x1b[{color}m{word}\x1b[0m")))
+    let mut text = text.to_owned();
+    for (status, color) in COLORS {
+        text = text.replace(status, &format!("\x1b[{color}m{status}\x1b[0m"));
+    }
+    text
 }
 
 /// The exit codes, for `--help`.
@@ -176,12 +178,12 @@ const NOT_HTTP2: &str =
     "the answer is not from a gRPC service\n  if the service uses TLS, begin the address with https://";
 
 /// Advice for a copy to a suppressed address.
-pub(super) const IF_SUPPRESSED: &str =
+pub(super) const SUPPRESSED_ADVICE: &str =
     "choose another recipient with --to ADDRESS, or, with the scope operate, add --remove-suppression";
 
 /// Advice for an error, by its reason in `google.rpc.ErrorInfo`.
 const ADVICE: [(&str, &str); 6] = [
-    ("RECIPIENT_SUPPRESSED", IF_SUPPRESSED),
+    ("RECIPIENT_SUPPRESSED", SUPPRESSED_ADVICE),
     ("CREDENTIALS_MISSING", "use --api-key-file, or --certificate-file and --key-file"),
     (
         "CREDENTIALS_UNKNOWN",
@@ -248,12 +250,10 @@ impl From<tonic::Status> for CommandError {
 }
 
 impl CommandError {
-    /// Wrong arguments or settings.
     pub(super) fn usage(cause: impl ToString) -> Self {
         Self::Usage(cause.to_string())
     }
 
-    /// Any other failure.
     pub(super) fn other(cause: impl ToString) -> Self {
         Self::Other(cause.to_string())
     }
@@ -261,7 +261,7 @@ impl CommandError {
     /// Converts a gRPC status, with the fields that it names and advice.
     pub(super) fn from_status(status: &tonic::Status) -> Self {
         let mut text = format!("{:?}: {}", status.code(), describe(status));
-        if let Some((_, advice)) = ADVICE.iter().find(|(known, _)| *known == reason(status)) {
+        if let Some((_, advice)) = ADVICE.iter().find(|(code, _)| *code == reason(status)) {
             text.push_str(&format!("\n  {advice}"));
         }
         // A status has a source only if tonic created it locally: the call timed out, the connection was lost, or the
@@ -291,19 +291,19 @@ impl CommandError {
         }
     }
 
-    /// Prefixes the error message with `what`, such as a message ID.
-    pub(super) fn about(mut self, what: &str) -> Self {
+    /// Prefixes the error message, for example with a message ID.
+    pub(super) fn with_prefix(mut self, prefix: &str) -> Self {
         let (Self::Usage(text)
         | Self::Unavailable(text)
         | Self::NotFound(text)
         | Self::Refused(text)
         | Self::Other(text)) = &mut self;
-        text.insert_str(0, &format!("{what}: "));
+        text.insert_str(0, &format!("{prefix}: "));
         self
     }
 
     /// Like [`Self::from_status`], for a call that sees only the messages of one client.
-    pub(super) fn of_one_client(status: &tonic::Status) -> Self {
+    pub(super) fn from_client_status(status: &tonic::Status) -> Self {
         match Self::from_status(status) {
             Self::NotFound(text) if reason(status) == "MESSAGE_NOT_FOUND" => {
                 Self::NotFound(format!("{text}\n  operators see the messages of every client: postrider show ID"))
@@ -331,36 +331,36 @@ fn describe(status: &tonic::Status) -> String {
 }
 
 /// Formats a table with aligned columns.
-pub(super) fn table<const N: usize>(heads: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
-    Table::new(heads).part(rows)
+pub(super) fn table<const N: usize>(headers: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
+    Table::new(headers).part(rows)
 }
 
 /// A table that is printed in parts. A column never gets narrower than it was.
 pub(super) struct Table<const N: usize> {
     /// `None` after the first part.
-    heads: Option<[String; N]>,
+    headers: Option<[String; N]>,
     widths: [usize; N],
 }
 
 impl<const N: usize> Table<N> {
-    pub(super) fn new(heads: [&str; N]) -> Self {
-        Self { heads: Some(heads.map(str::to_owned)), widths: [0; N] }
+    pub(super) fn new(headers: [&str; N]) -> Self {
+        Self { headers: Some(headers.map(str::to_owned)), widths: [0; N] }
     }
 
     /// Formats the next rows. The first call also emits the header row.
     pub(super) fn part(&mut self, rows: impl IntoIterator<Item = [String; N]>) -> String {
         // Escape first, since escapes are wider than the characters.
         let rows = rows.into_iter().map(|row| row.map(|cell| printable(&cell).into_owned()));
-        let rows: Vec<[String; N]> = self.heads.take().into_iter().chain(rows).collect();
+        let rows: Vec<[String; N]> = self.headers.take().into_iter().chain(rows).collect();
         for (column, width) in self.widths.iter_mut().enumerate() {
             *width = rows.iter().map(|row| row[column].chars().count()).fold(*width, usize::max);
         }
-        let line = |row: &[String; N]| {
-            let cells: Vec<String> =
-                row.iter().zip(self.widths).map(|(cell, width)| format!("{cell:<width$}")).collect();
-            format!("{}\n", cells.join("  ").trim_end())
-        };
-        rows.iter().map(line).collect()
+        rows.iter().map(|row| self.line(row)).collect()
+    }
+
+    fn line(&self, row: &[String; N]) -> String {
+        let cells: Vec<String> = row.iter().zip(self.widths).map(|(cell, width)| format!("{cell:<width$}")).collect();
+        format!("{}\n", cells.join("  ").trim_end())
     }
 }
 
@@ -376,8 +376,8 @@ mod tests {
 
     #[test]
     fn only_our_own_colors_reach_the_terminal() {
-        let said = "7  FAILED_NOT_RETRYABLE  no \x1b[2Juser\n";
-        assert_eq!(colored(&printable(said)), "7  \x1b[31mFAILED_NOT_RETRYABLE\x1b[0m  no \\u001b[2Juser\n");
+        let line = "7  FAILED_NOT_RETRYABLE  no \x1b[2Juser\n";
+        assert_eq!(colored(&printable(line)), "7  \x1b[31mFAILED_NOT_RETRYABLE\x1b[0m  no \\u001b[2Juser\n");
     }
 
     #[test]

@@ -27,7 +27,8 @@ pub(super) fn clients_text(overview: &ClientOverview, events_are_set_up: bool) -
     }
     let rows = overview.clients.iter().map(|client| {
         let total = client.total.unwrap_or_default();
-        let reasons: Vec<String> = client.refusals.iter().map(|one| format!("{} {}", one.count, one.reason)).collect();
+        let reasons: Vec<String> =
+            client.refusals.iter().map(|refusal| format!("{} {}", refusal.count, refusal.reason)).collect();
         [
             client.client.clone(),
             total.accepted.to_string(),
@@ -37,15 +38,15 @@ pub(super) fn clients_text(overview: &ClientOverview, events_are_set_up: bool) -
             cell(&reasons.join(", ")),
         ]
     });
-    let peak_head = format!("MOST IN {} MIN", interval(overview).as_secs() / 60);
-    let heads = ["CLIENT", "ACCEPTED", "BOUNCED", "REFUSED", &peak_head, "REFUSED FOR"];
-    format!("Emails since {since}:\n{}", table(heads, rows))
+    let peak_header = format!("MOST IN {} MIN", interval(overview).as_secs() / 60);
+    let headers = ["CLIENT", "ACCEPTED", "BOUNCED", "REFUSED", &peak_header, "REFUSED FOR"];
+    format!("Emails since {since}:\n{}", table(headers, rows))
 }
 
 fn client_json(client: &ClientEmails) -> Value {
     let total = client.total.unwrap_or_default();
     let series = |count: fn(&EmailCounts) -> u64| client.intervals.iter().map(count).collect::<Value>();
-    let refusals = client.refusals.iter().map(|one| (one.reason.clone(), one.count.into()));
+    let refusals = client.refusals.iter().map(|refusal| (refusal.reason.clone(), refusal.count.into()));
     json!({
         "client": client.client,
         "accepted": total.accepted,

@@ -10,8 +10,8 @@ use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient},
     output::{Format, cell, table},
-    providers::{end_of_tests, time_to_second},
-    status::{or_null, strip},
+    providers::{exit_status_of_tests, time_to_second},
+    status::{enum_name, or_null},
 };
 use crate::proto::v1::{ChannelTest, ListProblemsRequest, Problem, TestAlertsRequest};
 
@@ -23,7 +23,7 @@ Examples:
   postrider problems --output json
   postrider problems --test")]
 pub(super) struct Problems {
-    /// Send a test notice to the channels of the server's alerts instead.
+    /// Instead, send a test notice to each of the server's alert channels.
     ///
     /// Exits with 1 if a channel fails.
     #[arg(long)]
@@ -56,7 +56,7 @@ impl Problems {
         let tests = answer.map_err(|status| call_error(&status))?.into_inner().tests;
         let text = table(["CHANNEL", "RESULT", "DETAIL"], tests.iter().map(test_row));
         self.format.print(&tests.iter().map(test_json).collect(), &text)?;
-        end_of_tests(tests.iter().filter(|test| test.failed).map(|test| test.channel.as_str()))
+        exit_status_of_tests(tests.iter().filter(|test| test.failed).map(|test| test.channel.as_str()))
     }
 }
 
@@ -79,7 +79,7 @@ fn test_json(test: &ChannelTest) -> Value {
 }
 
 fn severity(problem: &Problem) -> &'static str {
-    strip(problem.severity().as_str_name(), "PROBLEM_SEVERITY_")
+    enum_name(problem.severity().as_str_name(), "PROBLEM_SEVERITY_")
 }
 
 fn problem_json(problem: &Problem) -> Value {

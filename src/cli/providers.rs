@@ -7,7 +7,7 @@ use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient},
     output::{Format, cell, table},
-    status::{or_null, strip, time},
+    status::{enum_name, or_null, time},
 };
 use crate::proto::v1::{
     EventCause, ListProvidersRequest, ListProvidersResponse, Provider, ProviderChain, ProviderCondition,
@@ -81,8 +81,8 @@ enum ModeArg {
 }
 
 impl From<ModeArg> for ProviderMode {
-    fn from(word: ModeArg) -> Self {
-        match word {
+    fn from(mode: ModeArg) -> Self {
+        match mode {
             ModeArg::On => Self::On,
             ModeArg::Off => Self::Off,
             ModeArg::Drain => Self::Drain,
@@ -93,7 +93,7 @@ impl From<ModeArg> for ProviderMode {
 impl Providers {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect_as_operator().await?;
-        let shown = match &self.action {
+        let response = match &self.action {
             None => client.list_providers(self.service.request(ListProvidersRequest {})).await?.into_inner(),
             Some(ProvidersAction::Set { name, mode }) => {
                 let request = SetProviderModeRequest { provider: name.clone(), mode: ProviderMode::from(*mode).into() };
@@ -102,8 +102,8 @@ impl Providers {
             }
             Some(ProvidersAction::Test { name, email }) => return self.test(&mut client, name.as_deref(), email).await,
         };
-        let json = shown.providers.iter().map(|provider| provider_json(provider, &shown.chains)).collect();
-        self.format.print(&json, &providers_text(&shown))?;
+        let json = response.providers.iter().map(|provider| provider_json(provider, &response.chains)).collect();
+        self.format.print(&json, &providers_text(&response))?;
         Ok(ExitStatus::Done)
     }
 
@@ -116,40 +116,47 @@ impl Providers {
         let (from, to) = email.addresses().unwrap_or_default();
         let request = TestProviderRequest { provider: name.unwrap_or_default().to_owned(), from, to };
         let tests = client.test_provider(self.service.request(request)).await?.into_inner().tests;
-        let rows = tests.iter().flat_map(|test| {
-            test.steps
-                .iter()
-                .map(|step| [test.provider.clone(), step.name.clone(), step_result(step), cell(&step.detail)])
-        });
-        self.format
-            .print(&tests.iter().map(test_json).collect(), &table(["PROVIDER", "STEP", "RESULT", "DETAIL"], rows))?;
-        end_of_tests(tests.iter().filter(|test| test.failed).map(|test| test.provider.as_str()))
+
+        let mut rows = Vec::new();
+        for test in &tests {
+            for step in &test.steps {
+                rows.push([test.provider.clone(), step.name.clone(), step_result(step), cell(&step.detail)]);
+            }
+        }
+        let text = table(["PROVIDER", "STEP", "RESULT", "DETAIL"], rows);
+        self.format.print(&tests.iter().map(test_json).collect(), &text)?;
+        exit_status_of_tests(tests.iter().filter(|test| test.failed).map(|test| test.provider.as_str()))
     }
 }
 
 /// Returns an error that lists the names in `failed`, or success if there are none.
-pub(super) fn end_of_tests<'a>(failed: impl Iterator<Item = &'a str>) -> Result<ExitStatus, CommandError> {
-    match failed.collect::<Vec<_>>().join(", ") {
-        names if names.is_empty() => Ok(ExitStatus::Done),
-        names => Err(CommandError::Other(format!("the test has failed for: {names}"))),
+pub(super) fn exit_status_of_tests<'a>(failed: impl Iterator<Item = &'a str>) -> Result<ExitStatus, CommandError> {
+    let names = failed.collect::<Vec<_>>().join(", ");
+    if names.is_empty() {
+        return Ok(ExitStatus::Done);
     }
+    Err(CommandError::Other(format!("the test has failed for: {names}")))
 }
 
 fn step_result(step: &TestStep) -> String {
-    strip(step.result().as_str_name(), "TEST_STEP_RESULT_").to_ascii_lowercase()
+    enum_name(step.result().as_str_name(), "TEST_STEP_RESULT_").to_ascii_lowercase()
 }
 
 fn test_json(test: &ProviderTest) -> Value {
-    let step = |step: &TestStep| json!({ "name": step.name, "result": step_result(step), "detail": step.detail });
-    json!({ "provider": test.provider, "failed": test.failed, "steps": test.steps.iter().map(step).collect::<Value>() })
+    let steps: Value = test.steps.iter().map(step_json).collect();
+    json!({ "provider": test.provider, "failed": test.failed, "steps": steps })
+}
+
+fn step_json(step: &TestStep) -> Value {
+    json!({ "name": step.name, "result": step_result(step), "detail": step.detail })
 }
 
 fn provider_mode(provider: &Provider) -> String {
-    strip(provider.mode().as_str_name(), "PROVIDER_MODE_").to_ascii_lowercase()
+    enum_name(provider.mode().as_str_name(), "PROVIDER_MODE_").to_ascii_lowercase()
 }
 
 fn circuit(provider: &Provider) -> String {
-    strip(provider.circuit().as_str_name(), "CIRCUIT_STATE_").to_ascii_lowercase().replace('_', "-")
+    enum_name(provider.circuit().as_str_name(), "CIRCUIT_STATE_").to_ascii_lowercase().replace('_', "-")
 }
 
 /// The provider's condition as a word. An older server does not report it, which shows as "unknown".
@@ -169,10 +176,12 @@ fn provider_json(provider: &Provider, chains: &[ProviderChain]) -> Value {
             "seen_at": or_null(time(problem.seen_at)),
         })
     });
-    let has_it = |chain: &&ProviderChain| {
-        chain.working_providers.contains(&provider.name) || chain.other_providers.contains(&provider.name)
-    };
-    let chain = |chain: &ProviderChain| json!({ "name": chain.name, "has_second_provider": chain.has_second_provider });
+    let mut provider_chains = Vec::new();
+    for chain in chains {
+        if chain.working_providers.contains(&provider.name) || chain.other_providers.contains(&provider.name) {
+            provider_chains.push(json!({ "name": chain.name, "has_second_provider": chain.has_second_provider }));
+        }
+    }
     json!({
         "name": provider.name,
         "kind": provider.kind,
@@ -187,7 +196,7 @@ fn provider_json(provider: &Provider, chains: &[ProviderChain]) -> Value {
         "last_event_at": or_null(time(provider.last_event_at)),
         "problem": problem,
         "demotions": provider.demotions.iter().map(demotion_json).collect::<Value>(),
-        "chains": chains.iter().filter(has_it).map(chain).collect::<Value>(),
+        "chains": provider_chains,
     })
 }
 
@@ -197,7 +206,7 @@ pub(super) fn demotion_json(demotion: &ProviderDemotion) -> Value {
         "provider": demotion.provider,
         "recipient_domain": or_null(demotion.recipient_domain.clone()),
         "sender_domain": or_null(demotion.sender_domain.clone()),
-        "cause": cause.map(|cause| strip(cause.as_str_name(), "EVENT_CAUSE_")),
+        "cause": cause.map(|cause| enum_name(cause.as_str_name(), "EVENT_CAUSE_")),
         "evidence": demotion.evidence,
         "hit_since": or_null(time(demotion.hit_since)),
         "demoted_at": or_null(time(demotion.demoted_at)),
@@ -207,56 +216,65 @@ pub(super) fn demotion_json(demotion: &ProviderDemotion) -> Value {
 
 /// Formats the demotions as a table. Returns `None` if there are none.
 pub(super) fn demotions_table<'a>(demotions: impl Iterator<Item = &'a ProviderDemotion>) -> Option<String> {
-    let row = |demotion: &ProviderDemotion| {
-        [
-            demotion.provider.clone(),
-            cell(&demotion.scope),
-            time_to_second(demotion.demoted_at),
-            time_to_second(demotion.hit_since),
-            cell(&demotion.evidence),
-        ]
-    };
-    let mut rows = demotions.map(row).peekable();
-    rows.peek()?;
+    let rows: Vec<_> = demotions.map(demotion_row).collect();
+    if rows.is_empty() {
+        return None;
+    }
     Some(table(["PROVIDER", "DEMOTED FOR", "SINCE", "EMAILS HIT SINCE", "EVIDENCE"], rows))
 }
 
+fn demotion_row(demotion: &ProviderDemotion) -> [String; 5] {
+    [
+        demotion.provider.clone(),
+        cell(&demotion.scope),
+        time_to_second(demotion.demoted_at),
+        time_to_second(demotion.hit_since),
+        cell(&demotion.evidence),
+    ]
+}
+
 /// The providers, then their problems and demotions, then the chains.
-fn providers_text(shown: &ListProvidersResponse) -> String {
-    let row = |provider: &Provider| {
-        let Provider { name, kind, reason, .. } = provider;
-        let is_unused = provider.accepted_at.is_none() && provider.condition() != ProviderCondition::Unspecified;
-        [
-            name.clone(),
-            kind.clone(),
-            provider_mode(provider),
-            circuit(provider),
-            condition(provider).to_owned(),
-            cell(&time_to_second(provider.worked_at)),
-            if is_unused { "not used yet".to_owned() } else { cell(&time_to_second(provider.accepted_at)) },
-            cell(&time_to_second(provider.last_event_at)),
-            cell(reason),
-        ]
-    };
-    let heads =
+fn providers_text(response: &ListProvidersResponse) -> String {
+    let ListProvidersResponse { providers, chains } = response;
+    let headers =
         ["NAME", "KIND", "MODE", "CIRCUIT", "CONDITION", "LAST WORKED", "LAST EMAIL", "LAST EVENT", "WHY UNAVAILABLE"];
-    let problems = shown.providers.iter().filter_map(|provider| {
-        let problem = provider.problem.as_ref()?;
-        let reply = if problem.reply.is_empty() { String::new() } else { format!("\n  {}", problem.reply) };
-        Some(format!("{}: {}{reply}\n", provider.name, problem.summary))
-    });
-    let chain_row = |chain: &ProviderChain| {
-        let second = if chain.has_second_provider { "yes" } else { "no" };
-        [chain.name.clone(), second.to_owned(), cell(&chain.working_providers.join(", "))]
-    };
-    let chains = match shown.chains.is_empty() {
-        true => String::new(),
-        false => table(["CHAIN", "WORKING SECOND PROVIDER", "KNOWN TO WORK"], shown.chains.iter().map(chain_row)),
-    };
-    let demotions =
-        demotions_table(shown.providers.iter().flat_map(|provider| &provider.demotions)).unwrap_or_default();
-    let parts = [table(heads, shown.providers.iter().map(row)), problems.collect(), demotions, chains];
-    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
+    let mut parts = vec![table(headers, providers.iter().map(provider_row))];
+
+    let problems: String = providers.iter().filter_map(problem_text).collect();
+    if !problems.is_empty() {
+        parts.push(problems);
+    }
+    parts.extend(demotions_table(providers.iter().flat_map(|provider| &provider.demotions)));
+    if !chains.is_empty() {
+        parts.push(table(["CHAIN", "WORKING SECOND PROVIDER", "KNOWN TO WORK"], chains.iter().map(chain_row)));
+    }
+    parts.join("\n")
+}
+
+fn provider_row(provider: &Provider) -> [String; 9] {
+    let is_unused = provider.accepted_at.is_none() && provider.condition() != ProviderCondition::Unspecified;
+    [
+        provider.name.clone(),
+        provider.kind.clone(),
+        provider_mode(provider),
+        circuit(provider),
+        condition(provider).to_owned(),
+        cell(&time_to_second(provider.worked_at)),
+        if is_unused { "not used yet".to_owned() } else { cell(&time_to_second(provider.accepted_at)) },
+        cell(&time_to_second(provider.last_event_at)),
+        cell(&provider.reason),
+    ]
+}
+
+fn problem_text(provider: &Provider) -> Option<String> {
+    let problem = provider.problem.as_ref()?;
+    let reply = if problem.reply.is_empty() { String::new() } else { format!("\n  {}", problem.reply) };
+    Some(format!("{}: {}{reply}\n", provider.name, problem.summary))
+}
+
+fn chain_row(chain: &ProviderChain) -> [String; 3] {
+    let has_second = if chain.has_second_provider { "yes" } else { "no" };
+    [chain.name.clone(), has_second.to_owned(), cell(&chain.working_providers.join(", "))]
 }
 
 pub(super) fn time_to_second(at: Option<prost_types::Timestamp>) -> String {

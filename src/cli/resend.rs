@@ -12,13 +12,13 @@ use super::{
     filter::{FilterArgs, not_blank},
     output::{self, Format},
     resend_matching::ResendMatching,
-    status::{or_null, strip, time},
+    status::{enum_name, or_null, time},
     suppressions::entry_json,
 };
 use crate::proto::v1::{MessageFilter, ResendMessageRequest, ResendMessageResponse, ResendMessagesRequest};
 
 /// The maximum number of attempts while the service is unavailable.
-const TRIES: u32 = 3;
+const MAX_ATTEMPTS: u32 = 3;
 
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
@@ -27,8 +27,8 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// A copy is a separate message of the same client. With an ID: if the first message has failed and the copy takes its
 /// place, the first is canceled. On a terminal, it asks first if only some of the recipients were not reached.
 ///
-/// With filters, a copy goes to the matching recipients that a provider has accepted and has not last reported as
-/// delivered. None of them gets a second one, so the command can be interrupted and run again. On a terminal, it counts
+/// With filters, a copy goes to each matching recipient that a provider has accepted, unless its latest event is a
+/// delivery. No recipient gets a second copy, so the command can be interrupted and run again. On a terminal, it counts
 /// and asks first.
 #[derive(Debug, Args)]
 #[command(after_help = "\
@@ -74,11 +74,12 @@ pub(super) struct Resend {
 impl Resend {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let filter = self.filter.read()?;
-        match (&self.message_id, filter != MessageFilter::default()) {
-            (Some(id), false) => self.resend_one(id).await,
-            (None, true) => self.resend_matching(filter).await,
-            (Some(_), true) => Err(CommandError::usage("use either a message ID or filter options, not both")),
-            (None, false) => Err(CommandError::usage("select messages by a MESSAGE_ID or by filter options")),
+        let has_filter = filter != MessageFilter::default();
+        match &self.message_id {
+            Some(_) if has_filter => Err(CommandError::usage("use either a message ID or filter options, not both")),
+            Some(id) => self.resend_one(id).await,
+            None if has_filter => self.resend_matching(filter).await,
+            None => Err(CommandError::usage("select messages by a MESSAGE_ID or by filter options")),
         }
     }
 
@@ -94,8 +95,8 @@ impl Resend {
             ..Default::default()
         };
         let needs_confirmation = !self.dry_run && self.confirmation.is_needed();
-        Box::pin(ResendMatching { request, needs_confirmation, format: &self.format, service: &self.service }.run())
-            .await
+        let command = ResendMatching { request, needs_confirmation, format: &self.format, service: &self.service };
+        Box::pin(command.run()).await
     }
 
     async fn resend_one(&self, id: &str) -> Result<ExitStatus, CommandError> {
@@ -109,16 +110,18 @@ impl Resend {
             not_through: self.not_through.clone().unwrap_or_default(),
         };
         if !self.dry_run && self.to.is_none() && self.confirmation.is_needed() {
-            let planned = self.call(&mut client, &ResendMessageRequest { dry_run: true, ..request.clone() }).await?;
-            self.ask_if_partly_reached(&planned)?;
+            let plan = self.call(&mut client, &ResendMessageRequest { dry_run: true, ..request.clone() }).await?;
+            self.ask_if_partly_reached(&plan)?;
         }
         let answer = self.call(&mut client, &request).await?;
         self.format.print_line(&self.json(&answer), &self.text(id, &answer))?;
-        answer.warnings.iter().try_for_each(|warning| output::print_note(warning))?;
-        match self.dry_run && self.is_stopped(&answer) {
-            true => Err(CommandError::Refused(format!("the copy would be refused\n  {}", output::IF_SUPPRESSED))),
-            false => Ok(ExitStatus::Done),
+        for warning in &answer.warnings {
+            output::print_note(warning)?;
         }
+        if self.dry_run && self.is_suppressed(&answer) {
+            return Err(CommandError::Refused(format!("the copy would be refused\n  {}", output::SUPPRESSED_ADVICE)));
+        }
+        Ok(ExitStatus::Done)
     }
 
     /// Calls `ResendMessage`, and retries if the service is unavailable. Every attempt has the same idempotency key, so
@@ -128,16 +131,16 @@ impl Resend {
         client: &mut OperatorClient,
         request: &ResendMessageRequest,
     ) -> Result<ResendMessageResponse, CommandError> {
-        let mut tries = 0;
+        let mut attempts = 0;
         loop {
-            tries += 1;
+            attempts += 1;
             let status = match client.resend_message(self.service.request(request.clone())).await {
                 Ok(answer) => return Ok(answer.into_inner()),
                 Err(status) => status,
             };
             match CommandError::from_status(&status) {
                 failure if request.dry_run || super::send::stores_nothing(&status) => return Err(failure),
-                CommandError::Unavailable(_) if tries < TRIES => tokio::time::sleep(RETRY_DELAY).await,
+                CommandError::Unavailable(_) if attempts < MAX_ATTEMPTS => tokio::time::sleep(RETRY_DELAY).await,
                 CommandError::Unavailable(text) => {
                     let key = &request.idempotency_key;
                     let advice = format!("the copy may have been accepted: retry with --idempotency-key {key}");
@@ -150,18 +153,18 @@ impl Resend {
 
     /// Asks for confirmation if only some recipients were not reached. The user may not realize that the others get the
     /// copy too.
-    fn ask_if_partly_reached(&self, planned: &ResendMessageResponse) -> Result<(), CommandError> {
-        let (missed, all) = (planned.not_reached.len(), planned.recipients.len());
-        if missed == 0 || missed == all || planned.deduplicated || self.is_stopped(planned) {
+    fn ask_if_partly_reached(&self, plan: &ResendMessageResponse) -> Result<(), CommandError> {
+        let (missed, all) = (plan.not_reached.len(), plan.recipients.len());
+        if missed == 0 || missed == all || plan.deduplicated || self.is_suppressed(plan) {
             return Ok(());
         }
-        let details = format!("Not reached: {}\n--to ADDRESS sends to one alone.\n", planned.not_reached.join(", "));
+        let details = format!("Not reached: {}\n--to ADDRESS sends to one alone.\n", plan.not_reached.join(", "));
         confirmation::ask(&details, &format!("Send it again to all {all} recipients?"))
     }
 
     /// Whether the dry run found a suppression that would block the copy.
-    fn is_stopped(&self, planned: &ResendMessageResponse) -> bool {
-        !planned.suppressions.is_empty() && !self.remove_suppression
+    fn is_suppressed(&self, plan: &ResendMessageResponse) -> bool {
+        !plan.suppressions.is_empty() && !self.remove_suppression
     }
 
     fn json(&self, answer: &ResendMessageResponse) -> Value {
@@ -183,17 +186,26 @@ impl Resend {
             id if answer.deduplicated => format!("{id}  copy of {first} (accepted before under this key)\n"),
             id => format!("{id}  copy of {first}\n"),
         };
-        let mut fact = |name: &str, value: &str| text.push_str(&format!("  {name:<13} {value}\n"));
-        answer.recipients.iter().for_each(|address| fact("to", address));
-        answer.not_reached.iter().filter(|_| self.dry_run).for_each(|address| fact("not reached", address));
+        for address in &answer.recipients {
+            text += &field_line("to", address);
+        }
+        if self.dry_run {
+            for address in &answer.not_reached {
+                text += &field_line("not reached", address);
+            }
+        }
         for entry in &answer.suppressions {
-            let reason = strip(entry.reason().as_str_name(), "SUPPRESSION_REASON_");
+            let reason = enum_name(entry.reason().as_str_name(), "SUPPRESSION_REASON_");
             let name = if self.dry_run { "suppressed" } else { "unsuppressed" };
-            fact(name, &format!("{}  {reason} since {}", entry.address, time(entry.created_at)));
+            text += &field_line(name, &format!("{}  {reason} since {}", entry.address, time(entry.created_at)));
         }
         if answer.first_canceled {
-            fact("first message", if self.dry_run { "would be canceled" } else { "canceled" });
+            text += &field_line("first message", if self.dry_run { "would be canceled" } else { "canceled" });
         }
         text
     }
+}
+
+fn field_line(name: &str, value: &str) -> String {
+    format!("  {name:<13} {value}\n")
 }

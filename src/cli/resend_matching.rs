@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::{
     CommandError, ExitStatus,
-    bulk::count_steps,
+    bulk::run_batches,
     confirmation,
     connection::{ConnectionOptions, OperatorClient},
     output::{self, Format},
@@ -31,85 +31,89 @@ impl ResendMatching<'_> {
             // Exclude messages that arrive while the prompt waits, since they were not counted.
             self.request.filter.get_or_insert_default().accepted_before.get_or_insert(SystemTime::now().into());
             let dry_run = ResendMessagesRequest { dry_run: true, ..self.request.clone() };
-            let planned = self.call_all(&mut client, dry_run).await?;
-            if planned.count == 0 {
-                return self.print(&planned);
+            let plan = self.call_all_pages(&mut client, dry_run).await?;
+            if plan.count == 0 {
+                return self.print(&plan);
             }
-            let warnings: String = planned.warnings.iter().map(|warning| format!("Note: {warning}.\n")).collect();
-            let question = format!("Send {} again?", counted(planned.count, "message", "messages"));
-            confirmation::ask(&(skipped(&planned) + &warnings), &question)?;
-            self.request.max_count = planned.count;
+            let warnings: String = plan.warnings.iter().map(|warning| format!("Note: {warning}.\n")).collect();
+            let question = format!("Send {} again?", counted(plan.count, "message", "messages"));
+            confirmation::ask(&(skipped_lines(&plan) + &warnings), &question)?;
+            self.request.max_count = plan.count;
         }
-        let done = self.call_all(&mut client, self.request.clone()).await?;
-        self.print(&done)
+        let totals = self.call_all_pages(&mut client, self.request.clone()).await?;
+        self.print(&totals)
     }
 
     /// Calls `ResendMessages` page by page, and returns the totals. `max_count` limits all pages together.
-    async fn call_all(
+    async fn call_all_pages(
         &self,
         client: &mut OperatorClient,
         request: ResendMessagesRequest,
     ) -> Result<ResendMessagesResponse, CommandError> {
-        let (mut sums, mut next_page) = (ResendMessagesResponse::default(), Some(String::new()));
-        let steps = count_steps(request.dry_run, sent_again, async || {
-            let max_count = request.max_count.saturating_sub(sums.count);
+        let mut totals = ResendMessagesResponse::default();
+        let mut next_page = Some(String::new());
+        let batches = run_batches(request.dry_run, sent_again_text, async || {
+            let max_count = request.max_count.saturating_sub(totals.count);
             let is_at_max = request.max_count > 0 && max_count == 0;
             let Some(page_token) = next_page.take().filter(|_| !is_at_max) else { return Ok(None) };
             let request = ResendMessagesRequest { max_count, page_token, ..request.clone() };
             let page = client.resend_messages(self.service.request(request)).await?.into_inner();
-            add(&mut sums, &page);
+            add_page(&mut totals, &page);
             next_page = Some(page.next_page_token).filter(|token| !token.is_empty());
             Ok(Some(page.count))
         });
-        steps.await?;
-        Ok(sums)
+        batches.await?;
+        Ok(totals)
     }
 
-    fn print(&self, sums: &ResendMessagesResponse) -> Result<ExitStatus, CommandError> {
+    fn print(&self, totals: &ResendMessagesResponse) -> Result<ExitStatus, CommandError> {
         let dry_run = self.request.dry_run;
         let json = json!({
-            "count": sums.count,
-            "already_sent": sums.already_sent,
-            "delivered": sums.delivered,
-            "expired": sums.expired,
-            "sensitive": sums.sensitive,
-            "other_skipped": sums.other_skipped,
-            "warnings": sums.warnings,
+            "count": totals.count,
+            "already_sent": totals.already_sent,
+            "delivered": totals.delivered,
+            "expired": totals.expired,
+            "sensitive": totals.sensitive,
+            "other_skipped": totals.other_skipped,
+            "warnings": totals.warnings,
             "dry_run": dry_run,
         });
-        let done = if dry_run { format!("{} would be sent again", sums.count) } else { sent_again(sums.count) };
-        self.format.print_line(&json, &format!("{done}\n{}", skipped(sums)))?;
-        sums.warnings.iter().try_for_each(|warning| output::print_note(warning))?;
+        let summary =
+            if dry_run { format!("{} would be sent again", totals.count) } else { sent_again_text(totals.count) };
+        self.format.print_line(&json, &format!("{summary}\n{}", skipped_lines(totals)))?;
+        for warning in &totals.warnings {
+            output::print_note(warning)?;
+        }
         Ok(ExitStatus::Done)
     }
 }
 
-fn add(sums: &mut ResendMessagesResponse, page: &ResendMessagesResponse) {
-    sums.count += page.count;
-    sums.already_sent += page.already_sent;
-    sums.delivered += page.delivered;
-    sums.expired += page.expired;
-    sums.sensitive += page.sensitive;
-    sums.other_skipped += page.other_skipped;
+fn add_page(totals: &mut ResendMessagesResponse, page: &ResendMessagesResponse) {
+    totals.count += page.count;
+    totals.already_sent += page.already_sent;
+    totals.delivered += page.delivered;
+    totals.expired += page.expired;
+    totals.sensitive += page.sensitive;
+    totals.other_skipped += page.other_skipped;
     for warning in &page.warnings {
-        if !sums.warnings.contains(warning) {
-            sums.warnings.push(warning.clone());
+        if !totals.warnings.contains(warning) {
+            totals.warnings.push(warning.clone());
         }
     }
 }
 
-fn sent_again(count: u64) -> String {
+fn sent_again_text(count: u64) -> String {
     format!("{count} will be sent again")
 }
 
 /// A line for each reason that messages were skipped for.
-fn skipped(sums: &ResendMessagesResponse) -> String {
+fn skipped_lines(totals: &ResendMessagesResponse) -> String {
     let reasons = [
-        (sums.already_sent, "sent again before"),
-        (sums.delivered, "delivered"),
-        (sums.expired, "expired"),
-        (sums.sensitive, "sensitive"),
-        (sums.other_skipped, "other reasons"),
+        (totals.already_sent, "sent again before"),
+        (totals.delivered, "delivered"),
+        (totals.expired, "expired"),
+        (totals.sensitive, "sensitive"),
+        (totals.other_skipped, "other reasons"),
     ];
     let present = reasons.into_iter().filter(|(count, _)| *count > 0);
     present.map(|(count, reason)| format!("{count} skipped: {reason}\n")).collect()

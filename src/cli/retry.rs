@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::{
     CommandError, ExitStatus,
-    bulk::{BulkOptions, count_steps},
+    bulk::{BulkOptions, run_batches},
     connection::OperatorClient,
     filter::FAILED,
     output, status,
@@ -47,7 +47,7 @@ impl Retry {
             selected = selected.confirm("Retry", &self.options.service, &mut client, count).await?;
         }
         let mut skipped = Vec::new();
-        let count = count_steps(
+        let count = run_batches(
             self.options.dry_run,
             |count| format!("{count} will be retried"),
             async || {
@@ -59,7 +59,7 @@ impl Retry {
         );
         let count = count.await?;
         self.print(count, &skipped)?;
-        self.exit(count, &skipped)
+        self.exit_status(count, &skipped)
     }
 
     fn request(&self, selection: MessageSelection) -> RetryMessagesRequest {
@@ -81,30 +81,35 @@ impl Retry {
         if !skipped.is_empty() {
             json["skipped"] = skipped.iter().map(skipped_json).collect();
         }
-        let done = if self.options.dry_run { "would be retried" } else { "will be retried" };
-        self.options.format.print_line(&json, &format!("{count} {done}\n"))?;
-        skipped.iter().try_for_each(|each| output::print_note(&format!("{}: {}", each.message_id, each.reason)))
+        let verb = if self.options.dry_run { "would be retried" } else { "will be retried" };
+        self.options.format.print_line(&json, &format!("{count} {verb}\n"))?;
+        skipped
+            .iter()
+            .try_for_each(|message| output::print_note(&format!("{}: {}", message.message_id, message.reason)))
     }
 
     /// Chooses the exit code. A filter that matches nothing is a success. With explicit IDs, every message must exist
     /// and at least one must be retried.
-    fn exit(&self, count: u64, skipped: &[SkippedMessage]) -> Result<ExitStatus, CommandError> {
-        let unknown = skipped.iter().filter(|each| each.status() == Status::Unspecified).count();
+    fn exit_status(&self, count: u64, skipped: &[SkippedMessage]) -> Result<ExitStatus, CommandError> {
+        let unknown = skipped.iter().filter(|message| message.status() == Status::Unspecified).count();
         if unknown > 0 {
             return Err(CommandError::NotFound(format!("messages not found: {unknown}")));
         }
         if count > 0 || self.message_ids.is_empty() {
             return Ok(ExitStatus::Done);
         }
-        let exit = |each: &SkippedMessage| match each.status() {
-            Status::SuccessSent => ExitStatus::TooLate,
-            status => status::exit(status),
-        };
-        skipped.iter().map(exit).max().ok_or_else(|| CommandError::other("no message was retried"))
+        skipped.iter().map(skipped_exit_status).max().ok_or_else(|| CommandError::other("no message was retried"))
+    }
+}
+
+fn skipped_exit_status(skipped: &SkippedMessage) -> ExitStatus {
+    match skipped.status() {
+        Status::SuccessSent => ExitStatus::TooLate,
+        status => status::exit_status(status),
     }
 }
 
 fn skipped_json(skipped: &SkippedMessage) -> Value {
-    let status = (skipped.status() != Status::Unspecified).then(|| status::word(skipped.status));
+    let status = (skipped.status() != Status::Unspecified).then(|| status::status_name(skipped.status));
     json!({ "message_id": skipped.message_id, "status": status, "reason": skipped.reason })
 }

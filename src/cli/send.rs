@@ -36,7 +36,7 @@ pub(super) struct Send {
     request: Option<PathBuf>,
     /// Read the email from an .eml file ("-" for standard input).
     ///
-    /// Of its further headers, In-Reply-To, References, Auto-Submitted and the common List- headers are kept.
+    /// Of the other headers, only In-Reply-To, References, Auto-Submitted and the common List- headers are kept.
     #[arg(long, value_name = "FILE")]
     eml: Option<PathBuf>,
     /// The sender: `address` or `Name <address>`.
@@ -99,7 +99,7 @@ pub(super) struct Send {
     /// The client needs the scope ignore_suppression.
     #[arg(long)]
     ignore_suppression: bool,
-    /// Show nobody the body, and remove it after sending.
+    /// Hide the body, and remove it after sending.
     ///
     /// For a password reset, for example. Sender, recipients and subject stay visible.
     #[arg(long)]
@@ -138,8 +138,8 @@ pub(super) enum PriorityArg {
 }
 
 impl From<PriorityArg> for v1::Priority {
-    fn from(word: PriorityArg) -> Self {
-        match word {
+    fn from(priority: PriorityArg) -> Self {
+        match priority {
             PriorityArg::High => Self::High,
             PriorityArg::Normal => Self::Normal,
             PriorityArg::Bulk => Self::Bulk,
@@ -164,10 +164,10 @@ impl Send {
         match self.wait {
             // A request that was only checked has no message ID.
             Some(seconds) if !response.message_id.is_empty() => {
-                let longest = Duration::from_secs(seconds);
-                let last = status::wait(&self.service, &mut client, &response.message_id, longest).await?;
-                self.format().print_line(&status::to_json(&last), &status::for_people(&last))?;
-                Ok(status::exit(last.status()))
+                let timeout = Duration::from_secs(seconds);
+                let last = status::wait(&self.service, &mut client, &response.message_id, timeout).await?;
+                self.format().print_line(&status::to_json(&last), &status::to_text(&last))?;
+                Ok(status::exit_status(last.status()))
             }
             _ => Ok(ExitStatus::Done),
         }
@@ -184,24 +184,24 @@ impl Send {
             (None, Some(path)) => eml::read(path)?,
             (None, None) => v1::SendEmailRequest::default(),
         };
-        self.add_envelope(&mut request)?;
+        self.add_options(&mut request)?;
         let email = request.email.get_or_insert_default();
         self.add_addresses(email)?;
         self.add_content(email)?;
         Ok(request)
     }
 
-    fn add_envelope(&self, request: &mut v1::SendEmailRequest) -> Result<(), CommandError> {
-        set(&mut request.idempotency_key, &self.idempotency_key);
-        set(&mut request.correlation_id, &self.correlation_id);
+    fn add_options(&self, request: &mut v1::SendEmailRequest) -> Result<(), CommandError> {
+        overwrite(&mut request.idempotency_key, &self.idempotency_key);
+        overwrite(&mut request.correlation_id, &self.correlation_id);
         request.validate_only |= self.validate_only;
         request.ignore_suppression |= self.ignore_suppression;
         request.sensitive |= self.sensitive;
         if self.hold {
             request.set_unknown_outcome_policy(v1::UnknownOutcomePolicy::Hold);
         }
-        if let Some(word) = self.priority {
-            request.set_priority(word.into());
+        if let Some(priority) = self.priority {
+            request.set_priority(priority.into());
         }
         if let Some(text) = &self.send_at {
             request.send_at = Some(timestamp("--send-at", text)?);
@@ -219,7 +219,9 @@ impl Send {
         // `--to` replaces all recipients, so that a user who tests a file with their own address does not email the
         // customers in it.
         if !self.to.is_empty() {
-            (email.to, email.cc, email.bcc) = (Vec::new(), Vec::new(), Vec::new());
+            email.to.clear();
+            email.cc.clear();
+            email.bcc.clear();
         }
         email.to.extend(self.to.iter().map(|text| mailbox(text)));
         email.cc.extend(self.cc.iter().map(|text| mailbox(text)));
@@ -234,10 +236,10 @@ impl Send {
     }
 
     fn add_content(&self, email: &mut v1::Email) -> Result<(), CommandError> {
-        set(&mut email.subject, &self.subject);
-        set(&mut email.text, &self.text);
-        set(&mut email.html, &self.html);
-        set(&mut email.document_type, &self.document_type);
+        overwrite(&mut email.subject, &self.subject);
+        overwrite(&mut email.text, &self.text);
+        overwrite(&mut email.html, &self.html);
+        overwrite(&mut email.document_type, &self.document_type);
         email.tags.extend(self.tag.iter().cloned());
         for path in &self.attach {
             email.attachments.push(attachment(path, String::new())?);
@@ -250,15 +252,15 @@ impl Send {
     }
 
     fn report(&self, response: &v1::SendEmailResponse) -> Result<(), CommandError> {
-        let status = status::word(response.status);
+        let status = status::status_name(response.status);
         let line = if self.format().is_json() {
             json!({ "message_id": response.message_id, "status": status, "deduplicated": response.deduplicated })
                 .to_string()
         } else if response.message_id.is_empty() {
             "valid; nothing was stored".to_owned()
         } else {
-            let again = if response.deduplicated { " (accepted before under this key)" } else { "" };
-            format!("{} {status}{again}", response.message_id)
+            let remark = if response.deduplicated { " (accepted before under this key)" } else { "" };
+            format!("{} {status}{remark}", response.message_id)
         };
         output::print_result(&(line + "\n"))
     }
@@ -276,7 +278,7 @@ const MAY_BE_ACCEPTED: &str =
     "it may have been accepted: without --idempotency-key, sending it again can create a second message";
 
 /// Overwrites a field if the option was given.
-fn set(field: &mut String, option: &Option<String>) {
+fn overwrite(field: &mut String, option: &Option<String>) {
     if let Some(value) = option {
         field.clone_from(value);
     }

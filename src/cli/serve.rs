@@ -43,7 +43,9 @@ impl Serve {
         let source = read_source(&self.file, self.roles.as_ref())?;
         let (settings, files) = source.load().map_err(CommandError::usage)?;
         let telemetry = telemetry::init(&settings.telemetry, &settings.web).map_err(CommandError::usage)?;
-        settings.warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
+        for warning in settings.warnings() {
+            tracing::warn!("{warning}");
+        }
         let mut signals = StopSignals::new()?;
         let app = tokio::select! {
             app = self.start(&settings) => app?,
@@ -55,19 +57,23 @@ impl Serve {
         };
         let reloader = app.reloader(source, files);
         tracing::info!(address = %app.address(), roles = %settings.process.roles, "serving");
-        let failed = tokio::select! {
+        let has_failed = tokio::select! {
             () = signals.received() => false,
             () = app.failed() => true,
             () = Box::pin(reloader.run(hangups)) => true,
         };
-        exit_within(app::stop_limit(&settings), i32::from(failed));
+        exit_within(app::stop_limit(&settings), i32::from(has_failed));
         tracing::info!("stopping; another signal stops it immediately");
         tokio::select! {
             () = app.stop() => tracing::info!("stopped"),
             () = signals.received() => tracing::warn!("stopped immediately"),
         }
         telemetry.shutdown().await;
-        if failed { Err(CommandError::other("a part of Postrider stopped unexpectedly")) } else { Ok(ExitStatus::Done) }
+        if has_failed {
+            Err(CommandError::other("a part of Postrider stopped unexpectedly"))
+        } else {
+            Ok(ExitStatus::Done)
+        }
     }
 
     async fn start(&self, settings: &Settings) -> Result<App, StartError> {
@@ -95,15 +101,18 @@ pub(super) async fn migrate(file: &ConfigFile) -> Result<ExitStatus, CommandErro
     let settings = config::load_for_database(file.config.as_deref(), env::vars_os()).map_err(CommandError::usage)?;
     // Set up logging, so that the user sees when the command is waiting for the database.
     let telemetry = telemetry::init(&settings.telemetry, &Web::default()).map_err(CommandError::usage)?;
-    let warnings = settings.warnings().into_iter().filter(|warning| warning.starts_with("database."));
-    warnings.for_each(|warning| tracing::warn!("{warning}"));
-    let done = match app::migrate(&settings).await? {
+    for warning in settings.warnings() {
+        if warning.starts_with("database.") {
+            tracing::warn!("{warning}");
+        }
+    }
+    let summary = match app::migrate(&settings).await? {
         0 => "The tables are up to date; there was nothing to do.".to_owned(),
         1 => "The tables are up to date; 1 migration was applied.".to_owned(),
         count => format!("The tables are up to date; {count} migrations were applied."),
     };
     telemetry.shutdown().await;
-    output::print_result(&(done + "\n"))?;
+    output::print_result(&(summary + "\n"))?;
     Ok(ExitStatus::Done)
 }
 
@@ -172,8 +181,9 @@ pub(super) async fn run_ready(file: &ConfigFile) -> Result<ExitStatus, CommandEr
     };
     let answer = web::ask_readiness(address).await;
     let answer = answer.map_err(|error| CommandError::Unavailable(format!("no answer from {address}: {error}")))?;
-    match answer.is_ready {
-        true => output::print_result(&answer.text).map(|()| ExitStatus::Done),
-        false => Err(CommandError::Unavailable(answer.text.trim_end().to_owned())),
+    if !answer.is_ready {
+        return Err(CommandError::Unavailable(answer.text.trim_end().to_owned()));
     }
+    output::print_result(&answer.text)?;
+    Ok(ExitStatus::Done)
 }

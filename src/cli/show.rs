@@ -14,18 +14,18 @@ use super::{
     connection::ConnectionOptions,
     input_files,
     output::{self, Format},
-    status::{self, or_null, strip},
+    status::{self, enum_name, or_null},
 };
 use crate::{
     message::{safe_filename, split_extension},
     plural::counted,
-    proto::v1::{Attachment, Email, GetMessageRequest, GetMessageResponse, Mailbox},
+    proto::v1::{Attachment, Email, GetMessageRequest, GetMessageResponse, Mailbox, SendEmailRequest},
 };
 
 /// Show one message of any client, with its content.
 ///
-/// It also shows what became of it, and its history. The object `request` of the JSON output can be sent again with `send
-/// --request`.
+/// It also shows the message's status and history. The object `request` of the JSON output can be sent again with
+/// `send --request`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -37,7 +37,7 @@ pub(super) struct Show {
     message_id: String,
     /// Write the email as the bytes that were, or would be, sent.
     ///
-    /// Of an email that came by SMTP, this is the original. On a terminal, it is shown as text.
+    /// For an email that came by SMTP, this is the original. On a terminal, it is shown as text.
     #[arg(long, conflicts_with_all = ["json", "output"])]
     eml: bool,
     /// Save the attachments into this folder, and print their paths.
@@ -59,7 +59,10 @@ impl Show {
         let message = client.get_message(request).await?.into_inner();
         match &self.attachments {
             Some(folder) => self.save_attachments(&email_with_body(&message)?.attachments, folder)?,
-            None if self.eml => email_with_body(&message).and_then(|_| output::print_file(&message.mime))?,
+            None if self.eml => {
+                email_with_body(&message)?;
+                output::print_file(&message.mime)?;
+            }
             None => self.format.print(&message_json(&message), &message_text(&message))?,
         }
         Ok(ExitStatus::Done)
@@ -69,10 +72,10 @@ impl Show {
         if attachments.is_empty() {
             return output::print_note("the email has no attachments");
         }
-        let failed = |error| CommandError::Other(format!("cannot save into {}: {error}", folder.display()));
-        fs::create_dir_all(folder).map_err(failed)?;
+        let cannot_save = |error| CommandError::Other(format!("cannot save into {}: {error}", folder.display()));
+        fs::create_dir_all(folder).map_err(cannot_save)?;
         for attachment in attachments {
-            let path = save(attachment, folder).map_err(failed)?.display().to_string();
+            let path = save(attachment, folder).map_err(cannot_save)?.display().to_string();
             let json =
                 json!({ "path": path, "filename": attachment.filename, "content_type": attachment.content_type });
             self.format.print_line(&json, &format!("{path}\n"))?;
@@ -87,18 +90,19 @@ const ERASED: &str = "the content of the message was erased, or its request was 
 const SENSITIVE: &str = "the email is sensitive, so nobody is shown its body";
 
 fn email_with_body(message: &GetMessageResponse) -> Result<&Email, CommandError> {
-    match &message.request {
-        Some(request) if request.sensitive => Err(SENSITIVE),
-        request => request.as_ref().and_then(|request| request.email.as_ref()).ok_or(ERASED),
+    let request = message.request.as_ref();
+    if request.is_some_and(|request| request.sensitive) {
+        return Err(CommandError::NotFound(SENSITIVE.to_owned()));
     }
-    .map_err(|cause| CommandError::NotFound(cause.to_owned()))
+    request.and_then(|request| request.email.as_ref()).ok_or_else(|| CommandError::NotFound(ERASED.to_owned()))
 }
 
 /// Writes an attachment into a file that did not exist, and returns its path.
 fn save(attachment: &Attachment, folder: &Path) -> io::Result<PathBuf> {
     let name = safe_filename(&attachment.filename);
     let (stem, extension) = split_extension(&name);
-    let (mut path, mut number) = (folder.join(&name), 1_u64);
+    let mut path = folder.join(&name);
+    let mut number = 1_u64;
     loop {
         // `create_new` also refuses a symbolic link, which could point outside the folder.
         match File::create_new(&path) {
@@ -123,45 +127,61 @@ fn message_json(message: &GetMessageResponse) -> Value {
 
 /// The message's priority, or `None` if the server does not report it.
 fn priority(message: &GetMessageResponse) -> Option<&'static str> {
-    Some(strip(message.priority().as_str_name(), "PRIORITY_")).filter(|word| *word != "-")
+    Some(enum_name(message.priority().as_str_name(), "PRIORITY_")).filter(|name| *name != "-")
 }
 
 fn message_text(message: &GetMessageResponse) -> String {
-    let status = message.status.as_ref().map(status::for_people).unwrap_or_default();
+    let status = message.status.as_ref().map(status::to_text).unwrap_or_default();
     // The first line has the ID and the status.
     let (heading, status) = status.split_at(status.find('\n').map_or(0, |end| end + 1));
-    let fact =
-        |name: &str, value: &str| if value.is_empty() { String::new() } else { format!("  {name:<13} {value}\n") };
-    let mut shown = [heading, &fact("summary", &message.summary), status].concat();
-    shown += &fact("client", &message.client);
-    shown += &fact("submitted by", if message.submitted_by_smtp { "SMTP" } else { "" });
-    shown += &fact("priority", priority(message).unwrap_or_default());
-    shown += &fact("idempotency", &message.idempotency_key);
-    let Some((request, email)) = message.request.as_ref().and_then(|request| Some((request, request.email.as_ref()?)))
-    else {
-        return shown + &fact("email", ERASED);
+    let mut text = [heading, &field_line("summary", &message.summary), status].concat();
+    text += &field_line("client", &message.client);
+    text += &field_line("submitted by", if message.submitted_by_smtp { "SMTP" } else { "" });
+    text += &field_line("priority", priority(message).unwrap_or_default());
+    text += &field_line("idempotency", &message.idempotency_key);
+
+    let Some(SendEmailRequest { email: Some(email), sensitive, .. }) = &message.request else {
+        return text + &field_line("email", ERASED);
     };
-    shown.push_str("  email\n");
-    let lines = facts(email).into_iter().chain(request.sensitive.then(|| ("body", SENSITIVE.to_owned())));
-    shown.extend(lines.map(|(name, value)| format!("    {name:<11} {value}\n")));
-    shown
+    let mut fields = email_fields(email);
+    if *sensitive {
+        fields.push(("body", SENSITIVE.to_owned()));
+    }
+    text += "  email\n";
+    for (name, value) in fields {
+        text += &format!("    {name:<11} {value}\n");
+    }
+    text
 }
 
-/// The fields of an email, one per line.
-fn facts(email: &Email) -> Vec<(&'static str, String)> {
-    let lists = [("to", &email.to), ("cc", &email.cc), ("bcc", &email.bcc), ("reply to", &email.reply_to)];
-    let mut facts = vec![("from", email.from.as_ref().map(mailbox).unwrap_or_default())];
-    facts.extend(lists.into_iter().flat_map(|(name, list)| list.iter().map(move |each| (name, mailbox(each)))));
-    facts.push(("subject", email.subject.clone()));
-    facts.extend(email.headers.iter().map(|header| ("header", format!("{}: {}", header.name, header.value))));
-    let bodies = [("text", &email.text), ("html", &email.html)];
-    facts.extend(bodies.into_iter().filter(|(_, body)| !body.is_empty()).map(|(name, body)| (name, bytes(body.len()))));
-    facts.extend(email.attachments.iter().map(|attachment| {
+/// A line with a name and a value; empty if the value is.
+fn field_line(name: &str, value: &str) -> String {
+    if value.is_empty() { String::new() } else { format!("  {name:<13} {value}\n") }
+}
+
+/// The names and values of an email's fields, one for each line.
+fn email_fields(email: &Email) -> Vec<(&'static str, String)> {
+    let mut fields = vec![("from", email.from.as_ref().map(mailbox).unwrap_or_default())];
+    for (name, list) in [("to", &email.to), ("cc", &email.cc), ("bcc", &email.bcc), ("reply to", &email.reply_to)] {
+        fields.extend(list.iter().map(|entry| (name, mailbox(entry))));
+    }
+    fields.push(("subject", email.subject.clone()));
+    for header in &email.headers {
+        fields.push(("header", format!("{}: {}", header.name, header.value)));
+    }
+    for (name, body) in [("text", &email.text), ("html", &email.html)] {
+        if !body.is_empty() {
+            fields.push((name, bytes(body.len())));
+        }
+    }
+    for attachment in &email.attachments {
         let size = bytes(attachment.content.len());
-        ("attachment", format!("{}  {}  {size}", attachment.filename, attachment.content_type))
-    }));
-    facts.extend(email.tags.iter().map(|tag| ("tag", tag.clone())));
-    facts
+        fields.push(("attachment", format!("{}  {}  {size}", attachment.filename, attachment.content_type)));
+    }
+    for tag in &email.tags {
+        fields.push(("tag", tag.clone()));
+    }
+    fields
 }
 
 fn mailbox(mailbox: &Mailbox) -> String {

@@ -56,14 +56,17 @@ enum Reader {
 
 impl IntakeCommand {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
-        let load = || config::load_for_intake(self.file.config.as_deref(), env::vars_os()).map_err(CommandError::usage);
         match &self.action {
             Action::Sql { reader: Reader::Table } => output::print_result(&sql_intake::script(IntakeReader::Table))?,
             Action::Sql { reader: Reader::Log } => output::print_result(&sql_intake::script(IntakeReader::Log))?,
-            Action::Install { name } => install(&load()?, name.as_ref()).await?,
-            Action::Resume { name } => resume(&load()?, name).await?,
+            Action::Install { name } => install(&self.load_settings()?, name.as_ref()).await?,
+            Action::Resume { name } => resume(&self.load_settings()?, name).await?,
         }
         Ok(ExitStatus::Done)
+    }
+
+    fn load_settings(&self) -> Result<Settings, CommandError> {
+        config::load_for_intake(self.file.config.as_deref(), env::vars_os()).map_err(CommandError::usage)
     }
 }
 
@@ -83,7 +86,7 @@ async fn install(settings: &Settings, name: Option<&String>) -> Result<(), Comma
 }
 
 async fn resume(settings: &Settings, name: &str) -> Result<(), CommandError> {
-    let done = match sql_intake::resume(settings, name).await.map_err(|error| failure(name, &error))? {
+    let summary = match sql_intake::resume(settings, name).await.map_err(|error| failure(name, &error))? {
         ResumeResult::NothingSkipped => "no problem of the slot is known, and nothing was skipped".to_owned(),
         ResumeResult::AfterGap(since) => {
             let since = since.and_then(|time| rfc3339::seconds(time.to_utc().into()).ok());
@@ -91,7 +94,7 @@ async fn resume(settings: &Settings, name: &str) -> Result<(), CommandError> {
             format!("the slot can be read again. Requests committed since {since} may be missing")
         }
     };
-    output::print_result(&format!("{name}: {done}.\n"))
+    output::print_result(&format!("{name}: {summary}.\n"))
 }
 
 fn failure(name: &str, error: &SetupError) -> CommandError {

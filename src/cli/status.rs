@@ -37,13 +37,13 @@ impl ShowStatus {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect().await?;
         let response = get(&self.service, &mut client, &self.message_id).await?;
-        self.format.print(&to_json(&response), &for_people(&response))?;
-        Ok(exit(response.status()))
+        self.format.print(&to_json(&response), &to_text(&response))?;
+        Ok(exit_status(response.status()))
     }
 }
 
 /// `wait` prints no progress during this time, so an email that is sent quickly produces none.
-const USUAL_WAIT: Duration = Duration::from_millis(300);
+const QUIET_PERIOD: Duration = Duration::from_millis(300);
 
 /// Polls until the message is finished or has failed, or the time is up, and returns the last status. It continues
 /// while the service is unavailable, since the message is already accepted. What happens meanwhile goes to standard
@@ -52,26 +52,32 @@ pub(super) async fn wait(
     service: &ConnectionOptions,
     client: &mut EmailClient,
     message_id: &str,
-    longest: Duration,
+    timeout: Duration,
 ) -> Result<GetStatusResponse, CommandError> {
-    let (deadline, quiet_until) = (Instant::now() + longest, Instant::now() + USUAL_WAIT);
+    let deadline = Instant::now() + timeout;
+    let quiet_until = Instant::now() + QUIET_PERIOD;
     let mut backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
-    let mut shown = Vec::new();
+    let mut printed = Vec::new();
     loop {
         let answer = get(service, client, message_id).await;
-        let goes_on = match &answer {
-            Ok(response) => exit(response.status()) == ExitStatus::Waiting,
+        let keeps_waiting = match &answer {
+            Ok(response) => exit_status(response.status()) == ExitStatus::Waiting,
             Err(failure) => matches!(failure, CommandError::Unavailable(_)),
         };
         let delay = backoff.next_delay();
-        if !goes_on || Instant::now() + delay > deadline {
+        if !keeps_waiting || Instant::now() + delay > deadline {
             return answer;
         }
-        let lines = answer.as_ref().map_or_else(|failure| vec![format!("    no status: {failure}")], progress_lines);
-        for line in lines.into_iter().filter(|_| Instant::now() >= quiet_until) {
-            if !shown.contains(&line) {
-                output::step(&line)?;
-                shown.push(line);
+        if Instant::now() >= quiet_until {
+            let lines = match &answer {
+                Ok(response) => progress_lines(response),
+                Err(failure) => vec![format!("    no status: {failure}")],
+            };
+            for line in lines {
+                if !printed.contains(&line) {
+                    output::print_stderr(&line)?;
+                    printed.push(line);
+                }
             }
         }
         tokio::time::sleep(delay).await;
@@ -100,15 +106,14 @@ async fn get(
     let request = service.request(GetStatusRequest { message_id: id.to_owned() });
     match client.get_status(request).await {
         Ok(response) => Ok(response.into_inner()),
-        Err(refusal) if any_client::is_worth_trying(&refusal) => {
+        Err(refusal) if any_client::is_permission_denied(&refusal) => {
             any_client::status(service, &mut service.connect_as_operator().await?, id, &refusal).await
         }
-        Err(status) => Err(CommandError::of_one_client(&status)),
+        Err(status) => Err(CommandError::from_client_status(&status)),
     }
 }
 
-/// The exit code for a status.
-pub(super) fn exit(status: v1::Status) -> ExitStatus {
+pub(super) fn exit_status(status: v1::Status) -> ExitStatus {
     match status {
         v1::Status::SuccessSent => ExitStatus::Done,
         v1::Status::FailedNotRetryable | v1::Status::FailedRetriesExhausted | v1::Status::FailedOutcomeUnknown => {
@@ -122,40 +127,44 @@ pub(super) fn exit(status: v1::Status) -> ExitStatus {
 }
 
 /// The name of a status without its prefix.
-pub(super) fn word(status: i32) -> &'static str {
-    strip(v1::Status::try_from(status).unwrap_or_default().as_str_name(), "STATUS_")
+pub(super) fn status_name(status: i32) -> &'static str {
+    enum_name(v1::Status::try_from(status).unwrap_or_default().as_str_name(), "STATUS_")
 }
 
 /// An enum name without its prefix; a dash if it is unspecified.
-pub(super) fn strip(name: &'static str, prefix: &str) -> &'static str {
+pub(super) fn enum_name(name: &'static str, prefix: &str) -> &'static str {
     match name.strip_prefix(prefix) {
         Some("UNSPECIFIED") | None => "-",
-        Some(word) => word,
+        Some(name) => name,
     }
 }
 
-/// The status as text.
-pub(super) fn for_people(response: &GetStatusResponse) -> String {
-    let mut lines = vec![format!("{}  {}", response.message_id, word(response.status))];
-    let mut fact = |name: &str, value: String| {
+pub(super) fn to_text(response: &GetStatusResponse) -> String {
+    let mut lines = vec![format!("{}  {}", response.message_id, status_name(response.status))];
+    let mut add_field = |name: &str, value: String| {
         if !value.is_empty() {
             lines.push(format!("  {name:<13} {value}"));
         }
     };
-    fact("duplicate of", response.duplicate_of.clone());
-    fact("copy of", response.copy_of.clone());
-    response.copies.iter().for_each(|copy| fact("sent again as", copy.clone()));
-    fact("accepted", time(response.accepted_at));
-    fact("next attempt", time(response.next_attempt_at));
-    fact("finished", time(response.finished_at));
-    fact("chain", response.chain.clone());
-    fact("rounds", response.rounds.to_string());
-    let has_failed = exit(response.status()) == ExitStatus::Failed;
-    fact(if has_failed { "needs" } else { "waiting for" }, response.waiting_for.clone());
-    fact("correlation", response.correlation_id.clone());
-    fact("document type", response.document_type.clone());
-    let recipients =
-        response.recipients.iter().map(|one| (recipient_cells(one), one.delivery.iter().map(delivery_line)));
+    add_field("duplicate of", response.duplicate_of.clone());
+    add_field("copy of", response.copy_of.clone());
+    for copy in &response.copies {
+        add_field("sent again as", copy.clone());
+    }
+    add_field("accepted", time(response.accepted_at));
+    add_field("next attempt", time(response.next_attempt_at));
+    add_field("finished", time(response.finished_at));
+    add_field("chain", response.chain.clone());
+    add_field("rounds", response.rounds.to_string());
+    let has_failed = exit_status(response.status()) == ExitStatus::Failed;
+    add_field(if has_failed { "needs" } else { "waiting for" }, response.waiting_for.clone());
+    add_field("correlation", response.correlation_id.clone());
+    add_field("document type", response.document_type.clone());
+
+    let recipients = response
+        .recipients
+        .iter()
+        .map(|recipient| (recipient_cells(recipient), recipient.delivery.iter().map(delivery_line)));
     lines.extend(section("recipients", ["ADDRESS", "STATE", "OUTCOME", "PROVIDER", "CODE", "REPLY"], recipients));
     let history = response.events.iter().map(|event| (event_cells(event), event.skipped.iter().map(skipped_line)));
     lines.extend(section("history", ["TIME", "EVENT", "PROVIDER", "OUTCOME", "CODE", "TOOK", "REPLY"], history));
@@ -169,34 +178,39 @@ pub(super) fn for_people(response: &GetStatusResponse) -> String {
 /// A table with a title, and with further lines below each row. Nothing if it has no rows.
 fn section<const N: usize>(
     title: &str,
-    heads: [&str; N],
+    headers: [&str; N],
     rows: impl Iterator<Item = ([String; N], impl Iterator<Item = String>)>,
 ) -> Vec<String> {
     let (cells, below): (Vec<_>, Vec<_>) = rows.unzip();
     if cells.is_empty() {
         return Vec::new();
     }
-    let table = output::table(heads, cells.into_iter().map(|row| row.map(|cell| cell.replace('\n', " "))));
+    let table = output::table(headers, cells.into_iter().map(|row| row.map(|cell| cell.replace('\n', " "))));
     let mut table = table.lines().map(|line| format!("    {line}"));
-    let mut lines: Vec<String> = [format!("  {title}")].into_iter().chain(table.next()).collect();
-    lines.extend(table.zip(below).flat_map(|(row, below)| [row].into_iter().chain(below)));
+    let mut lines = vec![format!("  {title}")];
+    // The header row.
+    lines.extend(table.next());
+    for (row, lines_below) in table.zip(below) {
+        lines.push(row);
+        lines.extend(lines_below);
+    }
     lines
 }
 
 fn recipient_cells(recipient: &v1::RecipientStatus) -> [String; 6] {
-    let state = strip(recipient.state().as_str_name(), "RECIPIENT_STATE_");
-    let outcome = strip(recipient.outcome().as_str_name(), "OUTCOME_CLASS_");
+    let state = enum_name(recipient.state().as_str_name(), "RECIPIENT_STATE_");
+    let outcome = enum_name(recipient.outcome().as_str_name(), "OUTCOME_CLASS_");
     let v1::RecipientStatus { address, provider, code, detail, .. } = recipient;
     [address.as_str(), state, outcome, provider.as_str(), code.as_str(), detail.as_str()].map(str::to_owned)
 }
 
 fn event_cells(event: &v1::Event) -> [String; 7] {
-    let kind = strip(event.kind().as_str_name(), "EVENT_KIND_").to_owned();
+    let kind = enum_name(event.kind().as_str_name(), "EVENT_KIND_").to_owned();
     let outcome = match &event.delivery {
-        Some(delivery) => delivery_words(delivery) + &enclosed(" to ", &delivery.recipient, ""),
-        None => strip(event.outcome().as_str_name(), "OUTCOME_CLASS_").to_owned(),
+        Some(delivery) => delivery_label(delivery) + &enclosed(" to ", &delivery.recipient, ""),
+        None => enum_name(event.outcome().as_str_name(), "OUTCOME_CLASS_").to_owned(),
     };
-    let took = event.duration.as_ref().map_or(String::new(), |d| format!("{:.3} s", seconds(d)));
+    let took = event.duration.as_ref().map_or(String::new(), |duration| format!("{:.3} s", seconds(duration)));
     [time_cell(event.started_at), kind, event.provider.clone(), outcome, event.code.clone(), took, event.detail.clone()]
 }
 
@@ -208,12 +222,12 @@ fn event_line(event: &v1::Event) -> String {
 /// Formats the latest delivery event of a recipient, for the line below the recipient's row.
 fn delivery_line(event: &v1::DeliveryEvent) -> String {
     let v1::DeliveryEvent { occurred_at, code, detail, .. } = event;
-    format!("      {}  {}  {code}  {detail}", delivery_words(event), time(*occurred_at)).trim_end().to_owned()
+    format!("      {}  {}  {code}  {detail}", delivery_label(event), time(*occurred_at)).trim_end().to_owned()
 }
 
 /// The kind of a delivery event, with the details of a bounce.
-pub(super) fn delivery_words(event: &v1::DeliveryEvent) -> String {
-    let kind = strip(event.kind().as_str_name(), "DELIVERY_EVENT_KIND_");
+pub(super) fn delivery_label(event: &v1::DeliveryEvent) -> String {
+    let kind = enum_name(event.kind().as_str_name(), "DELIVERY_EVENT_KIND_");
     let permanence = if event.permanent { "permanent" } else { "temporary" };
     let bounce = bounce_reason(event).map(|reason| format!("{reason}, {permanence}"));
     let cause = event_cause(event).map(|cause| format!("cause {cause}"));
@@ -222,12 +236,12 @@ pub(super) fn delivery_words(event: &v1::DeliveryEvent) -> String {
 }
 
 pub(super) fn event_cause(event: &v1::DeliveryEvent) -> Option<&'static str> {
-    (event.cause() != v1::EventCause::Unspecified).then(|| strip(event.cause().as_str_name(), "EVENT_CAUSE_"))
+    (event.cause() != v1::EventCause::Unspecified).then(|| enum_name(event.cause().as_str_name(), "EVENT_CAUSE_"))
 }
 
 pub(super) fn bounce_reason(event: &v1::DeliveryEvent) -> Option<&'static str> {
     let is_bounce = event.kind() == v1::DeliveryEventKind::Bounced;
-    is_bounce.then(|| strip(event.bounce_reason().as_str_name(), "BOUNCE_REASON_"))
+    is_bounce.then(|| enum_name(event.bounce_reason().as_str_name(), "BOUNCE_REASON_"))
 }
 
 /// Formats a skipped provider. The line goes below the event before which the provider was skipped.
@@ -248,18 +262,21 @@ fn seconds(duration: &prost_types::Duration) -> f64 {
 
 /// A time as RFC 3339, to the millisecond; empty if there is none.
 pub(super) fn time(timestamp: Option<prost_types::Timestamp>) -> String {
-    let time = timestamp.and_then(|at| {
-        OffsetDateTime::from_unix_timestamp(at.seconds).ok()?.replace_nanosecond(at.nanos.try_into().ok()?).ok()
-    });
-    time.and_then(|time| rfc3339::milliseconds(time).ok()).unwrap_or_default()
+    let Some(time) = timestamp.and_then(to_date_time) else { return String::new() };
+    rfc3339::milliseconds(time).unwrap_or_default()
+}
+
+fn to_date_time(timestamp: prost_types::Timestamp) -> Option<OffsetDateTime> {
+    let time = OffsetDateTime::from_unix_timestamp(timestamp.seconds).ok()?;
+    time.replace_nanosecond(timestamp.nanos.try_into().ok()?).ok()
 }
 
 /// Like `time`, but always with three decimals, so that the times in a column have the same width.
 pub(super) fn time_cell(timestamp: Option<prost_types::Timestamp>) -> String {
-    match time(timestamp).strip_suffix('Z').map(|at| at.split_once('.').unwrap_or((at, ""))) {
-        Some((seconds, fraction)) => format!("{seconds}.{fraction:0<3}Z"),
-        None => String::new(),
-    }
+    let text = time(timestamp);
+    let Some(text) = text.strip_suffix('Z') else { return String::new() };
+    let (seconds, fraction) = text.split_once('.').unwrap_or((text, ""));
+    format!("{seconds}.{fraction:0<3}Z")
 }
 
 /// A text as JSON; null if it is empty.
@@ -273,7 +290,7 @@ pub(super) fn to_json(response: &GetStatusResponse) -> Value {
         "duplicate_of": or_null(response.duplicate_of.clone()),
         "copy_of": or_null(response.copy_of.clone()),
         "copies": response.copies,
-        "status": word(response.status),
+        "status": status_name(response.status),
         "accepted_at": or_null(time(response.accepted_at)),
         "next_attempt_at": or_null(time(response.next_attempt_at)),
         "finished_at": or_null(time(response.finished_at)),
@@ -291,8 +308,8 @@ pub(super) fn to_json(response: &GetStatusResponse) -> Value {
 pub(super) fn recipient_json(recipient: &v1::RecipientStatus) -> Value {
     json!({
         "address": recipient.address,
-        "state": strip(recipient.state().as_str_name(), "RECIPIENT_STATE_"),
-        "outcome": strip(recipient.outcome().as_str_name(), "OUTCOME_CLASS_"),
+        "state": enum_name(recipient.state().as_str_name(), "RECIPIENT_STATE_"),
+        "outcome": enum_name(recipient.outcome().as_str_name(), "OUTCOME_CLASS_"),
         "provider": recipient.provider,
         "code": recipient.code,
         "detail": recipient.detail,
@@ -302,13 +319,13 @@ pub(super) fn recipient_json(recipient: &v1::RecipientStatus) -> Value {
 
 fn event_json(event: &v1::Event) -> Value {
     json!({
-        "kind": strip(event.kind().as_str_name(), "EVENT_KIND_"),
+        "kind": enum_name(event.kind().as_str_name(), "EVENT_KIND_"),
         "started_at": time(event.started_at),
         "duration_seconds": event.duration.as_ref().map(seconds),
         "round": event.round,
         "provider": event.provider,
-        "outcome": strip(event.outcome().as_str_name(), "OUTCOME_CLASS_"),
-        "scope": strip(event.scope().as_str_name(), "OUTCOME_SCOPE_"),
+        "outcome": enum_name(event.outcome().as_str_name(), "OUTCOME_CLASS_"),
+        "scope": enum_name(event.scope().as_str_name(), "OUTCOME_SCOPE_"),
         "code": event.code,
         "detail": event.detail,
         "provider_message_id": event.provider_message_id,
@@ -319,7 +336,7 @@ fn event_json(event: &v1::Event) -> Value {
 
 pub(super) fn delivery_json(event: &v1::DeliveryEvent) -> Value {
     json!({
-        "kind": strip(event.kind().as_str_name(), "DELIVERY_EVENT_KIND_"),
+        "kind": enum_name(event.kind().as_str_name(), "DELIVERY_EVENT_KIND_"),
         "occurred_at": time(event.occurred_at),
         "recipient": or_null(event.recipient.clone()),
         "provider": event.provider,
@@ -373,14 +390,14 @@ struct PrintedState {
 impl Watch {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect().await?;
-        let mut shown = PrintedState::default();
+        let mut printed = PrintedState::default();
         loop {
-            let failure = match self.follow(&mut client, &mut shown).await {
+            let failure = match self.follow(&mut client, &mut printed).await {
                 Ok(exit) => return Ok(exit),
                 Err(failure) => failure,
             };
-            let since = *shown.failing_since.get_or_insert_with(Instant::now);
-            let may_recover = matches!(failure, CommandError::Unavailable(_)) && shown.last.is_some();
+            let since = *printed.failing_since.get_or_insert_with(Instant::now);
+            let may_recover = matches!(failure, CommandError::Unavailable(_)) && printed.last.is_some();
             if !may_recover || since.elapsed() > self.service.timeout() {
                 return Err(failure);
             }
@@ -389,36 +406,38 @@ impl Watch {
     }
 
     /// Prints the changes of one stream until it ends.
-    async fn follow(&self, client: &mut EmailClient, shown: &mut PrintedState) -> Result<ExitStatus, CommandError> {
+    async fn follow(&self, client: &mut EmailClient, printed: &mut PrintedState) -> Result<ExitStatus, CommandError> {
         let request = WatchStatusRequest {
             message_id: self.message_id.clone(),
             until_failed: self.until_failed,
             until_reported: self.until_reported,
         };
         let mut changes = match client.watch_status(self.service.request(request)).await {
-            Err(refusal) if any_client::is_worth_trying(&refusal) => return self.poll(&refusal, shown).await,
-            answered => answered.map_err(|status| CommandError::of_one_client(&status))?.into_inner(),
+            Err(refusal) if any_client::is_permission_denied(&refusal) => return self.poll(&refusal, printed).await,
+            result => result.map_err(|status| CommandError::from_client_status(&status))?.into_inner(),
         };
-        while let Some(change) = changes.message().await.map_err(|status| CommandError::of_one_client(&status))? {
-            change.message.map_or(Ok(()), |message| self.print(message, shown))?;
+        while let Some(change) = changes.message().await.map_err(|status| CommandError::from_client_status(&status))? {
+            if let Some(message) = change.message {
+                self.print(message, printed)?;
+            }
         }
-        let last = shown.last.as_ref().ok_or_else(|| CommandError::other("the service sent no status"))?;
-        Ok(exit(last.status()))
+        let last = printed.last.as_ref().ok_or_else(|| CommandError::other("the service sent no status"))?;
+        Ok(exit_status(last.status()))
     }
 
     /// Like `follow`, but polls as an operator, because `OperatorService` has no status stream.
-    async fn poll(&self, refusal: &tonic::Status, shown: &mut PrintedState) -> Result<ExitStatus, CommandError> {
+    async fn poll(&self, refusal: &tonic::Status, printed: &mut PrintedState) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect_as_operator().await?;
         loop {
             let message = any_client::status(&self.service, &mut client, &self.message_id, refusal).await?;
-            let exit = exit(message.status());
+            let exit = exit_status(message.status());
             let has_ended = match exit {
                 ExitStatus::Waiting => false,
                 ExitStatus::Failed => self.until_failed,
                 ExitStatus::Done => !self.until_reported || any_client::is_reported(&message),
                 _ => true,
             };
-            self.print(message, shown)?;
+            self.print(message, printed)?;
             if has_ended {
                 return Ok(exit);
             }
@@ -427,11 +446,11 @@ impl Watch {
     }
 
     /// Prints a status, unless it is the one printed last.
-    fn print(&self, message: GetStatusResponse, shown: &mut PrintedState) -> Result<(), CommandError> {
-        shown.failing_since = None;
-        if shown.last.as_ref() != Some(&message) {
-            self.format.print_line(&to_json(&message), &change_line(shown.last.as_ref(), &message))?;
-            shown.last = Some(message);
+    fn print(&self, message: GetStatusResponse, printed: &mut PrintedState) -> Result<(), CommandError> {
+        printed.failing_since = None;
+        if printed.last.as_ref() != Some(&message) {
+            self.format.print_line(&to_json(&message), &change_line(printed.last.as_ref(), &message))?;
+            printed.last = Some(message);
         }
         Ok(())
     }
@@ -440,10 +459,11 @@ impl Watch {
 /// Formats the events that are not in `before`, followed by the current status.
 fn change_line(before: Option<&GetStatusResponse>, message: &GetStatusResponse) -> String {
     // Compare events by value, not by position: a delivery event may be stored before the attempt that it follows.
-    let is_new = |event: &&v1::Event| before.is_none_or(|before| !before.events.contains(event));
-    let mut lines: Vec<String> = message.events.iter().filter(is_new).map(event_line).collect();
-    let waits = enclosed("  waiting for ", &message.waiting_for, "");
-    lines.push(format!("{}  {}{waits}", message.message_id, word(message.status)));
+    let printed_events = before.map(|before| before.events.as_slice()).unwrap_or_default();
+    let new_events = message.events.iter().filter(|event| !printed_events.contains(event));
+    let mut lines: Vec<String> = new_events.map(event_line).collect();
+    let waiting_for = enclosed("  waiting for ", &message.waiting_for, "");
+    lines.push(format!("{}  {}{waiting_for}", message.message_id, status_name(message.status)));
     lines.join("\n") + "\n"
 }
 
@@ -462,15 +482,15 @@ mod tests {
             ..Default::default()
         };
         let events = vec![event("a", 0), event("long-provider", 120_000_000)];
-        let shown = for_people(&GetStatusResponse { events, ..Default::default() });
+        let text = to_text(&GetStatusResponse { events, ..Default::default() });
         for line in [
             "  history\n    TIME                      EVENT    PROVIDER       OUTCOME  CODE",
             "\n    1970-01-01T00:00:00.000Z  ATTEMPT  a              -",
             "\n    1970-01-01T00:00:00.120Z  ATTEMPT  long-provider  -",
         ] {
-            assert!(shown.contains(line), "{shown}");
+            assert!(text.contains(line), "{text}");
         }
-        assert!(!shown.contains("recipients"), "{shown}");
+        assert!(!text.contains("recipients"), "{text}");
     }
 
     #[test]
@@ -489,10 +509,10 @@ mod tests {
             skipped: vec![skipped("third", None)],
             ..Default::default()
         };
-        let shown = for_people(&response);
+        let text = to_text(&response);
         let tail = "\n      not first: why until 1970-01-01T00:00:00Z (401)\n  skipped since\n      not third: why\n";
-        assert!(shown.ends_with(tail), "{shown}");
-        assert!(shown.contains("  chain         bulk\n"), "{shown}");
+        assert!(text.ends_with(tail), "{text}");
+        assert!(text.contains("  chain         bulk\n"), "{text}");
         let json = to_json(&response);
         assert_eq!(json["skipped"], json!([{ "provider": "third", "reason": "why", "until": null, "cause": null }]));
         assert_eq!(json["events"][0]["skipped"][0]["until"], "1970-01-01T00:00:00Z");

@@ -69,7 +69,7 @@ impl Webhooks {
             self.service.refuse_client_option("use --of-client")?;
         }
         let client = self.of_client.as_deref().unwrap_or_default();
-        let (failed, has_more) = self.failed(client, self.limit.unwrap_or(50)).await?;
+        let (failed, has_more) = self.failed_webhooks(client, self.limit.unwrap_or(50)).await?;
         let table = output::table(["CLIENT", "EVENT", "ATTEMPTS", "NEXT ATTEMPT", "ERROR"], failed.iter().map(row));
         self.format.print(&json!({ "webhooks": failed.iter().map(to_json).collect::<Value>() }), &table)?;
         if has_more {
@@ -79,7 +79,7 @@ impl Webhooks {
     }
 
     /// Up to `limit` failed webhooks, and whether there are more.
-    async fn failed(&self, client: &str, limit: i32) -> Result<(Vec<FailedWebhook>, bool), CommandError> {
+    async fn failed_webhooks(&self, client: &str, limit: i32) -> Result<(Vec<FailedWebhook>, bool), CommandError> {
         let mut operator = self.service.connect_as_operator().await?;
         let mut request = ListFailedWebhooksRequest { client: client.into(), page_size: limit, ..Default::default() };
         let mut failed = Vec::new();
@@ -99,24 +99,25 @@ impl Webhooks {
             return Err(CommandError::usage("--of-client and --limit apply to the list, not to retry"));
         }
         if event.is_none() && confirmation.is_needed() {
-            let count = self.failed(client, i32::MAX).await?.0.len() as u64;
+            let (failed, _) = self.failed_webhooks(client, i32::MAX).await?;
+            let count = failed.len() as u64;
             if count > 0 {
-                confirmation::ask(
-                    "",
-                    &format!("Post {} of client {client} again?", counted(count, "event", "events")),
-                )?;
+                let question = format!("Post {} of client {client} again?", counted(count, "event", "events"));
+                confirmation::ask("", &question)?;
             }
         }
         let request = RetryWebhooksRequest { client: client.into(), event_id: event.unwrap_or_default().into() };
-        let answer = self.service.connect_as_operator().await?.retry_webhooks(self.service.request(request)).await;
-        let count = answer?.into_inner().count;
+
+        let mut operator = self.service.connect_as_operator().await?;
+        let count = operator.retry_webhooks(self.service.request(request)).await?.into_inner().count;
         self.format.print_line(&json!({ "count": count }), &format!("{count} queued again\n"))?;
-        match event.filter(|_| count == 0) {
-            Some(event) => Err(CommandError::NotFound(format!(
-                "{event}: client {client} has no failed webhook of this event, or it is being posted"
-            ))),
-            None => Ok(()),
+        if count == 0
+            && let Some(event) = event
+        {
+            let text = format!("{event}: client {client} has no failed webhook of this event, or it is being posted");
+            return Err(CommandError::NotFound(text));
         }
+        Ok(())
     }
 }
 

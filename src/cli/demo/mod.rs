@@ -35,14 +35,13 @@ const USUAL_DOMAINS: &[&str] = &["example.org", "example.net", "example.com"];
 const BLOCKING_DOMAIN: &str = "mail.example";
 
 /// The time between two emails while the demo waits for a demotion or its end.
-const DEMOTION_PACE: Duration = Duration::from_millis(50);
+const SEND_INTERVAL: Duration = Duration::from_millis(50);
 
 /// How many emails are sent after a demotion, while the fault lasts.
 const EMAILS_AFTER_DEMOTION: u32 = 5;
 
 /// An email with its own idempotency key, and an invoice attached.
 fn request(index: u32, recipient: &str) -> v1::SendEmailRequest {
-    let mailbox = |address: String, name: &str| v1::Mailbox { address, name: name.to_owned() };
     let invoice = v1::Attachment {
         filename: format!("invoice-{index}.pdf"),
         content_type: "application/pdf".to_owned(),
@@ -64,6 +63,10 @@ fn request(index: u32, recipient: &str) -> v1::SendEmailRequest {
         email: Some(email),
         ..v1::SendEmailRequest::default()
     }
+}
+
+fn mailbox(address: String, name: &str) -> v1::Mailbox {
+    v1::Mailbox { address, name: name.to_owned() }
 }
 
 /// A small PDF of 16 KB.
@@ -97,7 +100,7 @@ pub(super) struct Demo {
 }
 
 /// The timeout of each wait in the demo. It is far longer than the backoff between rounds.
-const LONGEST: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Demo {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
@@ -106,15 +109,16 @@ impl Demo {
             .map_err(|error| CommandError::Usage(format!("telemetry: {error}")))?;
         output::print_result("Starting a private Postgres, three providers and Postrider …\n")?;
         let system = LocalSystem::start(None).await?;
-        let (start, mut circuit) = (Instant::now(), Vec::new());
+        let start = Instant::now();
+        let mut circuit_notes = Vec::new();
         let report = tokio::select! {
             report = self.run_script(&system, start) => report,
-            never = watch_circuit(&system, start, &mut circuit) => match never {},
+            never = watch_circuit(&system, start, &mut circuit_notes) => match never {},
         };
         system.stop().await?;
         telemetry.shutdown().await;
         let mut report = report?;
-        report.notes.extend(circuit);
+        report.notes.extend(circuit_notes);
         report.notes.sort_by_key(|(at, _)| *at);
         output::print_result(&report.to_string())?;
         if report.has_passed() { Ok(ExitStatus::Done) } else { Err(CommandError::other("the demo found a fault")) }
@@ -123,7 +127,8 @@ impl Demo {
     async fn run_script(&self, system: &LocalSystem, start: Instant) -> Result<DemoReport, CommandError> {
         let endpoint = Channel::from_shared(format!("http://{}", system.app.address())).map_err(CommandError::other)?;
         let channel = endpoint.connect().await.map_err(|error| CommandError::Unavailable(error.to_string()))?;
-        let (client, operator) = (EmailServiceClient::new(channel.clone()), OperatorServiceClient::new(channel));
+        let client = EmailServiceClient::new(channel.clone());
+        let operator = OperatorServiceClient::new(channel);
         let mut script = Script { system, client, operator, start, report: DemoReport::default() };
         self.outage(&mut script).await?;
         script.send_until_primary_has_delivered().await?;
@@ -142,8 +147,8 @@ impl Demo {
         let mut pace = tokio::time::interval(Duration::from_secs(1) / self.rate);
         for index in 0..self.emails {
             pace.tick().await;
-            if let Some((fault, words)) = self.fault_at(index) {
-                script.switch_to(fault, words)?;
+            if let Some((fault, text)) = self.fault_at(index) {
+                script.switch_to(fault, text)?;
             }
             sends.spawn(send(script.client.clone(), index, USUAL_DOMAINS, script.start));
         }
@@ -154,14 +159,14 @@ impl Demo {
 
     /// The fault that the first provider switches to just before email `index`, if any, with its text for the report.
     fn fault_at(&self, index: u32) -> Option<(Fault, &'static str)> {
-        let part = |tenths: u32| self.emails * tenths / 10;
-        match index {
-            n if n == part(3) => {
-                Some((Fault::Status { code: 503, retry_after: None }, "primary breaks: it answers 503 to everything"))
-            }
-            n if n == part(5) => Some((Fault::Refuse, "primary breaks further: it refuses connections")),
-            n if n == part(7) => Some((Fault::None, "primary works again")),
-            _ => None,
+        if index == self.emails * 3 / 10 {
+            Some((Fault::Status { code: 503, retry_after: None }, "primary breaks: it answers 503 to everything"))
+        } else if index == self.emails * 5 / 10 {
+            Some((Fault::Refuse, "primary breaks further: it refuses connections"))
+        } else if index == self.emails * 7 / 10 {
+            Some((Fault::None, "primary works again"))
+        } else {
+            None
         }
     }
 }
@@ -185,7 +190,7 @@ impl Script<'_> {
             page_size: 1,
             ..v1::ListMessagesRequest::default()
         };
-        let deadline = Instant::now() + LONGEST;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         while self.operator.list_messages(request.clone()).await?.into_inner().messages.is_empty() {
             if Instant::now() > deadline {
                 self.give_up("gave up waiting for primary to report a delivery");
@@ -211,9 +216,8 @@ impl Script<'_> {
 
     /// The first provider goes silent, and recovers.
     async fn stall(&mut self) -> Result<(), CommandError> {
-        let is_silent = |demotion: &Demotion| demotion.reason == DemotionReason::Silent && demotion.scope.is_all();
-        let words = "primary goes silent: it accepts emails and delivers none";
-        self.switch_to(Fault::Delivery(DeliveryFault::Stall), words)?;
+        let text = "primary goes silent: it accepts emails and delivers none";
+        self.switch_to(Fault::Delivery(DeliveryFault::Stall), text)?;
         self.send_until_demoted(USUAL_DOMAINS, is_silent).await?;
         self.switch_to(Fault::None, "primary works again, and delivers the emails that it has held")?;
         if self.send_until(USUAL_DOMAINS, |demotions| !demotions.iter().any(is_silent)).await? {
@@ -245,7 +249,7 @@ impl Script<'_> {
         domains: &'static [&'static str],
         condition: impl Fn(&[Demotion]) -> bool,
     ) -> Result<bool, CommandError> {
-        let deadline = Instant::now() + LONGEST;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         while !condition(&self.demotions()) {
             if Instant::now() > deadline {
                 self.give_up("gave up waiting for a demotion to begin or end");
@@ -260,14 +264,14 @@ impl Script<'_> {
         let index = u32::try_from(self.report.accepted.len()).map_err(CommandError::other)?;
         let (recipient, accepted) = send(self.client.clone(), index, domains, self.start).await?;
         self.report.accepted.insert(recipient, accepted);
-        tokio::time::sleep(DEMOTION_PACE).await;
+        tokio::time::sleep(SEND_INTERVAL).await;
         Ok(())
     }
 
     /// Waits until as many emails have arrived as were sent. Returns `false` on a timeout.
     async fn wait_for_arrivals(&mut self) -> bool {
         let expected = self.report.accepted.len() as u64;
-        let have_arrived = self.system.inbox.wait_until(|inbox| inbox.count() >= expected, LONGEST).await.is_ok();
+        let have_arrived = self.system.inbox.wait_until(|inbox| inbox.count() >= expected, WAIT_TIMEOUT).await.is_ok();
         if !have_arrived {
             self.give_up("gave up waiting for the last emails");
         }
@@ -278,20 +282,24 @@ impl Script<'_> {
         self.system.app.providers().provider(&ProviderName::new(PRIMARY)).unwrap_or_default().demotions
     }
 
-    fn switch_to(&mut self, fault: Fault, words: &str) -> Result<(), CommandError> {
+    fn switch_to(&mut self, fault: Fault, text: &str) -> Result<(), CommandError> {
         self.system.primary.set_fault(fault)?;
-        self.note(words);
+        self.note(text);
         Ok(())
     }
 
-    fn give_up(&mut self, words: &str) {
+    fn give_up(&mut self, text: &str) {
         self.report.has_given_up = true;
-        self.note(words);
+        self.note(text);
     }
 
-    fn note(&mut self, words: &str) {
-        self.report.notes.push((self.start.elapsed(), words.to_owned()));
+    fn note(&mut self, text: &str) {
+        self.report.notes.push((self.start.elapsed(), text.to_owned()));
     }
+}
+
+fn is_silent(demotion: &Demotion) -> bool {
+    demotion.reason == DemotionReason::Silent && demotion.scope.is_all()
 }
 
 /// Sends an email to a unique recipient at one of `domains`, and returns that recipient.
@@ -309,7 +317,8 @@ async fn send(
 /// Counts the messages that are not sent by the deadline. It polls, because a message is settled shortly after it
 /// arrives.
 async fn count_unsent(mut client: EmailServiceClient<Channel>, report: &DemoReport) -> Result<usize, CommandError> {
-    let (deadline, mut unsent) = (Instant::now() + LONGEST, 0);
+    let deadline = Instant::now() + WAIT_TIMEOUT;
+    let mut unsent = 0;
     for AcceptedEmail { message_id, .. } in report.accepted.values() {
         let request = GetStatusRequest { message_id: message_id.clone() };
         while client.get_status(request.clone()).await?.into_inner().status() != v1::Status::SuccessSent {
@@ -327,7 +336,7 @@ async fn count_unsent(mut client: EmailServiceClient<Channel>, report: &DemoRepo
 async fn wait_for_warning(
     mut client: OperatorServiceClient<Channel>,
 ) -> Result<Option<v1::ProviderProblem>, CommandError> {
-    let deadline = Instant::now() + LONGEST;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {
         let providers = client.list_providers(v1::ListProvidersRequest {}).await?.into_inner().providers;
         let problem = providers.into_iter().find(|provider| provider.name == SPARE).and_then(|spare| spare.problem);

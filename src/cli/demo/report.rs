@@ -56,7 +56,7 @@ impl DemoReport {
                 times: mail.duplicates + 1,
             })
             .collect();
-        if let Some(at) = self.through(BACKUP).map(|arrival| arrival.at).min() {
+        if let Some(at) = self.arrivals_through(BACKUP).map(|arrival| arrival.at).min() {
             self.notes.push((at, "first email through backup".to_owned()));
         }
     }
@@ -64,9 +64,13 @@ impl DemoReport {
     /// Whether every email is SUCCESS_SENT and arrived exactly once, both working providers were used, and the broken one
     /// was found.
     pub(super) fn has_passed(&self) -> bool {
-        let is_used = |provider| self.through(provider).next().is_some();
         let has_delivered_all = self.unsent == 0 && self.misdelivered() == 0;
-        has_delivered_all && !self.has_given_up && self.warning.is_some() && is_used(BACKUP) && is_used(PRIMARY)
+        let has_used_both = self.was_used(BACKUP) && self.was_used(PRIMARY);
+        has_delivered_all && !self.has_given_up && self.warning.is_some() && has_used_both
+    }
+
+    fn was_used(&self, provider: &str) -> bool {
+        self.arrivals_through(provider).next().is_some()
     }
 
     /// Counts the emails that did not arrive exactly once, plus the unexpected recipients.
@@ -79,14 +83,18 @@ impl DemoReport {
         unexpected + self.accepted.keys().filter(|recipient| times.get(recipient.as_str()) != Some(&1)).count()
     }
 
-    fn through(&self, provider: &str) -> impl Iterator<Item = &Arrival> {
+    fn arrivals_through(&self, provider: &str) -> impl Iterator<Item = &Arrival> {
         self.arrivals.iter().filter(move |arrival| arrival.provider == provider)
     }
 
     /// Times from the response of `SendEmail` to the arrival through this provider, shortest first.
     fn delays(&self, provider: &str) -> Vec<Duration> {
-        let delay = |arrival: &Arrival| Some(arrival.at.saturating_sub(self.accepted.get(&arrival.recipient)?.at));
-        let mut delays: Vec<Duration> = self.through(provider).filter_map(delay).collect();
+        let mut delays = Vec::new();
+        for arrival in self.arrivals_through(provider) {
+            if let Some(email) = self.accepted.get(&arrival.recipient) {
+                delays.push(arrival.at.saturating_sub(email.at));
+            }
+        }
         delays.sort();
         delays
     }
@@ -95,14 +103,15 @@ impl DemoReport {
 impl fmt::Display for DemoReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "\nWhat happened, in seconds since the first SendEmail:\n")?;
-        for (at, what) in &self.notes {
-            writeln!(f, "  {:>7.3}  {what}", at.as_secs_f64())?;
+        for (at, text) in &self.notes {
+            writeln!(f, "  {:>7.3}  {text}", at.as_secs_f64())?;
         }
         writeln!(f, "\nEmails through each provider, and the time from the response of SendEmail to the inbox:\n")?;
         for (provider, kind) in [(PRIMARY, "http"), (BACKUP, "smtp")] {
             let delays = self.delays(provider);
-            let ms = |delay: Option<&Duration>| delay.map_or(0.0, |delay| delay.as_secs_f64() * 1000.0);
-            let (count, median, max) = (delays.len(), ms(delays.get(delays.len() / 2)), ms(delays.last()));
+            let count = delays.len();
+            let median = milliseconds(delays.get(count / 2));
+            let max = milliseconds(delays.last());
             writeln!(f, "  {provider:<8} {kind}  {count:>5} emails   median {median:>6.1} ms   longest {max:>6.1} ms")?;
         }
         writeln!(f, "\nThe third provider, {SPARE}, has a wrong password. No email was needed to find that out:\n")?;
@@ -111,10 +120,15 @@ impl fmt::Display for DemoReport {
             None => writeln!(f, "  NO warning was given")?,
         }
         let total = self.accepted.len();
-        let verdict = |bad: usize| {
-            if bad == 0 { "yes".to_owned() } else { format!("NO, {}", counted(bad as u64, "is not", "are not")) }
-        };
-        writeln!(f, "\nAll {total} emails are SUCCESS_SENT: {}", verdict(self.unsent))?;
-        writeln!(f, "Each is in exactly one inbox, exactly once: {}", verdict(self.misdelivered()))
+        writeln!(f, "\nAll {total} emails are SUCCESS_SENT: {}", yes_or_no(self.unsent))?;
+        writeln!(f, "Each is in exactly one inbox, exactly once: {}", yes_or_no(self.misdelivered()))
     }
+}
+
+fn milliseconds(delay: Option<&Duration>) -> f64 {
+    delay.map_or(0.0, |delay| delay.as_secs_f64() * 1000.0)
+}
+
+fn yes_or_no(failures: usize) -> String {
+    if failures == 0 { "yes".to_owned() } else { format!("NO, {}", counted(failures as u64, "is not", "are not")) }
 }

@@ -119,11 +119,11 @@ fn period(options: [(&str, &Option<String>); 2]) -> Result<[Option<Timestamp>; 2
     }
 }
 
-pub(super) fn reason_number(word: Option<ReasonArg>) -> i32 {
-    word.map_or(v1::SuppressionReason::Unspecified, |word| word.reason().1).into()
+pub(super) fn reason_number(argument: Option<ReasonArg>) -> i32 {
+    argument.map_or(v1::SuppressionReason::Unspecified, |argument| argument.reason().1).into()
 }
 
 /// Validates a client name. It also rejects an empty name, which the service would read as all clients.
 pub(super) fn client_name(name: &str) -> Result<String, &'static str> {
-    is_client_name(name).then(|| name.to_owned()).ok_or("expected the name of a client")
+    if is_client_name(name) { Ok(name.to_owned()) } else { Err("expected the name of a client") }
 }

@@ -32,7 +32,7 @@ pub(super) struct ImportFile {
     /// Suppress the addresses for this client only.
     #[arg(long, value_name = "NAME", value_parser = client_name)]
     pub(super) for_client: Option<String>,
-    /// The reason of rows that have no known one.
+    /// The reason for rows without a known one.
     #[arg(long, value_enum, ignore_case = true)]
     reason: Option<ReasonArg>,
     /// How to read dates such as 01/02/2026.
@@ -74,7 +74,7 @@ impl ImportFile {
     /// Validates the whole file locally, then sends its entries in batches, since the file may be too large for one
     /// call.
     pub(super) async fn run(&self, service: &ConnectionOptions, format: &Format) -> Result<(), CommandError> {
-        let (Import { format: read_as, entries, found, skipped, invalid, .. }, import_id) = self.read()?;
+        let (Import { format: file_format, entries, found, skipped, invalid, .. }, import_id) = self.read()?;
         let mut added = 0;
         if !self.dry_run {
             let mut client = service.connect_as_operator().await?;
@@ -91,12 +91,16 @@ impl ImportFile {
                 added += answer?.into_inner().added;
             }
         }
-        let json = json!({ "found": found, "added": added, "skipped": skipped, "invalid": invalid, "format": read_as });
+        let json =
+            json!({ "found": found, "added": added, "skipped": skipped, "invalid": invalid, "format": file_format });
         format.print_line(&json, &format!("{found} found, {added} added, {skipped} skipped, {invalid} invalid\n"))?;
         if added > 0 {
             // The same file may have been imported for other clients too.
-            let only = self.for_client.as_ref().map(|name| format!(" --for-client={name}")).unwrap_or_default();
-            output::print_note(&format!("to undo it: postrider suppressions remove --import-id {import_id}{only}"))?;
+            let client_option =
+                self.for_client.as_ref().map(|name| format!(" --for-client={name}")).unwrap_or_default();
+            output::print_note(&format!(
+                "to undo it: postrider suppressions remove --import-id {import_id}{client_option}"
+            ))?;
         }
         Ok(())
     }
@@ -105,13 +109,14 @@ impl ImportFile {
     fn read(&self) -> Result<(Import<Entries>, String), CommandError> {
         let options = ImportOptions {
             client: self.for_client.as_deref().map(ClientId::new),
-            reason: self.reason.map(|word| word.reason().0),
-            date_order: self.date_order.map(|word| match word {
+            reason: self.reason.map(|argument| argument.reason().0),
+            date_order: self.date_order.map(|argument| match argument {
                 DateOrderArg::DayFirst => DateOrder::DayFirst,
                 DateOrderArg::MonthFirst => DateOrder::MonthFirst,
             }),
         };
-        let (name, bytes) = (self.file.display(), read_file(&self.file)?);
+        let name = self.file.display();
+        let bytes = read_file(&self.file)?;
         let import = Import::<Entries>::read(&bytes, options, OffsetDateTime::now_utc())
             .map_err(|cause| CommandError::Usage(format!("{name}: {cause}")))?;
         output::print_note(&format!("{name}: read as {}", import.format))?;
@@ -122,10 +127,12 @@ impl ImportFile {
             let advice = "nothing was imported; correct them, or use --skip-invalid";
             return Err(CommandError::Usage(format!("invalid rows: {}\n  {advice}", import.invalid)));
         }
-        if let Some(only) = &self.for_client
-            && import.entries.counts.keys().any(|(client, _)| client != only)
+        if let Some(for_client) = &self.for_client
+            && import.entries.counts.keys().any(|(client, _)| client != for_client)
         {
-            return Err(CommandError::Usage(format!("{name}: has entries of other clients than --for-client {only}")));
+            return Err(CommandError::Usage(format!(
+                "{name}: has entries of other clients than --for-client {for_client}"
+            )));
         }
         if import.skipped > 0 {
             let cause = "deliveries, soft bounces, or replies that do not say that the address is unknown";
@@ -137,8 +144,9 @@ impl ImportFile {
 
 /// The number of entries for each client and reason.
 pub(super) fn counts_table(counts: &BTreeMap<(String, &'static str), u64>) -> String {
-    let row = |((client, reason), count): (&(String, &str), &u64)| {
-        [client_cell(client).to_owned(), (*reason).to_owned(), count.to_string()]
-    };
-    table(["CLIENT", "REASON", "ENTRIES"], counts.iter().map(row))
+    let mut rows = Vec::new();
+    for ((client, reason), count) in counts {
+        rows.push([client_cell(client).to_owned(), (*reason).to_owned(), count.to_string()]);
+    }
+    table(["CLIENT", "REASON", "ENTRIES"], rows)
 }

@@ -13,7 +13,7 @@ use super::{
     connection::ConnectionOptions,
     filter::not_blank,
     output::{self, Format, cell, table},
-    status::{self, or_null, strip},
+    status::{self, enum_name, or_null},
 };
 use crate::proto::v1;
 
@@ -115,7 +115,8 @@ impl Suppressions {
 
     async fn list(&self, filter: v1::SuppressionFilter, limit: usize) -> Result<(), CommandError> {
         let mut client = self.service.connect_as_operator().await?;
-        let (mut entries, mut page_token) = (Vec::new(), String::new());
+        let mut entries = Vec::new();
+        let mut page_token = String::new();
         while entries.len() < limit {
             let page_size = i32::try_from(limit - entries.len()).unwrap_or(i32::MAX);
             let request = v1::ListSuppressionsRequest { filter: Some(filter.clone()), page_size, page_token };
@@ -126,11 +127,13 @@ impl Suppressions {
                 break;
             }
         }
-        let heads = ["ADDRESS", "CLIENT", "REASON", "SINCE", "PROVIDER", "CODE", "DETAIL"];
-        output::print_result(&match self.format.is_json() {
-            true => entries.iter().map(|entry| format!("{}\n", entry_json(entry))).collect(),
-            false => table(heads, entries.iter().map(entry_row)),
-        })?;
+        let headers = ["ADDRESS", "CLIENT", "REASON", "SINCE", "PROVIDER", "CODE", "DETAIL"];
+        let text = if self.format.is_json() {
+            entries.iter().map(|entry| format!("{}\n", entry_json(entry))).collect()
+        } else {
+            table(headers, entries.iter().map(entry_row))
+        };
+        output::print_result(&text)?;
         if !page_token.is_empty() {
             output::print_note(&format!("there are more: --limit {limit} is reached"))?;
         }
@@ -179,7 +182,7 @@ fn client_cell(client: &str) -> &str {
 }
 
 fn reason_name(entry: &v1::Suppression) -> &'static str {
-    strip(entry.reason().as_str_name(), "SUPPRESSION_REASON_")
+    enum_name(entry.reason().as_str_name(), "SUPPRESSION_REASON_")
 }
 
 fn entry_row(entry: &v1::Suppression) -> [String; 7] {

@@ -12,13 +12,13 @@ use super::{filter::EntryFilter, import::counts_table, reason_name};
 use crate::{
     cli::{
         CommandError,
-        bulk::count_steps,
+        bulk::run_batches,
         confirmation::{self, Confirmation},
         connection::{ConnectionOptions, OperatorClient},
         filter::not_blank,
         input_files::read_file,
         output::{self, Format},
-        status::{or_null, strip},
+        status::{enum_name, or_null},
     },
     plural::counted,
     proto::v1::{self, RemoveSuppressionsRequest},
@@ -26,10 +26,10 @@ use crate::{
 };
 
 /// The maximum number of addresses per call.
-const STEP: usize = 1_000;
+const BATCH_SIZE: usize = 1_000;
 
 /// The options that select many entries.
-const MANY: [&str; 9] =
+const BULK_OPTIONS: [&str; 9] =
     ["file", "domain", "reason", "since", "before", "added_since", "added_before", "imported_from", "import_id"];
 
 /// `--for-client` alone selects nothing, so that a forgotten address does not remove all entries of a client.
@@ -39,11 +39,11 @@ const NOTHING_SELECTED: &str = "name what to remove: <ADDRESS>, --file or a filt
 #[derive(Debug, Args)]
 pub(super) struct Remove {
     /// The email address; not with --file or filters.
-    #[arg(value_name = "ADDRESS", conflicts_with_all = MANY, value_parser = not_blank)]
+    #[arg(value_name = "ADDRESS", conflicts_with_all = BULK_OPTIONS, value_parser = not_blank)]
     recipient: Option<String>,
     /// Remove the addresses of this CSV file.
     ///
-    /// Of an export of Postrider, exactly its entries are removed. To undo an import, use --imported-from.
+    /// If Postrider exported the file, exactly its entries are removed. To undo an import, use --imported-from.
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
     #[command(flatten)]
@@ -52,7 +52,7 @@ pub(super) struct Remove {
     #[arg(long)]
     local_only: bool,
     /// The sending domain at Mailgun, if the settings have none.
-    #[arg(long, value_name = "DOMAIN", conflicts_with_all = MANY)]
+    #[arg(long, value_name = "DOMAIN", conflicts_with_all = BULK_OPTIONS)]
     sender_domain: Option<String>,
     /// Only count the entries.
     #[arg(long)]
@@ -63,7 +63,7 @@ pub(super) struct Remove {
 
 /// The entries that were removed, or that a dry run would remove, summed over all calls.
 #[derive(Default)]
-struct Matched {
+struct RemovedEntries {
     removed: u64,
     counts: BTreeMap<(String, &'static str), u64>,
     entries: Vec<NamedEntry>,
@@ -91,17 +91,20 @@ impl Remove {
         };
         let mut client = service.connect_as_operator().await?;
         let answer = client.remove_suppression(service.request(request)).await?.into_inner();
-        let (mut text, mut providers) = (format!("entries removed: {}\n", answer.removed), Vec::new());
-        for removal @ v1::ProviderRemoval { provider, detail, .. } in &answer.providers {
-            let result = strip(removal.result().as_str_name(), "REMOVAL_RESULT_");
+
+        let mut text = format!("entries removed: {}\n", answer.removed);
+        let mut providers = Vec::new();
+        for removal in &answer.providers {
+            let v1::ProviderRemoval { provider, detail, .. } = removal;
+            let result = enum_name(removal.result().as_str_name(), "REMOVAL_RESULT_");
             text = text + format!("{provider}  {result}  {detail}").trim_end() + "\n";
             providers.push(json!({ "provider": provider, "result": result, "detail": or_null(detail.clone()) }));
         }
         format.print_line(&json!({ "removed": answer.removed, "providers": providers }), &text)?;
-        match answer.providers.iter().any(|removal| removal.result() == v1::RemovalResult::Failed) {
-            true => Err(CommandError::other("a provider may still have the address on its own list")),
-            false => Ok(()),
+        if answer.providers.iter().any(|removal| removal.result() == v1::RemovalResult::Failed) {
+            return Err(CommandError::other("a provider may still have the address on its own list"));
         }
+        Ok(())
     }
 
     async fn remove_matching(&self, service: &ConnectionOptions, format: &Format) -> Result<(), CommandError> {
@@ -111,6 +114,7 @@ impl Remove {
         if filter == only_client && self.file.is_none() {
             return Err(CommandError::usage(NOTHING_SELECTED));
         }
+
         let mut client = service.connect_as_operator().await?;
         if !filter.import_id.is_empty() && !is_imported(filter.import_id.clone(), service, &mut client).await? {
             return Err(self.filter.unknown_import());
@@ -121,20 +125,25 @@ impl Remove {
             None => vec![base.clone()],
         };
         if !self.dry_run && self.confirmation.is_needed() {
-            requests.iter_mut().for_each(|request| request.dry_run = true);
-            let matched = call_all(requests, service, &mut client).await?;
-            if matched.removed > 0 {
-                let question = format!("Remove {}?", counted(matched.removed, "entry", "entries"));
-                confirmation::ask(&counts_table(&matched.counts), &question)?;
+            for request in &mut requests {
+                request.dry_run = true;
+            }
+            let plan = call_all_pages(requests, service, &mut client).await?;
+            if plan.removed > 0 {
+                let question = format!("Remove {}?", counted(plan.removed, "entry", "entries"));
+                confirmation::ask(&counts_table(&plan.counts), &question)?;
             }
             // Remove only the confirmed entries, not those that were added since the dry run.
-            requests = requests_for(&base, matched.entries);
+            requests = requests_for(&base, plan.entries);
         }
-        let Matched { removed, counts, .. } = call_all(requests, service, &mut client).await?;
-        let text = match self.dry_run {
-            true if removed > 0 => format!("{}entries that would be removed: {removed}\n", counts_table(&counts)),
-            true => "entries that would be removed: 0\n".to_owned(),
-            false => format!("entries removed: {removed}\n"),
+
+        let RemovedEntries { removed, counts, .. } = call_all_pages(requests, service, &mut client).await?;
+        let text = if !self.dry_run {
+            format!("entries removed: {removed}\n")
+        } else if removed > 0 {
+            format!("{}entries that would be removed: {removed}\n", counts_table(&counts))
+        } else {
+            "entries that would be removed: 0\n".to_owned()
         };
         format.print_line(&json!({ "removed": removed, "dry_run": self.dry_run }), &text)?;
         if removed > 0 && !self.dry_run && !self.local_only {
@@ -151,16 +160,17 @@ async fn read_entries(
     service: &ConnectionOptions,
     client: &mut OperatorClient,
 ) -> Result<Vec<NamedEntry>, CommandError> {
-    let (name, bytes) = (file.display(), read_file(file)?);
+    let name = file.display();
+    let bytes = read_file(file)?;
     let entries = named_entries(&bytes).map_err(|cause| CommandError::Usage(format!("{name}: {cause}")))?;
     let id = import_id(&bytes);
-    match is_imported(id.clone(), service, client).await? {
-        false => Ok(entries),
-        true => Err(CommandError::Usage(format!(
+    if is_imported(id.clone(), service, client).await? {
+        return Err(CommandError::Usage(format!(
             "{name} was imported, and --file would also remove entries from before that\n  \
              to undo the import: postrider suppressions remove --import-id {id}"
-        ))),
+        )));
     }
+    Ok(entries)
 }
 
 /// Whether any entry of the list is from this import.
@@ -190,20 +200,22 @@ fn requests_for(base: &RemoveSuppressionsRequest, entries: Vec<NamedEntry>) -> V
             Some(client) => filter.client = client,
             None => {}
         }
-        let with = |part: &[String]| RemoveSuppressionsRequest { addresses: part.to_vec(), ..request.clone() };
-        requests.extend(Vec::from_iter(addresses).chunks(STEP).map(with));
+        for batch in Vec::from_iter(addresses).chunks(BATCH_SIZE) {
+            requests.push(RemoveSuppressionsRequest { addresses: batch.to_vec(), ..request.clone() });
+        }
     }
     requests
 }
 
 /// Makes each request, with all its pages.
-async fn call_all(
+async fn call_all_pages(
     mut requests: Vec<RemoveSuppressionsRequest>,
     service: &ConnectionOptions,
     client: &mut OperatorClient,
-) -> Result<Matched, CommandError> {
-    let (mut matched, is_dry_run) = (Matched::default(), requests.iter().all(|request| request.dry_run));
-    let removed = count_steps(
+) -> Result<RemovedEntries, CommandError> {
+    let is_dry_run = requests.iter().all(|request| request.dry_run);
+    let mut matched = RemovedEntries::default();
+    let removed = run_batches(
         is_dry_run,
         |count| counted(count, "was removed", "were removed"),
         async || {
@@ -220,5 +232,5 @@ async fn call_all(
         },
     );
     let removed = removed.await?;
-    Ok(Matched { removed, ..matched })
+    Ok(RemovedEntries { removed, ..matched })
 }
