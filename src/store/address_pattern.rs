@@ -9,11 +9,11 @@ use unicode_normalization::UnicodeNormalization as _;
 
 use crate::message::address_key;
 
-/// The most spellings that are looked up in an index.
+/// The maximum number of spellings that are looked up in an index.
 const MAX_SPELLINGS: usize = 256;
 
-/// The most bytes of a stored local part.
-const MAX_LOCAL: usize = 64;
+/// The maximum size of a stored local part.
+const MAX_LOCAL_BYTES: usize = 64;
 
 /// Digits and letters, without the punctuation and the symbols between U+2000 and U+303F.
 const LETTER: &str = r"[0-9A-Za-z\u00c0-\u1fff\u3040-\ud7ff]";
@@ -57,14 +57,11 @@ impl AddressPattern {
 
     /// Matches a text that contains the address anywhere, with either form of its domain, composed or decomposed.
     pub(super) fn anywhere(&self) -> String {
-        let either_form = |text: &str| match text.nfd().collect::<String>() {
-            decomposed if decomposed == text => literal(text),
-            decomposed => format!("{}|{}", literal(text), literal(&decomposed)),
-        };
         let mut domains = vec![self.domain.clone(), idna::domain_to_unicode(&self.domain).0];
         domains.dedup();
-        let domains: Vec<String> = domains.iter().map(|domain| pattern(&letters(domain), either_form)).collect();
-        format!("{}@(?:{})", pattern(&self.local, either_form), domains.join("|"))
+        let domains: Vec<String> =
+            domains.iter().map(|domain| pattern(&letters(domain), composed_or_decomposed)).collect();
+        format!("{}@(?:{})", pattern(&self.local, composed_or_decomposed), domains.join("|"))
     }
 
     /// Like [`anywhere`](Self::anywhere), but does not match within a longer address: one that goes on with a letter or
@@ -77,16 +74,17 @@ impl AddressPattern {
     /// Matches hex-encoded content that has the address as the protobuf field of a mailbox: its tag, its length, and
     /// the address.
     pub(super) fn in_content(&self) -> String {
-        let lengths = |letter: &Spellings| letter.iter().map(String::len).collect::<Vec<_>>();
-        let shortest: usize = self.local.iter().filter_map(|letter| lengths(letter).into_iter().min()).sum();
-        let longest: usize = self.local.iter().filter_map(|letter| lengths(letter).into_iter().max()).sum();
-        // Spellings may differ in length. The lookahead checks that the "@" is where this length requires it.
-        let with_length = |local: usize| {
-            let mut length = Vec::new();
-            prost::encoding::encode_varint((local + 1 + self.domain.len()) as u64, &mut length);
-            format!("{}(?=(?:..){{{local}}}40)", hex(&length))
-        };
-        let lengths: Vec<String> = (shortest..=longest.min(MAX_LOCAL)).map(with_length).collect();
+        let shortest: usize = self.local.iter().filter_map(|letter| letter.iter().map(String::len).min()).sum();
+        let longest: usize = self.local.iter().filter_map(|letter| letter.iter().map(String::len).max()).sum();
+
+        // Spellings may differ in length. The lookahead checks that the "@" is where each length requires it.
+        let mut lengths = Vec::new();
+        for local_bytes in shortest..=longest.min(MAX_LOCAL_BYTES) {
+            let mut varint = Vec::new();
+            prost::encoding::encode_varint((local_bytes + 1 + self.domain.len()) as u64, &mut varint);
+            lengths.push(format!("{}(?=(?:..){{{local_bytes}}}40)", hex(&varint)));
+        }
+
         let local = pattern(&self.local, |text| hex(text.as_bytes()));
         format!("0a(?:{}){local}40{}", lengths.join("|"), hex(self.domain.as_bytes()))
     }
@@ -116,9 +114,9 @@ fn letters(key: &str) -> Vec<Spellings> {
     while let Some(first) = key[start..].chars().next() {
         let is_dotted_i = key[start..].starts_with(DOTTED_I);
         let end = start + if is_dotted_i { DOTTED_I.len() } else { first.len_utf8() };
-        let (before, small, after) = (&key[..start], &key[start..end], &key[end..]);
-        let mut forms = vec![small.to_owned()];
-        forms.extend(CAPITALS.get(small).into_iter().flatten().map(char::to_string));
+        let (before, lowercase, after) = (&key[..start], &key[start..end], &key[end..]);
+        let mut forms = vec![lowercase.to_owned()];
+        forms.extend(CAPITALS.get(lowercase).into_iter().flatten().map(char::to_string));
         forms.retain(|form| address_key(&format!("{before}{form}{after}")) == key);
         letters.push(forms);
         start = end;
@@ -126,13 +124,32 @@ fn letters(key: &str) -> Vec<Spellings> {
     letters
 }
 
+/// Builds a regular expression with one group of alternatives for each letter. `write` converts one spelling.
 fn pattern(letters: &[Spellings], write: impl Fn(&str) -> String) -> String {
-    let group = |letter: &Spellings| letter.iter().map(|form| write(form)).collect::<Vec<_>>().join("|");
-    letters.iter().map(|letter| format!("(?:{})", group(letter))).collect()
+    let mut groups = Vec::new();
+    for letter in letters {
+        let alternatives: Vec<String> = letter.iter().map(|form| write(form)).collect();
+        groups.push(format!("(?:{})", alternatives.join("|")));
+    }
+    groups.concat()
 }
 
+/// Matches a text as it is, or in its decomposed form (NFD).
+fn composed_or_decomposed(text: &str) -> String {
+    let decomposed: String = text.nfd().collect();
+    if decomposed == text { literal(text) } else { format!("{}|{}", literal(text), literal(&decomposed)) }
+}
+
+/// Escapes a text for use in a regular expression.
 fn literal(text: &str) -> String {
-    text.chars().flat_map(|c| c.is_ascii_punctuation().then_some('\\').into_iter().chain([c])).collect()
+    let mut escaped = String::new();
+    for c in text.chars() {
+        if c.is_ascii_punctuation() {
+            escaped.push('\\');
+        }
+        escaped.push(c);
+    }
+    escaped
 }
 
 fn hex(bytes: &[u8]) -> String {

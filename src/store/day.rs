@@ -47,7 +47,8 @@ impl Day {
     }
 
     pub(super) fn attach_statement(self, parent: &str) -> String {
-        let (table, (from, to)) = (self.table(parent), self.ids());
+        let table = self.table(parent);
+        let (from, to) = self.ids();
         format!("alter table {parent} attach partition {table} for values from ('{from}') to ('{to}')")
     }
 

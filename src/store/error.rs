@@ -272,7 +272,7 @@ pub(in crate::store) struct ConnectError {
 }
 
 impl ConnectError {
-    pub(in crate::store) fn of(code: impl Into<Cow<'static, str>>, message: impl Into<String>) -> Self {
+    pub(in crate::store) fn with_code(code: impl Into<Cow<'static, str>>, message: impl Into<String>) -> Self {
         Self { code: code.into(), message: message.into() }
     }
 
@@ -289,27 +289,33 @@ impl ConnectError {
             sqlx::Error::Io(cause) => ("08001".into(), cause.to_string()),
             _ => ("08001".into(), error.to_string()),
         };
-        Self::of(code, format!("{}: {reason}", server))
+        Self::with_code(code, format!("{}: {reason}", server))
     }
 
     pub(super) fn with_note(self, note: &str) -> Self {
         Self { message: format!("{}; {note}", self.message), ..self }
     }
 
-    pub(super) fn read_only(server: &str, takes: &str) -> Self {
-        Self::of(READ_ONLY, format!("{}: it takes no writes ({takes})", server))
+    pub(super) fn read_only(server: &str, reason: &str) -> Self {
+        Self::with_code(READ_ONLY, format!("{server}: it takes no writes ({reason})"))
     }
 
     /// Combines two errors. Of the codes the more specific one is kept: out of connections, then read-only, then the
     /// rest.
     pub(super) fn and(self, other: Self) -> Self {
-        let message = match self.message == other.message {
-            true => other.message,
-            false => format!("{}; {}", self.message, other.message),
-        };
-        let says_more = |code: &str| [READ_ONLY, OUT_OF_CONNECTIONS].iter().position(|known| *known == code);
-        let code = if says_more(&self.code) > says_more(&other.code) { self.code } else { other.code };
+        let is_more_specific = self.specificity() > other.specificity();
+        let code = if is_more_specific { self.code } else { other.code };
+        let message =
+            if self.message == other.message { other.message } else { format!("{}; {}", self.message, other.message) };
         Self { code, message }
+    }
+
+    fn specificity(&self) -> u8 {
+        match &*self.code {
+            OUT_OF_CONNECTIONS => 2,
+            READ_ONLY => 1,
+            _ => 0,
+        }
     }
 
     /// Whether another try may succeed soon: the server is unreachable, starting, read-only or out of connections.
@@ -350,13 +356,13 @@ mod tests {
 
     #[test]
     fn a_character_that_the_database_lacks_is_a_refusal_that_names_the_encoding() {
-        let error = StoreError::from(sqlx::Error::Database(Box::new(ConnectError::of("22P05", "its words"))));
+        let error = StoreError::from(sqlx::Error::Database(Box::new(ConnectError::with_code("22P05", "its words"))));
         assert!(error.is_refusal() && error.to_string().contains("the database's encoding"), "{error}");
     }
 
     #[test]
     fn an_error_tells_what_is_wrong_with_the_database() {
-        let answered = |code| sqlx::Error::Database(Box::new(ConnectError::of(code, "its words")));
+        let answered = |code| sqlx::Error::Database(Box::new(ConnectError::with_code(code, "its words")));
         let io = |kind| sqlx::Error::Io(std::io::Error::from(kind));
         let cases = [
             (answered("25006"), Some(FaultKind::ReadOnly)),
@@ -377,8 +383,8 @@ mod tests {
             (sqlx::Error::PoolTimedOut, Some(FaultKind::TimedOut)),
         ];
         for (error, expected) in cases {
-            let words = error.to_string();
-            assert_eq!(StoreError::from(error).database_fault(), expected, "{words}");
+            let message = error.to_string();
+            assert_eq!(StoreError::from(error).database_fault(), expected, "{message}");
         }
     }
 }

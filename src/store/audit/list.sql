@@ -1,4 +1,4 @@
--- Up to $5 entries with ids below $4, newest first: of client $1, action $2 and message $3, where these are given.
+-- Returns up to $5 entries with ids below $4, newest first. If given, $1 selects a client, $2 an action and $3 a message.
 --
 -- It is planned for each call, so Postgres sees only one branch of the `case`. Each branch fits exactly one index.
 select

@@ -210,8 +210,8 @@ impl AuditLog {
         limit: usize,
     ) -> Result<Vec<AuditEntry>, StoreError> {
         let statement = || async {
-            let mut tx =
-                self.database.general.begin(if filter.message.is_some() { BY_MESSAGE } else { BY_INDEX }).await?;
+            let settings = if filter.message.is_some() { BY_MESSAGE } else { BY_INDEX };
+            let mut tx = self.database.general.begin(settings).await?;
             let rows = sqlx::query_file!(
                 "src/store/audit/list.sql",
                 filter.client.as_deref(),
@@ -225,7 +225,8 @@ impl AuditLog {
             tx.commit().await?;
             Ok(rows)
         };
-        let entries = self.database.general.with_retries("audit", statement).await?.into_iter().map(|row| AuditEntry {
+        let rows = self.database.general.with_retries("audit", statement).await?;
+        let entries = rows.into_iter().map(|row| AuditEntry {
             id: row.id,
             at: row.at,
             client: row.client,

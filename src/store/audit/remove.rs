@@ -27,7 +27,8 @@ impl AuditRetention {
             return Ok(());
         }
         let until = Day::of(self.log.database.read_time().await? - self.settings.audit_log);
-        let (database, batch) = (&self.log.database.slow, self.settings.batch);
+        let database = &self.log.database.slow;
+        let batch = self.settings.batch;
         let statement = || {
             sqlx::query!(
                 "

@@ -58,7 +58,6 @@ pub struct RefusedLogins {
 
 /// An attempt in which a provider accepted no recipient. No `Debug`, since the reply may hold an address.
 pub struct FailedAttempt {
-    /// The id of the message.
     pub message_id: Uuid,
     /// When the attempt began.
     pub at: OffsetDateTime,
@@ -145,8 +144,8 @@ impl CheckStore {
         Ok(())
     }
 
-    /// Adds refused logins to the latest series, or starts another series if no login was refused for `max_gap_in_series`. One
-    /// statement.
+    /// Adds refused logins to the latest series, or starts another series if no login was refused for
+    /// `max_gap_in_series`. One statement.
     pub async fn add_refused_logins(
         &self,
         provider: &ProviderName,
@@ -176,13 +175,13 @@ impl CheckStore {
         Ok(())
     }
 
-    /// Saves the account that a process has used since `since`, in place of `before`. If it differs from `before` or
+    /// Saves the account that a process has used since `since`, in place of `previous`. If it differs from `previous` or
     /// from the stored account, earlier successes and failures stop counting. One statement.
     pub async fn save_account(
         &self,
         provider: &ProviderName,
         account: &AccountFingerprint,
-        before: Option<&AccountFingerprint>,
+        previous: Option<&AccountFingerprint>,
         since: OffsetDateTime,
     ) -> Result<(), StoreError> {
         let statement = sqlx::query!(
@@ -198,7 +197,7 @@ impl CheckStore {
             "#,
             provider.as_str(),
             account.identity.as_slice(),
-            before.is_some_and(|before| before != account),
+            previous.is_some_and(|previous| previous != account),
             since
         );
         statement.execute(&self.database.general).await?;
@@ -312,13 +311,11 @@ struct RecordRow {
 impl RecordRow {
     /// Unknown values from a newer version map to the most cautious variant.
     fn into_record(self) -> ProviderRecord {
-        let failure = |at: Option<OffsetDateTime>, cause: &str, reply: &str| {
-            at.map(|at| Failure { at, cause: cause.to_owned(), reply: reply.to_owned() })
-        };
-        let kind = |word: Option<String>| word.as_deref().and_then(FailureKind::parse).or(Some(FailureKind::Refusal));
         let result = self.result.as_deref().and_then(StepResult::parse).unwrap_or(StepResult::Inconclusive);
         let bounce = failure(self.bounced_at, "the last test email bounced", &self.bounce_reply);
         let missed = failure(self.missed_at, "the delivery of a test email was not reported in time", "");
+        let failed_email = failure(self.email_failed_at, &self.email_cause, "");
+        let failed_test_email = failure(self.test_failed_at, &self.test_cause, &self.test_reply);
         let evidence = Evidence {
             check: self.checked_at.map(|at| (at, result)),
             failed_check: failure(self.check_failed_at, &self.check_cause, &self.check_reply),
@@ -326,12 +323,8 @@ impl RecordRow {
             passed_at: self.passed_at,
             first_passed_at: self.first_passed_at,
             accepted_at: self.accepted_at,
-            failed_email: kind(self.email_kind).zip(failure(self.email_failed_at, &self.email_cause, "")),
-            failed_test_email: kind(self.test_kind).zip(failure(
-                self.test_failed_at,
-                &self.test_cause,
-                &self.test_reply,
-            )),
+            failed_email: failed_email.map(|failure| (failure_kind(self.email_kind.as_deref()), failure)),
+            failed_test_email: failed_test_email.map(|failure| (failure_kind(self.test_kind.as_deref()), failure)),
             failed_delivery: bounce.or(missed),
             cleared_at: self.cleared_at,
             account_changed_at: self.account_changed_at,
@@ -350,4 +343,12 @@ impl RecordRow {
             refused_logins: series.map(|(first_at, last_at)| RefusedLogins { count, first_at, last_at }),
         }
     }
+}
+
+fn failure(at: Option<OffsetDateTime>, cause: &str, reply: &str) -> Option<Failure> {
+    Some(Failure { at: at?, cause: cause.to_owned(), reply: reply.to_owned() })
+}
+
+fn failure_kind(name: Option<&str>) -> FailureKind {
+    name.and_then(FailureKind::parse).unwrap_or(FailureKind::Refusal)
 }

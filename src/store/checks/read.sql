@@ -1,4 +1,4 @@
--- What is recorded about providers, with a row also for one of which nothing is.
+-- Reads what is recorded about providers. It returns a row for each, even if nothing is recorded.
 --
 --  $1  the providers
 select

@@ -24,6 +24,19 @@ struct StoredStep {
     detail: String,
 }
 
+impl From<CheckStep> for StoredStep {
+    fn from(CheckStep { name, result, detail }: CheckStep) -> Self {
+        Self { name, result: result.as_str().into(), detail }
+    }
+}
+
+impl StoredStep {
+    fn into_step(self) -> CheckStep {
+        let result = StepResult::parse(&self.result).unwrap_or(StepResult::Inconclusive);
+        CheckStep { name: self.name, result, detail: self.detail }
+    }
+}
+
 #[derive(Deserialize, Serialize)]
 struct StoredNotice {
     from: String,
@@ -86,8 +99,8 @@ impl CheckStore {
 
     /// Answers a request. One statement.
     pub async fn answer_request(&self, id: Uuid, steps: Vec<CheckStep>) -> Result<(), StoreError> {
-        let stored = |CheckStep { name, result, detail }| StoredStep { name, result: result.as_str().into(), detail };
-        let steps = serde_json::to_value(steps.into_iter().map(stored).collect::<Vec<_>>()).map_err(unreadable)?;
+        let steps: Vec<StoredStep> = steps.into_iter().map(StoredStep::from).collect();
+        let steps = serde_json::to_value(steps).map_err(unreadable)?;
         let statement = sqlx::query!("update provider_test_request set steps = $2 where id = $1", id, steps);
         statement.execute(&self.database.general).await?;
         Ok(())
@@ -104,12 +117,7 @@ impl CheckStore {
         };
         let steps: Vec<StoredStep> =
             serde_json::from_value(steps).map_err(|_| unreadable("invalid steps of a test"))?;
-        let step = |StoredStep { name, result, detail }| CheckStep {
-            name,
-            result: StepResult::parse(&result).unwrap_or(StepResult::Inconclusive),
-            detail,
-        };
-        Ok(Some(steps.into_iter().map(step).collect()))
+        Ok(Some(steps.into_iter().map(StoredStep::into_step).collect()))
     }
 
     /// Deletes the requests that stopped processes have left, since they hold addresses. One statement.

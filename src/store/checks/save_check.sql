@@ -1,11 +1,11 @@
--- Saves the result of a check, unless that of a later one is there.
+-- Saves the result of a check, unless the result of a later check is already stored.
 --
 --  $1      the provider
 --  $2, $3  when the check began, and its result
 --  $4, $5  the cause and the reply, if it failed
 --  $6      whether it was the first one with the settings of its process
 --  $7      the step, if it failed
---  $8      when the next one is due, if the credentials may not make a check. Earlier checks then prove nothing
+--  $8      when the next check is due, if the credentials lack the permission for checks. Earlier passes are then cleared
 --  $9      whether the account is a sandbox
 insert into provider_check as known (
     provider, checked_at, result, cause, reply, failed_step, passed_at, failed_at, first_passed_at, next_check_at,

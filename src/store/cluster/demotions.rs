@@ -24,11 +24,11 @@ impl Cluster {
         scope: &DemotionScope,
         message_id: MessageId,
     ) -> Result<bool, StoreError> {
-        let claim = |demotions: &mut Vec<Demotion>| {
+        self.change_demotions(provider, |demotions| {
             let demotion = demotions.iter_mut().find(|demotion| demotion.scope == *scope);
             demotion.is_some_and(|demotion| demotion.start_trial(message_id.as_uuid(), self.clock().now()))
-        };
-        self.change_demotions(provider, claim).await
+        })
+        .await
     }
 
     /// Changes the demotions of a provider under a lock. Other processes are not notified. One transaction, which may
@@ -53,10 +53,11 @@ impl Cluster {
     }
 }
 
-/// The columns of `provider_state` that say for what a provider is demoted.
+/// The columns of `provider_state` that hold a provider's demotions.
 #[derive(Default)]
 pub(in crate::store) struct DemotionColumns {
     pub(in crate::store) demotions: Value,
+    /// When an operator last set the provider to `on`, which ends all earlier demotions.
     pub(in crate::store) put_back_at: Option<OffsetDateTime>,
 }
 
@@ -64,7 +65,7 @@ impl DemotionColumns {
     /// The demotions, including those that an operator has ended. Those that only a newer version knows are left out.
     pub(in crate::store) fn all(&self) -> Vec<Demotion> {
         let stored = self.demotions.as_array().into_iter().flatten();
-        stored.filter_map(|stored| StoredDemotion::deserialize(stored).ok()?.read()).collect()
+        stored.filter_map(|stored| StoredDemotion::deserialize(stored).ok()?.into_demotion()).collect()
     }
 
     /// The demotions that are in effect.
@@ -87,7 +88,7 @@ pub(in crate::store) async fn lock_demotions(tx: &mut Tx, provider: &str) -> sql
 
 /// Replaces the demotions that [`lock_demotions`] has returned.
 pub(in crate::store) async fn save_demotions(tx: &mut Tx, provider: &str, demotions: &[Demotion]) -> sqlx::Result<()> {
-    let stored: Vec<StoredDemotion> = demotions.iter().map(StoredDemotion::of).collect();
+    let stored: Vec<StoredDemotion> = demotions.iter().map(StoredDemotion::new).collect();
     let statement = sqlx::query!(
         r#"
         update provider_state
@@ -131,7 +132,9 @@ struct StoredDemotion {
     since: StoredTime,
     demoted_at: StoredTime,
     confirmed_at: StoredTime,
+    /// Stores [`Demotion::affected`].
     hit: u32,
+    /// Stores [`Demotion::examined`].
     of: u32,
     is_deferral: bool,
     next_trial_at: StoredTime,
@@ -142,7 +145,7 @@ struct StoredDemotion {
 }
 
 impl StoredDemotion {
-    fn of(demotion: &Demotion) -> Self {
+    fn new(demotion: &Demotion) -> Self {
         Self {
             recipient_domain: demotion.scope.recipient_domain.clone(),
             sender_domain: demotion.scope.sender_domain.clone(),
@@ -161,7 +164,7 @@ impl StoredDemotion {
         }
     }
 
-    fn read(self) -> Option<Demotion> {
+    fn into_demotion(self) -> Option<Demotion> {
         let trial_id = self.trial_id.and_then(|id| Uuid::parse_str(&id).ok());
         Some(Demotion {
             scope: DemotionScope { recipient_domain: self.recipient_domain, sender_domain: self.sender_domain },

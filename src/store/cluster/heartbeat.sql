@@ -1,5 +1,6 @@
--- Records that a process is running, and counts the others that send: in all, and through each of its providers. Deletes
--- processes without a heartbeat for a long time. Advances the sequences of events, in case the database was restored.
+-- Records that a process is running, and counts the other sending processes: in total, and for each of its providers.
+-- Deletes processes that have had no heartbeat for a long time. Advances the sequences of events, in case the database
+-- was restored.
 --
 --  $1 … $4  the process: its id, version, roles, and the chains of its settings
 --  $5, $6   its providers, and the kind of each
@@ -29,13 +30,13 @@ deleted as (
 ),
 new_providers as (
     insert into provider_state (provider, kind)
-    select mine.provider, mine.kind
-    from unnest($5::text[], $6::text[]) as mine (provider, kind)
+    select configured.provider, configured.kind
+    from unnest($5::text[], $6::text[]) as configured (provider, kind)
     where not exists (
         select
         from provider_state
-        where provider_state.provider = mine.provider
-            and provider_state.kind = mine.kind
+        where provider_state.provider = configured.provider
+            and provider_state.kind = configured.kind
     )
     on conflict (provider) do update
     set kind = excluded.kind
@@ -48,20 +49,20 @@ others as (
         and 'dispatch' = any (roles)
 ),
 senders as (
-    select mine.nth, count(others.id) as total, count(others.id) filter (where others.id < $1) as before
-    from unnest($5::text[]) with ordinality as mine (provider, nth)
+    select configured.ordinal, count(others.id) as total, count(others.id) filter (where others.id < $1) as before
+    from unnest($5::text[]) with ordinality as configured (provider, ordinal)
     left join others
         on others.providers is null
-        or mine.provider = any (others.providers)
-    group by mine.nth
+        or configured.provider = any (others.providers)
+    group by configured.ordinal
 )
 select
     (select count(*) from others) as "others!",
-    array(select total from senders order by nth) as "senders!",
-    array(select before from senders order by nth) as "before!",
+    array(select total from senders order by ordinal) as "senders!",
+    array(select before from senders order by ordinal) as "before!",
     (select coalesce(sum(version), 0)::bigint from provider_state) as "states!",
     (
-        -- Every version reads the first.
+        -- Every version can read content version 1.
         select least(min(coalesce(content_version, 1::smallint)), $11)
         from dispatcher
         where seen_at > now() - $7::interval

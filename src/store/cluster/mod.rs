@@ -28,7 +28,7 @@ pub(super) const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) const CHAIN_GRACE_PERIOD: Duration = Duration::from_secs(10 * 60);
 
 /// After this long without a heartbeat the row of a process is deleted.
-const FORGOTTEN_AFTER: Duration = Duration::from_secs(60 * 60);
+const DELETED_AFTER: Duration = Duration::from_secs(60 * 60);
 
 /// A process, as it registers itself.
 #[derive(Clone, Debug)]
@@ -78,8 +78,15 @@ impl Member {
     pub fn new(roles: &Roles, chains: impl IntoIterator<Item = String>) -> Self {
         let roles = roles.iter().map(Role::as_str).collect();
         let chains = chains.into_iter().collect();
-        let (providers, kinds, problems) = Default::default();
-        Self { id: Uuid::now_v7(), roles, chains, providers, kinds, reload_failure: None, problems }
+        Self {
+            id: Uuid::now_v7(),
+            roles,
+            chains,
+            providers: Vec::new(),
+            kinds: Vec::new(),
+            reload_failure: None,
+            problems: Vec::new(),
+        }
     }
 
     /// The same process with other chains.
@@ -139,7 +146,7 @@ impl Cluster {
                 &member.providers,
                 &member.kinds,
                 interval(HEARTBEAT_TIMEOUT),
-                interval(FORGOTTEN_AFTER),
+                interval(DELETED_AFTER),
                 // Postgres refuses a text with NUL, which the name of an unknown setting may have.
                 member.reload_failure().map(|failure| failure.error.replace('\0', "")),
                 member.reload_failure().map(|failure| failure.at),
@@ -149,11 +156,14 @@ impl Cluster {
             .fetch_one(&self.database.general)
         };
         let row = self.database.general.with_retries("presence", statement).await?;
-        let count = |n: &i64| usize::try_from(*n).unwrap_or(0);
-        let shares = zip(&row.before, &row.senders).map(|(rank, others)| LimitShare::new(count(rank), count(others)));
-        let shares = member.providers.iter().map(|provider| ProviderName::new(provider)).zip(shares).collect();
+
+        let mut shares = BTreeMap::new();
+        for (provider, (&rank, &others)) in zip(&member.providers, zip(&row.before, &row.senders)) {
+            let share = LimitShare::new(usize::try_from(rank).unwrap_or(0), usize::try_from(others).unwrap_or(0));
+            shares.insert(ProviderName::new(provider), share);
+        }
         Ok(Membership {
-            others: count(&row.others),
+            others: usize::try_from(row.others).unwrap_or(0),
             shares,
             states_version: row.states,
             content_version: row.content_version,
@@ -166,17 +176,14 @@ impl Cluster {
             sqlx::query_scalar!("select max(seen_at) from dispatcher where 'dispatch' = any (roles)")
                 .fetch_one(&self.database.general)
         };
-        let running_until = self
-            .database
-            .general
-            .with_retries("dispatchers", statement)
-            .await?
-            .map(|seen_at| seen_at + HEARTBEAT_TIMEOUT);
-        Ok(if running_until > Some(self.database.clock.now()) {
-            Dispatchers::Running
+        let last_heartbeat = self.database.general.with_retries("dispatchers", statement).await?;
+        let running_until = last_heartbeat.map(|seen_at| seen_at + HEARTBEAT_TIMEOUT);
+        let now = self.database.clock.now();
+        if running_until.is_some_and(|until| until > now) {
+            Ok(Dispatchers::Running)
         } else {
-            Dispatchers::Stopped { since: running_until }
-        })
+            Ok(Dispatchers::Stopped { since: running_until })
+        }
     }
 
     /// The providers that a running process sends through, by name. One statement.

@@ -233,10 +233,10 @@ impl Notifier {
         ListeningGuard(self.clone())
     }
 
-    pub(in crate::store) fn receive(&self, more: PeerEvents) {
+    pub(in crate::store) fn receive(&self, events: PeerEvents) {
         let mut received = self.shared.received.lock();
-        received.membership |= more.membership;
-        received.providers |= more.providers;
+        received.membership |= events.membership;
+        received.providers |= events.providers;
         drop(received);
         self.shared.has_received.notify_one();
     }

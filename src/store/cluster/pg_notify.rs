@@ -25,9 +25,9 @@ impl Cluster {
     /// Sends the pending notifications of this process, if there are any. It is a statement of its own: within the one
     /// that accepts messages, NOTIFY would make every commit wait for the one before.
     pub async fn notify_peers(&self, notifier: &Notifier) -> Result<(), StoreError> {
-        let Some(words) = encode(&notifier.take_for_others()) else { return Ok(()) };
+        let Some(payload) = encode(&notifier.take_for_others()) else { return Ok(()) };
         // This is not retried after a lost reply, because the notification would come too late.
-        sqlx::query!("select pg_notify($1, $2)", &*self.database.schema, words)
+        sqlx::query!("select pg_notify($1, $2)", &*self.database.schema, payload)
             .fetch_one(&self.database.frequent)
             .await?;
         Ok(())
@@ -66,29 +66,41 @@ const LATE: Duration = Duration::milliseconds(500);
 /// Encodes a notification: `7` for something due now in lane 7, `7@1764590400000` for something due at that many
 /// milliseconds since 1970 (in the future, or long ago), separated by commas.
 fn encode(for_others: &PeerMessage) -> Option<String> {
-    let PeerEvents { membership, providers } = for_others.events;
-    let events = [
-        membership.then_some(MEMBERSHIP),
-        providers.then_some(PROVIDERS),
-        for_others.test_request.then_some(TEST_REQUEST),
-    ];
-    let mut words: Vec<String> = events.into_iter().flatten().map(str::to_owned).collect();
-    let now = OffsetDateTime::now_utc();
-    let word = |(lane, due_at): (&LaneId, &OffsetDateTime)| match due_at {
-        due_at if *due_at <= now && now - *due_at < LATE => lane.to_string(),
-        due_at => format!("{lane}@{}", due_at.unix_timestamp_nanos() / 1_000_000),
-    };
-    match for_others.rescan || for_others.lanes.len() > MAX_LANES {
-        true => words.push(RESCAN.to_owned()),
-        false => words.extend(for_others.lanes.iter().map(word)),
+    let mut entries = Vec::new();
+    if for_others.events.membership {
+        entries.push(MEMBERSHIP.to_owned());
     }
-    (!words.is_empty()).then(|| words.join(","))
+    if for_others.events.providers {
+        entries.push(PROVIDERS.to_owned());
+    }
+    if for_others.test_request {
+        entries.push(TEST_REQUEST.to_owned());
+    }
+
+    if for_others.rescan || for_others.lanes.len() > MAX_LANES {
+        entries.push(RESCAN.to_owned());
+    } else {
+        let now = OffsetDateTime::now_utc();
+        entries.extend(for_others.lanes.iter().map(|(lane, due_at)| encode_lane(*lane, *due_at, now)));
+    }
+
+    if entries.is_empty() {
+        return None;
+    }
+    Some(entries.join(","))
+}
+
+fn encode_lane(lane: LaneId, due_at: OffsetDateTime, now: OffsetDateTime) -> String {
+    if due_at <= now && now - due_at < LATE {
+        return lane.to_string();
+    }
+    format!("{lane}@{}", due_at.unix_timestamp_nanos() / 1_000_000)
 }
 
 /// Applies a payload to `notifier`. An unknown entry, which a newer version may send, triggers a scan of all lanes.
-fn decode(words: &str, notifier: &Notifier) {
-    for word in words.split(',') {
-        match (word, read(word)) {
+fn decode(payload: &str, notifier: &Notifier) {
+    for entry in payload.split(',') {
+        match (entry, decode_lane(entry)) {
             (MEMBERSHIP, _) => notifier.receive(PeerEvents { membership: true, ..PeerEvents::default() }),
             (PROVIDERS, _) => notifier.receive(PeerEvents { providers: true, ..PeerEvents::default() }),
             (TEST_REQUEST, _) => notifier.receive_test_request(),
@@ -98,10 +110,10 @@ fn decode(words: &str, notifier: &Notifier) {
     }
 }
 
-fn read(word: &str) -> Option<(LaneId, OffsetDateTime)> {
-    let (lane, due_at) = match word.split_once('@') {
+fn decode_lane(entry: &str) -> Option<(LaneId, OffsetDateTime)> {
+    let (lane, due_at) = match entry.split_once('@') {
         Some((lane, ms)) => (lane, OffsetDateTime::UNIX_EPOCH.checked_add(Duration::milliseconds(ms.parse().ok()?))?),
-        None => (word, OffsetDateTime::UNIX_EPOCH),
+        None => (entry, OffsetDateTime::UNIX_EPOCH),
     };
     Some((LaneId::new(lane.parse().ok()?), due_at))
 }
@@ -118,21 +130,21 @@ mod tests {
         for (lane, due_at) in accepted {
             here.accepted(LaneId::new(*lane), *due_at);
         }
-        let words = encode(&here.take_for_others());
-        if let Some(words) = &words {
-            decode(words, &there);
+        let payload = encode(&here.take_for_others());
+        if let Some(payload) = &payload {
+            decode(payload, &there);
         }
-        (words, there.take())
+        (payload, there.take())
     }
 
     #[test]
     fn other_processes_learn_which_lanes_have_due_messages() {
         let now = OffsetDateTime::now_utc();
         let later = (now + Duration::hours(1)).truncate_to_millisecond();
-        let (words, due_work) =
+        let (payload, due_work) =
             sent_and_received(&[(7, now), (8, later), (7, now), (9, later), (9, later + Duration::HOUR)]);
         let ms = later.unix_timestamp_nanos() / 1_000_000;
-        assert_eq!(words, Some(format!("7,8@{ms},9@{ms}")));
+        assert_eq!(payload, Some(format!("7,8@{ms},9@{ms}")));
         assert_eq!(due_work.now.into_keys().collect::<Vec<_>>(), [LaneId::new(7)]);
         assert_eq!(due_work.later, [(later, LaneId::new(8)), (later, LaneId::new(9))].into());
         assert!(!due_work.rescan);
@@ -145,9 +157,9 @@ mod tests {
         here.accepted(LaneId::new(7), OffsetDateTime::now_utc());
         here.membership_changed();
         here.provider_modes_changed();
-        let words = encode(&here.take_for_others()).unwrap_or_default();
-        assert_eq!(words, "company,providers,7");
-        decode(&words, &there);
+        let payload = encode(&here.take_for_others()).unwrap_or_default();
+        assert_eq!(payload, "company,providers,7");
+        decode(&payload, &there);
         let due_work = there.take();
         assert!(!due_work.rescan && due_work.now.len() == 1);
         assert_eq!(there.received().await, PeerEvents { membership: true, providers: true });
@@ -168,14 +180,14 @@ mod tests {
     }
 
     #[test]
-    fn too_many_lanes_or_an_unknown_word_lead_to_a_scan_of_all_lanes() {
+    fn too_many_lanes_or_an_unknown_entry_lead_to_a_scan_of_all_lanes() {
         let now = OffsetDateTime::now_utc();
         let many: Vec<_> = (0..=200).map(|lane| (lane, now)).collect();
-        let (words, due_work) = sent_and_received(&many);
-        assert_eq!(words.as_deref(), Some("*"));
+        let (payload, due_work) = sent_and_received(&many);
+        assert_eq!(payload.as_deref(), Some("*"));
         assert!(due_work.rescan && due_work.now.is_empty());
         let longest: Vec<_> = (0..200).map(|n| (i32::MAX - n, now + Duration::HOUR)).collect();
-        assert!(sent_and_received(&longest).0.is_some_and(|words| words.len() < 8000));
+        assert!(sent_and_received(&longest).0.is_some_and(|payload| payload.len() < 8000));
         for strange in ["", "x", "7@", "7@x", "!7", "99999999999", "7@99999999999999999"] {
             let notifier = Notifier::new(Clock::default());
             decode(strange, &notifier);

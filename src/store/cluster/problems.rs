@@ -47,13 +47,16 @@ impl Cluster {
 
 /// Encodes the value of the column; `None` if there are no problems.
 pub(super) fn to_json(problems: &[Problem]) -> Option<Value> {
-    let stored: Vec<StoredProblem> = problems.iter().map(StoredProblem::of).collect();
-    (!stored.is_empty()).then(|| serde_json::to_value(stored).expect("texts and numbers can be written as JSON"))
+    let stored: Vec<StoredProblem> = problems.iter().map(StoredProblem::new).collect();
+    if stored.is_empty() {
+        return None;
+    }
+    Some(serde_json::to_value(stored).expect("texts and numbers can be written as JSON"))
 }
 
 fn from_json(column: &Value) -> Vec<Problem> {
     let stored = column.as_array().into_iter().flatten();
-    stored.filter_map(|stored| StoredProblem::deserialize(stored).ok()?.read()).collect()
+    stored.filter_map(|stored| StoredProblem::deserialize(stored).ok()?.into_problem()).collect()
 }
 
 /// The names of the fields are part of the stored data.
@@ -71,7 +74,7 @@ struct StoredProblem {
 }
 
 impl StoredProblem {
-    fn of(problem: &Problem) -> Self {
+    fn new(problem: &Problem) -> Self {
         Self {
             code: problem.code.as_str().to_owned(),
             severity: problem.severity.as_str().to_owned(),
@@ -85,7 +88,7 @@ impl StoredProblem {
         }
     }
 
-    fn read(self) -> Option<Problem> {
+    fn into_problem(self) -> Option<Problem> {
         let code = ProblemCode::parse(&self.code)?;
         let severity = Severity::parse(&self.severity).unwrap_or(Severity::Warning);
         let fields = self.subject.iter().map(|(name, value)| (name.as_str(), value.as_str()));

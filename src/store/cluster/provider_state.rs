@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{CHAIN_GRACE_PERIOD, Cluster, demotions::DemotionColumns};
@@ -71,7 +71,8 @@ impl Cluster {
             )
             .fetch_all(&self.database.general)
         };
-        self.database.general.with_retries("provider_state", statement).await?.into_iter().map(read).collect()
+        let rows = self.database.general.with_retries("provider_state", statement).await?;
+        rows.into_iter().map(read_status).collect()
     }
 
     /// Returns the modes of all providers by name, including those that no running process uses. One statement.
@@ -109,15 +110,33 @@ impl Cluster {
         change: &HealthChange,
     ) -> Result<Option<ProviderStatus>, StoreError> {
         let circuit = change.circuit.flatten();
-        let out = change.domains.iter().filter_map(|(domain, until)| Some((domain, until.as_ref()?)));
-        let out = out.map(|(domain, until)| Ok((domain.clone(), Value::String(written(*until)?))));
-        let out = Value::Object(out.collect::<Result<_, StoreError>>()?);
-        let set_up = change.domains.iter().filter(|(_, until)| until.is_none());
-        let set_up: Vec<String> = set_up.map(|(domain, _)| domain.clone()).collect();
-        let causes = change.causes.iter().filter_map(|(reason, cause)| Some((stored_reason(reason)?, cause)));
-        let (known, unknown): (Vec<_>, Vec<_>) = causes.partition(|(_, cause)| cause.is_some());
-        let known = known.into_iter().filter_map(|(reason, cause)| Some((reason, cause.as_ref()?.as_str().into())));
-        let unknown: Vec<String> = unknown.into_iter().map(|(reason, _)| reason).collect();
+        let cooldown = change.cooldown.as_ref();
+        let cooldown_reason = match cooldown {
+            Some(cooldown) if cooldown.reason.is_cooldown() => stored_reason(&cooldown.reason),
+            _ => None,
+        };
+
+        let mut misconfigured_domains = Map::new();
+        let mut fixed_domains: Vec<String> = Vec::new();
+        for (domain, until) in &change.domains {
+            if let Some(until) = until {
+                misconfigured_domains.insert(domain.clone(), Value::String(format_time(*until)?));
+            } else {
+                fixed_domains.push(domain.clone());
+            }
+        }
+
+        let mut causes = Map::new();
+        let mut reasons_without_cause: Vec<String> = Vec::new();
+        for (reason, cause) in &change.causes {
+            let Some(reason) = stored_reason(reason) else { continue };
+            if let Some(cause) = cause {
+                causes.insert(reason, cause.as_str().into());
+            } else {
+                reasons_without_cause.push(reason);
+            }
+        }
+
         let row = sqlx::query_file_as!(
             ProviderRow,
             "src/store/cluster/save_health_change.sql",
@@ -125,23 +144,19 @@ impl Cluster {
             change.circuit.is_some(),
             circuit.map(|opened| opened.until),
             circuit.map_or(0, |opened| i32::try_from(opened.reopened).unwrap_or(i32::MAX)),
-            change.cooldown.as_ref().map(|cooldown| cooldown.until),
-            change
-                .cooldown
-                .as_ref()
-                .filter(|cooldown| cooldown.reason.is_cooldown())
-                .and_then(|cooldown| stored_reason(&cooldown.reason)),
+            cooldown.map(|cooldown| cooldown.until),
+            cooldown_reason,
             change.misconfigured_until.is_some(),
             change.misconfigured_until.flatten(),
-            out,
-            &set_up,
-            Value::Object(known.collect()),
-            &unknown,
+            Value::Object(misconfigured_domains),
+            &fixed_domains,
+            Value::Object(causes),
+            &reasons_without_cause,
             change.known_version
         )
         .fetch_optional(&self.database.general)
         .await?;
-        row.map(read).transpose()
+        row.map(read_status).transpose()
     }
 
     /// Sets the mode of a provider for an operator. The mode `on` also clears its recorded problems and ends its
@@ -184,20 +199,20 @@ impl Cluster {
             )
             .fetch_optional(&self.database.general)
         };
-        self.database.general.with_retries("provider_state", statement).await?.map(read).transpose()
+        self.database.general.with_retries("provider_state", statement).await?.map(read_status).transpose()
     }
 }
 
-fn read(row: ProviderRow) -> Result<ProviderStatus, StoreError> {
+fn read_status(row: ProviderRow) -> Result<ProviderStatus, StoreError> {
     let mode = ProviderMode::parse(&row.mode).ok_or_else(|| unreadable(format_args!("unknown mode {}", row.mode)))?;
-    let opened = |until| OpenCircuit { until, reopened: u32::try_from(row.reopened).unwrap_or(0) };
-    let cooldown = row.resting_until.zip(row.resting_reason).map(|(until, name)| match read_reason(&name) {
-        Some(reason) if reason.is_cooldown() => Ok(Cooldown { reason, until }),
-        _ => Err(unreadable(format_args!("unknown reason {name}"))),
-    });
+    let reopened = u32::try_from(row.reopened).unwrap_or(0);
+    let cooldown = match (row.resting_until, &row.resting_reason) {
+        (Some(until), Some(reason)) => Some(read_cooldown(reason, until)?),
+        _ => None,
+    };
     let known = ProviderHealth {
-        circuit: row.open_until.map(opened),
-        cooldown: cooldown.transpose()?,
+        circuit: row.open_until.map(|until| OpenCircuit { until, reopened }),
+        cooldown,
         misconfigured_until: row.misconfigured_until,
         domains: read_domains(&row.domains)?,
         causes: read_causes(&row.causes),
@@ -213,23 +228,36 @@ fn read(row: ProviderRow) -> Result<ProviderStatus, StoreError> {
     })
 }
 
-fn read_domains(domains: &Value) -> Result<BTreeMap<String, OffsetDateTime>, StoreError> {
-    let domains = domains.as_object().into_iter().flatten();
-    let read = |(domain, until): (&String, &Value)| {
+fn read_cooldown(name: &str, until: OffsetDateTime) -> Result<Cooldown, StoreError> {
+    match read_reason(name) {
+        Some(reason) if reason.is_cooldown() => Ok(Cooldown { reason, until }),
+        _ => Err(unreadable(format_args!("unknown reason {name}"))),
+    }
+}
+
+fn read_domains(stored: &Value) -> Result<BTreeMap<String, OffsetDateTime>, StoreError> {
+    let mut domains = BTreeMap::new();
+    for (domain, until) in stored.as_object().into_iter().flatten() {
         let until = until.as_str().and_then(|until| OffsetDateTime::parse(until, &Rfc3339).ok());
-        Some((domain.clone(), until?))
-    };
-    domains.map(|entry| read(entry).ok_or_else(|| unreadable("invalid time"))).collect()
+        domains.insert(domain.clone(), until.ok_or_else(|| unreadable("invalid time"))?);
+    }
+    Ok(domains)
 }
 
 /// Causes that another version wrote and this one does not know are left out.
-fn read_causes(causes: &Value) -> BTreeMap<UnavailableReason, HealthCause> {
-    let read =
-        |(reason, cause): (&String, &Value)| Some((read_reason(reason)?, HealthCause::of_code(cause.as_str()?)?));
-    causes.as_object().into_iter().flatten().filter_map(read).collect()
+fn read_causes(stored: &Value) -> BTreeMap<UnavailableReason, HealthCause> {
+    let mut causes = BTreeMap::new();
+    for (reason, cause) in stored.as_object().into_iter().flatten() {
+        if let Some(reason) = read_reason(reason)
+            && let Some(cause) = cause.as_str().and_then(HealthCause::of_code)
+        {
+            causes.insert(reason, cause);
+        }
+    }
+    causes
 }
 
-fn written(time: OffsetDateTime) -> Result<String, StoreError> {
+fn format_time(time: OffsetDateTime) -> Result<String, StoreError> {
     rfc3339::exact(time.to_utc().into()).map_err(unreadable)
 }
 

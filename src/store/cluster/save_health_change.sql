@@ -1,13 +1,13 @@
--- Saves what a process has observed of a provider, and returns its whole state. What the process says nothing about stays.
--- A cooldown is never shortened, since other processes may know of a longer one.
+-- Saves what a process has observed of a provider, and returns the provider's whole state. The parts that the process
+-- does not report are left unchanged. A cooldown is never shortened, since other processes may know of a longer one.
 --
 -- Nothing is saved if an operator has set the provider to `on` since the process last read the state: the problem may have
 -- been fixed, and if not, it will be observed again.
 --
 --  $1       the provider
---  $2 … $4  whether the circuit has changed; until when it is open, null: closed; how often it has opened again
---  $5, $6   until when the cooldown lasts, null: no change; its reason
---  $7, $8   whether the account has changed; until when it counts as misconfigured, null: it is set up
+--  $2 … $4  whether the circuit has changed; until when it is open (null if closed); how often it has reopened
+--  $5, $6   the end of the cooldown (null if unchanged), and its reason
+--  $7, $8   whether the account's state has changed; until when it counts as misconfigured (null if it does not)
 --  $9       sender domains that are misconfigured, as in the table
 --  $10      sender domains that are set up again
 --  $11      causes that have changed, as in the table

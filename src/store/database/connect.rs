@@ -23,15 +23,15 @@ use crate::{
 const LOG_TARGET: &str = "postrider::outbox::database::connect";
 
 /// A round trip this short measures the clock well enough.
-const QUICK: Duration = Duration::from_millis(2);
+const SHORT_ROUND_TRIP: Duration = Duration::from_millis(2);
 
 /// How long migrations may take, including the wait for another process that migrates.
-const MIGRATION_LIMIT: Duration = Duration::from_secs(60 * 60);
+const MIGRATION_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 
-const LOCK_LIMIT: &str = "set local lock_timeout = '500ms';";
+const LOCK_TIMEOUT: &str = "set local lock_timeout = '500ms';";
 
 /// The delay between tries of a migration, during which other sessions can use the tables.
-const LOCK_DELAY: Duration = Duration::from_millis(500);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// After how many tries the wait is logged.
 const TRIES_BEFORE_WARNING: u32 = 5;
@@ -49,15 +49,16 @@ impl Database {
     /// Creates the pools without connecting.
     pub(in crate::store) fn new(settings: &config::Database, servers: &Arc<Servers>) -> Self {
         // Half of the connections are reserved for frequent statements, so that many readers cannot delay those.
-        let (few, many) = (settings.max_connections / 2, settings.max_connections.div_ceil(2));
-        let general = Runner::new(settings, servers, few.max(1), Plans::PerCall);
+        let general_size = (settings.max_connections / 2).max(1);
+        let frequent_size = settings.max_connections.div_ceil(2);
+        let general = Runner::new(settings, servers, general_size, Plans::PerCall);
         let frequent = match settings.pooling {
-            Pooling::Session => Runner::new(settings, servers, many, Plans::Cached),
+            Pooling::Session => Runner::new(settings, servers, frequent_size, Plans::Cached),
             // Unnamed prepared statements are planned each time anyway.
-            Pooling::Transaction => Runner::new(settings, servers, many, Plans::PerCall),
+            Pooling::Transaction => Runner::new(settings, servers, frequent_size, Plans::PerCall),
         };
-        let (slow, schema) = (general.with_limit(LONG_TIMEOUT), settings.schema.as_str().into());
-        Self { general, frequent, slow, clock: Clock::default(), schema }
+        let slow = general.with_limit(LONG_TIMEOUT);
+        Self { general, frequent, slow, clock: Clock::default(), schema: settings.schema.as_str().into() }
     }
 
     /// Connects and runs a statement. A pooler accepts connections even if the database is down, so only a statement
@@ -102,7 +103,7 @@ impl Database {
     pub async fn migrate(&self) -> Result<(), StoreError> {
         self.check_permission(&self.general).await?;
         let mut connection = self.general.dedicated_connection().await?;
-        let migrated = within(MIGRATION_LIMIT, self.migrate_with_retries(&mut connection)).await;
+        let migrated = within(MIGRATION_TIMEOUT, self.migrate_with_retries(&mut connection)).await;
         close_connection(connection).await;
         migrated
     }
@@ -117,7 +118,7 @@ impl Database {
                 );
             }
             tries += 1;
-            tokio::time::sleep(LOCK_DELAY).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
         Ok(())
     }
@@ -129,7 +130,7 @@ impl Database {
         // `migrate_in` takes a transaction-level lock instead of sqlx's session-level one, because behind a pooler the
         // session may go to another client next.
         migrator.set_locking(false);
-        let mut transaction = connection.begin_with(self.general.begin_sql(LOCK_LIMIT)).await?;
+        let mut transaction = connection.begin_with(self.general.begin_sql(LOCK_TIMEOUT)).await?;
         // Keeps sqlx from logging slow migrations.
         let migrating = self.migrate_in(&mut migrator, &mut transaction).with_subscriber(Dispatch::none());
         let migrated = migrating.await;
@@ -159,10 +160,10 @@ impl Database {
         sqlx::query!("select pg_advisory_xact_lock($1)", transaction::TABLES).execute(&mut *connection).await?;
         // Postgres requires the right to create schemas even if the schema exists.
         let schema = quoted(&self.schema);
-        let is_there = sqlx::query_scalar!(r#"select to_regnamespace($1) is not null as "is_there!""#, schema)
+        let is_present = sqlx::query_scalar!(r#"select to_regnamespace($1) is not null as "is_present!""#, schema)
             .fetch_one(&mut *connection)
             .await?;
-        if !is_there {
+        if !is_present {
             migrator.create_schema(schema);
         }
         migrator.run_direct(None, connection, false).await
@@ -187,18 +188,20 @@ impl Database {
         let mut tx = self.general.begin("").await?;
         self.check_permission(&mut tx).await?;
         let has_table =
-            sqlx::query_scalar!(r#"select to_regclass($1) is not null as "is_there!""#, &*migrator.table_name)
+            sqlx::query_scalar!(r#"select to_regclass($1) is not null as "is_present!""#, &*migrator.table_name)
                 .fetch_one(&mut tx)
                 .await?;
-        let applied = match has_table {
-            true => within(LONG_TIMEOUT, tx.connection()?.list_applied_migrations(&migrator.table_name)).await,
-            false => Ok(Vec::new()),
+        let applied = if has_table {
+            within(LONG_TIMEOUT, tx.connection()?.list_applied_migrations(&migrator.table_name)).await
+        } else {
+            Ok(Vec::new())
         };
         tx.deallocate_statements().await?;
         let applied = applied?;
         tx.commit().await?;
-        let is_applied = |version: i64| applied.iter().any(|applied| applied.version == version);
-        Ok(migrator.iter().filter(|migration| !is_applied(migration.version)).count())
+
+        let applied_versions: Vec<i64> = applied.iter().map(|migration| migration.version).collect();
+        Ok(migrator.iter().filter(|migration| !applied_versions.contains(&migration.version)).count())
     }
 
     /// The database's clock, as last measured.
@@ -212,13 +215,15 @@ impl Database {
     pub async fn measure_clock(&self) -> Result<(), StoreError> {
         let mut best: Option<(Duration, time::Duration)> = None;
         for _ in 0..3 {
-            let (sent_at, sent) = (OffsetDateTime::now_utc(), Instant::now());
-            let theirs = sqlx::query_scalar!(r#"select clock_timestamp() as "now!""#).fetch_one(&self.general).await?;
-            let round_trip = sent.elapsed();
+            let sent_at = OffsetDateTime::now_utc();
+            let timer = Instant::now();
+            let statement = sqlx::query_scalar!(r#"select clock_timestamp() as "now!""#);
+            let database_time = statement.fetch_one(&self.general).await?;
+            let round_trip = timer.elapsed();
             if best.is_none_or(|(shortest, _)| round_trip < shortest) {
-                best = Some((round_trip, theirs - (sent_at + round_trip / 2)));
+                best = Some((round_trip, database_time - (sent_at + round_trip / 2)));
             }
-            if round_trip < QUICK {
+            if round_trip < SHORT_ROUND_TRIP {
                 break;
             }
         }
@@ -243,8 +248,8 @@ impl Database {
 
     /// Exports the number of connections as metrics.
     pub fn observe_connections(&self) {
-        let (frequent, rest) = (self.frequent.clone(), self.general.clone());
-        telemetry::observe_connections(move || [("hot", frequent.connections()), ("rest", rest.connections())]);
+        let (frequent, general) = (self.frequent.clone(), self.general.clone());
+        telemetry::observe_connections(move || [("hot", frequent.connections()), ("rest", general.connections())]);
     }
 
     /// Closes the connections. Later calls fail.

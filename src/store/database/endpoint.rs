@@ -37,7 +37,7 @@ pub(super) struct Endpoint {
     /// The sqlx TLS modes to try, in order. None of them verifies the certificate: the tunnel does that.
     modes: &'static [PgSslMode],
     /// The index of the mode that worked last.
-    worked: AtomicUsize,
+    last_mode: AtomicUsize,
     tunnel: Option<TlsTunnel>,
 }
 
@@ -64,44 +64,52 @@ impl Endpoint {
             _ => None,
         };
         let tunnel = tunnel.transpose().map_err(|error| format!("no Unix socket for verified TLS: {error}"))?;
-        let (name, tls, worked) = (name_of(&options), tls.clone(), AtomicUsize::new(0));
-        Ok(Self { name, options: Mutex::new(options), address, tls, modes, worked, tunnel })
+        Ok(Self {
+            name: name_of(&options),
+            options: Mutex::new(options),
+            address,
+            tls: tls.clone(),
+            modes,
+            last_mode: AtomicUsize::new(0),
+            tunnel,
+        })
     }
 
     /// Connects and logs in. Tries the next TLS mode if the server may have refused the connection because of the mode.
     pub(super) async fn connect(&self) -> Result<PgConnection, ConnectError> {
-        let (mut index, mut refused) = (0, None::<ConnectError>);
+        let mut index = 0;
+        let mut earlier_error: Option<ConnectError> = None;
         loop {
             let error = match self.options_with(self.modes[index]).connect().await {
                 Ok(connection) => {
-                    self.worked.store(index, Ordering::Relaxed);
+                    self.last_mode.store(index, Ordering::Relaxed);
                     return Ok(connection);
                 }
                 Err(error) => error,
             };
-            let failed = match refused {
-                Some(before) => before.and(self.explain(&error)),
+            let combined = match earlier_error {
+                Some(earlier) => earlier.and(self.explain(&error)),
                 None => self.explain(&error),
             };
             index += 1;
             if index == self.modes.len() || !has_code(&error, &REFUSED_FOR_TLS) {
-                return Err(failed);
+                return Err(combined);
             }
-            refused = Some(failed);
+            earlier_error = Some(combined);
         }
     }
 
     /// The options with which the last connection was opened.
     pub(super) fn options(&self) -> PgConnectOptions {
-        self.options_with(self.modes[self.worked.load(Ordering::Relaxed)])
+        self.options_with(self.modes[self.last_mode.load(Ordering::Relaxed)])
     }
 
     /// The options of another URL, if it leads to the same database in the same way.
     pub(super) fn options_if_same_database(&self, url: &SecretString, tls: &DatabaseTls) -> Option<PgConnectOptions> {
         let (options, address) = parse(url)?;
-        let database = |options: &PgConnectOptions| options.get_database().unwrap_or(options.get_username()).to_owned();
         let is_same_server = name_of(&options) == self.name && address == self.address && *tls == self.tls;
-        (is_same_server && database(&options) == database(&self.options.lock())).then_some(options)
+        let is_same_database = is_same_server && database_name(&options) == database_name(&self.options.lock());
+        is_same_database.then_some(options)
     }
 
     /// Uses options that [`Endpoint::options_if_same_database`] gave.
@@ -126,7 +134,7 @@ impl Endpoint {
             _ => None,
         };
         let Some(cause) = cause else { return ConnectError::new(&self.name, error) };
-        let explained = ConnectError::of("08001", format!("{}: {}", self.name, tls::explain(cause)));
+        let explained = ConnectError::with_code("08001", format!("{}: {}", self.name, tls::explain(cause)));
         match self.tls.mode {
             SslMode::Prefer => explained.with_note("sslmode=disable connects without TLS"),
             _ => explained,
@@ -141,6 +149,11 @@ fn parse(url: &SecretString) -> Option<(PgConnectOptions, Option<String>)> {
     let address = url.query_pairs().find(|(name, _)| name == "hostaddr").map(|(_, address)| address.into_owned());
     // A pooler may not know `extra_float_digits`, and no value here is a float.
     Some((options.application_name("postrider").extra_float_digits(None), address))
+}
+
+/// The name of the database, which defaults to that of the user.
+fn database_name(options: &PgConnectOptions) -> &str {
+    options.get_database().unwrap_or(options.get_username())
 }
 
 fn name_of(options: &PgConnectOptions) -> String {

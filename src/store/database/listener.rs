@@ -18,7 +18,7 @@ use super::{Runner, Servers, close_connection, pool::no_answer, servers::WRITE_C
 
 /// After this long without a notification, the server is asked whether it is still the primary. It is asked immediately
 /// when another connection is lost or turns out to be read-only.
-const QUIET: Duration = Duration::from_secs(30);
+const PRIMARY_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
 /// A listening connection. It does not reconnect.
 pub(in crate::store) struct ListenConnection {
@@ -43,7 +43,8 @@ impl Runner {
     async fn try_listen(&self, channel: &str) -> sqlx::Result<ListenConnection> {
         let (servers, limit) = (self.servers.clone(), self.limit);
         // Subscribe before connecting, so that the failure of another connection meanwhile is not missed.
-        let (suspects, server) = (servers.suspects.watch(), servers.first());
+        let suspects = servers.suspects.watch();
+        let server = servers.first();
         let pool = PgPoolOptions::new()
             .max_connections(1)
             .idle_timeout(None)
@@ -70,7 +71,7 @@ impl ListenConnection {
             tokio::select! {
                 received = self.listener.try_recv() => return received,
                 Ok(()) = self.suspects.changed() => {}
-                () = sleep(QUIET) => {}
+                () = sleep(PRIMARY_CHECK_INTERVAL) => {}
             }
             self.expect_primary().await?;
         }
@@ -80,7 +81,7 @@ impl ListenConnection {
     async fn expect_primary(&mut self) -> sqlx::Result<()> {
         let answer = sqlx::raw_sql(WRITE_CHECK).fetch_one(&mut self.listener);
         let row = timeout(self.limit, answer).await.map_err(|_| no_answer(self.limit))??;
-        let takes: String = row.try_get(0)?;
-        Ok(self.servers.expect_primary(self.server, &takes)?)
+        let write_state: String = row.try_get(0)?;
+        Ok(self.servers.expect_primary(self.server, &write_state)?)
     }
 }

@@ -127,11 +127,11 @@ impl Runner {
         Ok(connected.map_err(|_| self.servers.no_answer(limit))??.connection)
     }
 
-    /// Begins a transaction of several statements. `with` holds further settings, each ended by a semicolon. The
+    /// Begins a transaction of several statements. `settings` holds further settings, each ended by a semicolon. The
     /// transaction is rolled back if it is dropped without [`Tx::commit`].
-    pub(super) async fn begin(&self, with: &str) -> sqlx::Result<Tx> {
-        let mut borrowed = self.pool.borrow(self.limit).await?;
-        let tx = borrowed.begin(self.begin_sql(with), self.pool.acquire_timeout()).await;
+    pub(super) async fn begin(&self, settings: &str) -> sqlx::Result<Tx> {
+        let mut connection = self.pool.borrow(self.limit).await?;
+        let tx = connection.begin(self.begin_sql(settings), self.pool.acquire_timeout()).await;
         match tx {
             // Behind a pooler, `begin` is the statement that waits for a server connection.
             Err(sqlx::Error::Io(error))
@@ -139,7 +139,7 @@ impl Runner {
             {
                 Err(self.servers.no_answer(self.pool.acquire_timeout()).into())
             }
-            tx => tx.map(|()| Tx::new(borrowed, self.pooling)),
+            tx => tx.map(|()| Tx::new(connection, self.pooling)),
         }
     }
 
@@ -150,8 +150,8 @@ impl Runner {
     }
 
     /// The statements that begin a transaction, with further settings.
-    pub(super) fn begin_sql(&self, with: &str) -> AssertSqlSafe<String> {
-        AssertSqlSafe(format!("{BEGIN} {} {with}", self.at_begin))
+    pub(super) fn begin_sql(&self, settings: &str) -> AssertSqlSafe<String> {
+        AssertSqlSafe(format!("{BEGIN} {} {settings}", self.at_begin))
     }
 
     /// Runs a statement with retries. Retries a few times with backoff after a serialization failure or a deadlock, and
@@ -206,9 +206,9 @@ impl Runner {
             return self.pool.borrow(self.limit).await?.run(query).await;
         }
         let mut tx = self.begin("").await?;
-        let answers = tx.run(query).await?;
+        let results = tx.run(query).await?;
         tx.commit().await?;
-        Ok(answers)
+        Ok(results)
     }
 }
 
@@ -226,16 +226,16 @@ impl Database {
 }
 
 /// Yields the rows only after all have arrived. They are committed by then, and a slow consumer holds no connection.
-fn answers<'e>(
-    all: impl Future<Output = sqlx::Result<QueryResults>> + Send + 'e,
+fn result_stream<'e>(
+    results: impl Future<Output = sqlx::Result<QueryResults>> + Send + 'e,
 ) -> BoxStream<'e, sqlx::Result<Either<PgQueryResult, PgRow>>> {
-    stream::once(all).map_ok(|all| stream::iter(all).map(Ok)).try_flatten().boxed()
+    stream::once(results).map_ok(|results| stream::iter(results).map(Ok)).try_flatten().boxed()
 }
 
 fn first_row<'e>(
-    answers: impl Future<Output = sqlx::Result<QueryResults>> + Send + 'e,
+    results: impl Future<Output = sqlx::Result<QueryResults>> + Send + 'e,
 ) -> BoxFuture<'e, sqlx::Result<Option<PgRow>>> {
-    answers.map(|answers| Ok(answers?.into_iter().find_map(Either::right))).boxed()
+    results.map(|results| Ok(results?.into_iter().find_map(Either::right))).boxed()
 }
 
 pub(super) async fn within<T, E: From<sqlx::Error>>(
@@ -246,10 +246,10 @@ pub(super) async fn within<T, E: From<sqlx::Error>>(
 }
 
 pub(super) async fn measured<T>(name: &'static str, run: impl Future<Output = sqlx::Result<T>>) -> sqlx::Result<T> {
-    let began = Instant::now();
-    let answer = run.await;
-    telemetry::record_statement(name, began.elapsed(), answer.as_ref().err().map(kind_of));
-    answer
+    let started_at = Instant::now();
+    let result = run.await;
+    telemetry::record_statement(name, started_at.elapsed(), result.as_ref().err().map(kind_of));
+    result
 }
 
 impl fmt::Debug for Runner {
@@ -266,7 +266,7 @@ impl<'c> Executor<'c> for &'c Runner {
         'c: 'e,
         E: 'q + Execute<'q, Postgres>,
     {
-        answers(self.run(query))
+        result_stream(self.run(query))
     }
 
     fn fetch_optional<'e, 'q: 'e, E>(self, query: E) -> BoxFuture<'e, sqlx::Result<Option<PgRow>>>

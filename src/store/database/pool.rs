@@ -37,65 +37,70 @@ pub(super) type QueryResults = Vec<Either<PgQueryResult, PgRow>>;
 
 /// The timeout for pinging an idle connection. It is only a part of the acquire timeout, which leaves time to open
 /// another connection. The ping costs the server nothing.
-const ANSWER_LIMIT: Duration = Duration::from_secs(2);
+const PING_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long a connection may be idle before it is closed. Even an idle process runs statements more often than this, so
 /// it keeps one connection.
-const IDLE_LIMIT: Duration = Duration::from_secs(15);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The maximum age of a connection, because the server's memory for a session only grows.
 const LIFETIME: Duration = Duration::from_secs(30 * 60);
 
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
-const SHORTEST_DELAY: Duration = Duration::from_millis(10);
-const LONGEST_DELAY: Duration = Duration::from_millis(500);
+const MIN_CONNECT_DELAY: Duration = Duration::from_millis(10);
+const MAX_CONNECT_DELAY: Duration = Duration::from_millis(500);
 
 /// Opens connections, and checks them before they are used again.
 struct Connector {
     servers: Arc<Servers>,
-    answer_limit: Duration,
+    ping_timeout: Duration,
     setup_sql: Arc<str>,
     /// Why the last try failed, for callers that give up waiting.
-    failed: Mutex<Option<ConnectError>>,
+    last_error: Mutex<Option<ConnectError>>,
 }
 
-struct Open {
+struct OpenConnection {
     /// `None` once it is closed.
     connection: Option<PgConnection>,
     server: usize,
-    since: Instant,
+    opened_at: Instant,
     idle_since: Instant,
 }
 
 impl Manager for Connector {
-    type Type = Open;
+    type Type = OpenConnection;
     type Error = sqlx::Error;
 
     /// Retries transient failures until a connection is open. The callers apply their own timeouts.
-    async fn create(&self) -> sqlx::Result<Open> {
-        let mut backoff = Backoff::new(SHORTEST_DELAY, LONGEST_DELAY);
+    async fn create(&self) -> sqlx::Result<OpenConnection> {
+        let mut backoff = Backoff::new(MIN_CONNECT_DELAY, MAX_CONNECT_DELAY);
         loop {
             match self.servers.connect(&self.setup_sql).await {
                 Ok(ServerConnection { connection, server }) => {
-                    *self.failed.lock() = None;
+                    *self.last_error.lock() = None;
                     let now = Instant::now();
-                    return Ok(Open { connection: Some(connection), server, since: now, idle_since: now });
+                    return Ok(OpenConnection {
+                        connection: Some(connection),
+                        server,
+                        opened_at: now,
+                        idle_since: now,
+                    });
                 }
-                Err(error) if error.may_succeed_soon() => *self.failed.lock() = Some(error),
+                Err(error) if error.may_succeed_soon() => *self.last_error.lock() = Some(error),
                 Err(error) => return Err(error.into()),
             }
             sleep(backoff.next_delay()).await;
         }
     }
 
-    async fn recycle(&self, open: &mut Open, _: &Metrics) -> RecycleResult<sqlx::Error> {
-        if open.since.elapsed() > LIFETIME {
+    async fn recycle(&self, open: &mut OpenConnection, _: &Metrics) -> RecycleResult<sqlx::Error> {
+        if open.opened_at.elapsed() > LIFETIME {
             return Err(RecycleError::message("the connection is too old"));
         }
-        if self.servers.is_out_of_date(open.server, open.since) {
+        if self.servers.is_out_of_date(open.server, open.opened_at) {
             return Err(RecycleError::message("the server takes no writes"));
         }
-        if self.servers.suspects.is_silent(open.idle_since) {
+        if self.servers.suspects.was_idle_at_ping_timeout(open.idle_since) {
             open.discard();
             return Err(RecycleError::message("another connection stopped answering while this one was idle"));
         }
@@ -105,7 +110,7 @@ impl Manager for Connector {
         let Some(connection) = &mut open.connection else {
             return Err(RecycleError::message("the connection is closed"));
         };
-        let answer = timeout(self.answer_limit, connection.ping()).await;
+        let answer = timeout(self.ping_timeout, connection.ping()).await;
         match answer {
             Ok(Ok(())) => return Ok(()),
             Ok(Err(_)) => {}
@@ -116,14 +121,14 @@ impl Manager for Connector {
     }
 }
 
-impl Open {
+impl OpenConnection {
     /// Drops the connection without telling the server, which would not answer.
     fn discard(&mut self) {
         self.connection = None;
     }
 }
 
-impl Drop for Open {
+impl Drop for OpenConnection {
     fn drop(&mut self) {
         // Without a runtime the process is ending, which closes the connection.
         if let (Some(connection), Ok(runtime)) = (self.connection.take(), Handle::try_current()) {
@@ -151,8 +156,8 @@ impl Pool {
         max_connections: u32,
         acquire_timeout: Duration,
     ) -> Self {
-        let answer_limit = (acquire_timeout / 4).min(ANSWER_LIMIT);
-        let connector = Connector { servers, answer_limit, setup_sql, failed: Mutex::default() };
+        let ping_timeout = (acquire_timeout / 4).min(PING_TIMEOUT);
+        let connector = Connector { servers, ping_timeout, setup_sql, last_error: Mutex::default() };
         // The connection used last is used next, so that the surplus ones become idle.
         let connections = managed::Pool::builder(connector)
             .max_size(max_connections as usize)
@@ -187,8 +192,8 @@ impl Pool {
         if status.size >= status.max_size {
             return sqlx::Error::PoolTimedOut;
         }
-        let failed = connector.failed.lock().clone();
-        failed.unwrap_or_else(|| connector.servers.no_answer(self.acquire_timeout)).into()
+        let last_error = connector.last_error.lock().clone();
+        last_error.unwrap_or_else(|| connector.servers.no_answer(self.acquire_timeout)).into()
     }
 
     pub(super) fn acquire_timeout(&self) -> Duration {
@@ -210,9 +215,9 @@ impl Pool {
 /// Closes connections that have been idle for too long, until the pool is dropped.
 async fn close_idle(connections: managed::WeakPool<Connector>) {
     while let Some(pool) = connections.upgrade() {
-        pool.retain(|open, _| open.idle_since.elapsed() < IDLE_LIMIT);
+        pool.retain(|open, _| open.idle_since.elapsed() < IDLE_TIMEOUT);
         drop(pool);
-        sleep(IDLE_LIMIT / 4).await;
+        sleep(IDLE_TIMEOUT / 4).await;
     }
 }
 
@@ -234,17 +239,17 @@ impl PooledConnection {
         E: Execute<'q, Postgres> + 'q,
     {
         let (limit, servers) = (self.limit, self.servers.clone());
-        let mut answers = QueryResults::new();
+        let mut results = QueryResults::new();
         let mut stream = self.connection()?.fetch_many(query);
-        let answered = loop {
+        let result = loop {
             match wait_for(stream.try_next(), limit, &servers.suspects).await {
-                Ok(Some(answer)) => answers.push(answer),
+                Ok(Some(answer)) => results.push(answer),
                 last => break last,
             }
         };
         drop(stream);
-        self.discard_if_broken(answered)?;
-        Ok(answers)
+        self.discard_if_broken(result)?;
+        Ok(results)
     }
 
     pub(super) async fn begin(&mut self, sql: AssertSqlSafe<String>, limit: Duration) -> sqlx::Result<()> {
@@ -301,7 +306,7 @@ impl Drop for PooledConnection {
         if !self.is_busy && !self.is_in_transaction {
             open.idle_since = Instant::now();
         } else if let Ok(runtime) = Handle::try_current() {
-            runtime.spawn(clear(open, self.servers.clone(), self.limit, self.is_in_transaction));
+            runtime.spawn(clean_up(open, self.servers.clone(), self.limit, self.is_in_transaction));
         } else {
             discard(open);
         }
@@ -310,7 +315,7 @@ impl Drop for PooledConnection {
 
 /// Cleans up a connection that was returned in the middle of its work: waits for the running statement, and rolls back
 /// the transaction.
-async fn clear(mut open: Object<Connector>, servers: Arc<Servers>, limit: Duration, is_in_transaction: bool) {
+async fn clean_up(mut open: Object<Connector>, servers: Arc<Servers>, limit: Duration, is_in_transaction: bool) {
     let Some(connection) = &mut open.connection else { return };
     let end = async {
         // The first answer may be the error of the running statement.
@@ -337,11 +342,11 @@ async fn wait_for<T>(
     limit: Duration,
     suspects: &SuspectConnections,
 ) -> sqlx::Result<T> {
-    let mut silences = suspects.watch_ping_timeouts();
+    let mut ping_timeouts = suspects.watch_ping_timeouts();
     tokio::select! {
         answer = answer => answer,
         () = sleep(limit) => Err(no_answer(limit)),
-        Ok(()) = silences.changed(), if limit >= LONG_TIMEOUT => {
+        Ok(()) = ping_timeouts.changed(), if limit >= LONG_TIMEOUT => {
             Err(timed_out("given up: another connection stopped answering".into()))
         }
     }
@@ -357,6 +362,6 @@ pub(super) fn no_answer(limit: Duration) -> sqlx::Error {
     timed_out(format!("no answer within {}", humantime::format_duration(limit)))
 }
 
-fn timed_out(words: String) -> sqlx::Error {
-    sqlx::Error::Io(io::Error::new(ErrorKind::TimedOut, words))
+fn timed_out(message: String) -> sqlx::Error {
+    sqlx::Error::Io(io::Error::new(ErrorKind::TimedOut, message))
 }

@@ -58,11 +58,15 @@ impl Servers {
     /// Parses the URL, which was read from `url_file` if there is one. Errors quote none of it, since it may contain the
     /// password. Needs a runtime.
     pub(crate) fn parse(url: &SecretString, url_file: Option<&Path>) -> Result<Self, StoreError> {
-        let refused = |reason| StoreError::Refused(format!("the database's URL cannot be parsed: {reason}"));
-        let DatabaseUrl { servers, target, tls, .. } = DatabaseUrl::parse(url.expose_secret()).map_err(refused)?;
-        let server = |url| Ok(Server { endpoint: Endpoint::new(url, &tls)?, read_only_at: Mutex::default() });
+        let DatabaseUrl { servers: urls, target, tls, .. } =
+            DatabaseUrl::parse(url.expose_secret()).map_err(invalid_url)?;
+        let mut servers = Vec::new();
+        for server_url in &urls {
+            let endpoint = Endpoint::new(server_url, &tls).map_err(invalid_url)?;
+            servers.push(Server { endpoint, read_only_at: Mutex::default() });
+        }
         Ok(Self {
-            servers: servers.iter().map(server).collect::<Result<_, String>>().map_err(refused)?,
+            servers,
             target,
             url: Mutex::new(url.clone()),
             url_file: url_file.map(Path::to_owned),
@@ -75,15 +79,15 @@ impl Servers {
     /// different login, retries with it. Any failure triggers this, since poolers have no error code for a refused
     /// login.
     pub(super) async fn connect(&self, setup_sql: &str) -> Result<ServerConnection, ConnectError> {
-        let used = self.url.lock().clone();
-        let error = match self.ask_in_turn(setup_sql).await {
+        let used_url = self.url.lock().clone();
+        let error = match self.connect_in_turn(setup_sql).await {
             Ok(connected) => return Ok(connected),
             Err(error) => error,
         };
         match self.read_url_again().await {
             Err(reason) => Err(error.with_note(&format!("url_file: {reason}"))),
-            Ok(()) if self.has_url(&used) => Err(error),
-            Ok(()) => self.ask_in_turn(setup_sql).await,
+            Ok(()) if self.has_url(&used_url) => Err(error),
+            Ok(()) => self.connect_in_turn(setup_sql).await,
         }
     }
 
@@ -91,10 +95,11 @@ impl Servers {
     async fn read_url_again(&self) -> Result<(), String> {
         let Some(file) = self.url_file.clone() else { return Ok(()) };
         // Reread only regular files, because a pipe can be read only once.
-        let read = spawn_blocking(move || if file.metadata()?.is_file() { read_secret(&file) } else { Ok(None) });
-        let read = read.await.unwrap_or_else(|ended| Err(ended.into()));
-        let read = read.map_err(|error| format!("the file cannot be read: {error}"))?;
-        let Some(url) = read.filter(|url| !self.has_url(url)) else { return Ok(()) };
+        let reading = spawn_blocking(move || if file.metadata()?.is_file() { read_secret(&file) } else { Ok(None) });
+        let result = reading.await.unwrap_or_else(|join_error| Err(join_error.into()));
+        let url = result.map_err(|error| format!("the file cannot be read: {error}"))?;
+        let Some(url) = url.filter(|url| !self.has_url(url)) else { return Ok(()) };
+
         let DatabaseUrl { servers, tls, .. } = DatabaseUrl::parse(url.expose_secret())?;
         let options =
             self.servers.iter().zip(&servers).map(|(server, url)| server.endpoint.options_if_same_database(url, &tls));
@@ -115,26 +120,26 @@ impl Servers {
     }
 
     /// Tries the next server when the one before has failed or is slow.
-    async fn ask_in_turn(&self, setup_sql: &str) -> Result<ServerConnection, ConnectError> {
+    async fn connect_in_turn(&self, setup_sql: &str) -> Result<ServerConnection, ConnectError> {
         let first = self.first();
-        let mut to_ask = (0..self.servers.len()).map(|index| (first + index) % self.servers.len()).peekable();
-        let mut asked = FuturesUnordered::new();
-        let mut failed: Option<ConnectError> = None;
+        let mut remaining = (0..self.servers.len()).map(|index| (first + index) % self.servers.len()).peekable();
+        let mut connecting = FuturesUnordered::new();
+        let mut errors: Option<ConnectError> = None;
         loop {
-            asked.extend(to_ask.next().map(|server| self.ask(server, setup_sql)));
-            let is_last = to_ask.peek().is_none();
+            connecting.extend(remaining.next().map(|server| self.connect_to(server, setup_sql)));
+            let is_last = remaining.peek().is_none();
             tokio::select! {
-                Some(answer) = asked.next() => match answer {
+                Some(answer) = connecting.next() => match answer {
                     Ok(connected) => {
                         self.first.store(connected.server, Ordering::Relaxed);
                         return Ok(connected);
                     }
                     Err(error) => {
-                        let error = failed.take().map_or(error.clone(), |before| before.and(error));
-                        if is_last && asked.is_empty() {
+                        let error = errors.take().map_or(error.clone(), |earlier| earlier.and(error));
+                        if is_last && connecting.is_empty() {
                             return Err(error);
                         }
-                        failed = Some(error);
+                        errors = Some(error);
                     }
                 },
                 () = sleep(HEAD_START), if !is_last => {}
@@ -164,7 +169,7 @@ impl Servers {
 
     /// The error if no server has answered within `limit`.
     pub(in crate::store) fn no_answer(&self, limit: Duration) -> ConnectError {
-        ConnectError::of("08001", format!("{self}: no connection within {}", humantime::format_duration(limit)))
+        ConnectError::with_code("08001", format!("{self}: no connection within {}", humantime::format_duration(limit)))
     }
 
     pub(crate) fn first(&self) -> usize {
@@ -177,30 +182,34 @@ impl Servers {
         self.servers[server].endpoint.options()
     }
 
-    /// Fails unless the server is the current primary. `takes` is its answer to [`WRITE_CHECK`].
-    pub(super) fn expect_primary(&self, server: usize, takes: &str) -> Result<(), ConnectError> {
-        let takes = match takes {
+    /// Fails unless the server is the current primary. `write_state` is its answer to [`WRITE_CHECK`].
+    pub(super) fn expect_primary(&self, server: usize, write_state: &str) -> Result<(), ConnectError> {
+        let reason = match write_state {
             "read-write" if self.first() == server => return Ok(()),
             "read-write" => "another server is the primary",
-            takes => takes,
+            other => other,
         };
-        Err(ConnectError::read_only(&self.servers[server].endpoint.name, takes))
+        Err(ConnectError::read_only(&self.servers[server].endpoint.name, reason))
     }
 
-    async fn ask(&self, index: usize, setup_sql: &str) -> Result<ServerConnection, ConnectError> {
+    async fn connect_to(&self, index: usize, setup_sql: &str) -> Result<ServerConnection, ConnectError> {
         let server = &self.servers[index];
         let name = &server.endpoint.name;
         // The future is boxed so that it does not enlarge every caller's future.
         let mut connection = Box::pin(server.endpoint.connect()).await?;
         let check = if self.target == Target::Any { "" } else { WRITE_CHECK };
-        let takes = run_setup(&mut connection, &format!("{setup_sql} {check}")).await;
-        let takes = takes.map_err(|error| ConnectError::new(name, &error))?;
-        if !accepts(self.target, takes.as_deref()) {
+        let write_state = run_setup(&mut connection, &format!("{setup_sql} {check}")).await;
+        let write_state = write_state.map_err(|error| ConnectError::new(name, &error))?;
+        if !accepts(self.target, write_state.as_deref()) {
             server.record_read_only();
-            return Err(ConnectError::read_only(name, takes.as_deref().unwrap_or_default()));
+            return Err(ConnectError::read_only(name, write_state.as_deref().unwrap_or_default()));
         }
         Ok(ServerConnection { connection, server: index })
     }
+}
+
+fn invalid_url(reason: String) -> StoreError {
+    StoreError::Refused(format!("the database's URL cannot be parsed: {reason}"))
 }
 
 /// Runs statements, and returns the one value that they give, if any.
@@ -219,11 +228,11 @@ impl fmt::Display for Servers {
     }
 }
 
-fn accepts(target: Target, takes: Option<&str>) -> bool {
+fn accepts(target: Target, write_state: Option<&str>) -> bool {
     match target {
         Target::Any => true,
-        Target::ReadWrite => takes == Some("read-write"),
-        Target::Primary => takes != Some("standby"),
+        Target::ReadWrite => write_state == Some("read-write"),
+        Target::Primary => write_state != Some("standby"),
     }
 }
 
@@ -241,7 +250,7 @@ pub(super) struct SuspectConnections {
     last_failure: watch::Sender<Option<Instant>>,
     /// When a connection last did not even answer a ping. Those that were idle then are dropped without a check, which
     /// would have to wait for each of them in turn.
-    silent: watch::Sender<Option<Instant>>,
+    last_ping_timeout: watch::Sender<Option<Instant>>,
 }
 
 impl SuspectConnections {
@@ -257,26 +266,26 @@ impl SuspectConnections {
 
     /// Returns a receiver that is notified whenever a connection does not answer a ping.
     pub(super) fn watch_ping_timeouts(&self) -> watch::Receiver<Option<Instant>> {
-        self.silent.subscribe()
+        self.last_ping_timeout.subscribe()
     }
 
     pub(super) fn record_ping_timeout(&self) {
-        self.silent.send_replace(Some(Instant::now()));
+        self.last_ping_timeout.send_replace(Some(Instant::now()));
         self.mark_suspect();
     }
 
     pub(super) fn is_suspect(&self, idle_since: Instant) -> bool {
-        idle_since.elapsed() >= FRESH || is_before(idle_since, &self.last_failure)
+        idle_since.elapsed() >= RECENT_USE || is_before(idle_since, &self.last_failure)
     }
 
-    pub(super) fn is_silent(&self, idle_since: Instant) -> bool {
-        is_before(idle_since, &self.silent)
+    pub(super) fn was_idle_at_ping_timeout(&self, idle_since: Instant) -> bool {
+        is_before(idle_since, &self.last_ping_timeout)
     }
 }
 
 /// A connection that was used this recently counts as alive. Others are checked before they are used.
-const FRESH: Duration = Duration::from_secs(1);
+const RECENT_USE: Duration = Duration::from_secs(1);
 
-fn is_before(idle_since: Instant, noted: &watch::Sender<Option<Instant>>) -> bool {
-    noted.borrow().is_some_and(|noted| idle_since <= noted)
+fn is_before(idle_since: Instant, failure: &watch::Sender<Option<Instant>>) -> bool {
+    failure.borrow().is_some_and(|failure| idle_since <= failure)
 }

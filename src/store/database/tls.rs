@@ -12,14 +12,18 @@ use crate::config::{
 };
 
 /// Builds the TLS settings for one connection. Rereads the files, so that renewed certificates are used.
-pub(super) fn client_config(wanted: &Verification, identity: Option<&ClientIdentity>) -> Result<ClientConfig, String> {
+pub(super) fn client_config(
+    verification: &Verification,
+    identity: Option<&ClientIdentity>,
+) -> Result<ClientConfig, String> {
     let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
-    let builder = match wanted.needs_tls13 {
-        true => builder.with_protocol_versions(&[&TLS13]),
-        false => builder.with_safe_default_protocol_versions(),
+    let builder = if verification.needs_tls13 {
+        builder.with_protocol_versions(&[&TLS13])
+    } else {
+        builder.with_safe_default_protocol_versions()
     };
     let builder = builder.map_err(|error| error.to_string())?;
-    let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier(wanted)?));
+    let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier(verification)?));
     Ok(match identity {
         Some(identity) => builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity.read()?))),
         None => builder.with_no_client_auth(),
@@ -50,12 +54,12 @@ pub(super) fn explain(error: &Error) -> String {
     explanation.to_owned()
 }
 
-fn verifier(wanted: &Verification) -> Result<ServerVerifier, String> {
-    let named = wanted.roots.as_ref().map(PemSource::certificates).transpose()?.unwrap_or_default();
-    let roots = if wanted.roots.is_some() { RootCertStore::empty() } else { trusted_roots() };
-    let revoked = wanted.revoked.as_ref().map(PemSource::revocation_lists).transpose()?.unwrap_or_default();
+fn verifier(verification: &Verification) -> Result<ServerVerifier, String> {
+    let named = verification.roots.as_ref().map(PemSource::certificates).transpose()?.unwrap_or_default();
+    let roots = if verification.roots.is_some() { RootCertStore::empty() } else { trusted_roots() };
+    let revoked = verification.revoked.as_ref().map(PemSource::revocation_lists).transpose()?.unwrap_or_default();
     let verifier = ServerVerifier::new(roots, named, revoked).map_err(explain_files)?;
-    Ok(if wanted.checks_name { verifier } else { verifier.for_any_name() })
+    Ok(if verification.checks_name { verifier } else { verifier.for_any_name() })
 }
 
 fn explain_files(error: VerifierBuilderError) -> String {
@@ -86,7 +90,7 @@ ILRQxo7+NMg=
 ";
 
     #[test]
-    fn a_revocation_list_of_version_1_is_refused_with_the_cure() {
+    fn the_error_for_a_version_1_revocation_list_says_how_to_fix_it() {
         let list = CertificateRevocationListDer::from_pem_slice(LIST_OF_VERSION_1.as_bytes()).unwrap();
         let refusal = explain_files(ServerVerifier::new(trusted_roots(), Vec::new(), vec![list]).unwrap_err());
         assert!(refusal.starts_with("sslcrl: ") && refusal.contains("set crlnumber"), "{refusal}");

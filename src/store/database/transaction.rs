@@ -10,27 +10,28 @@ use sqlx::{
 };
 
 use super::{
-    answers, first_row,
+    first_row,
     pool::{PooledConnection, QueryResults},
+    result_stream,
 };
 use crate::config::{self, Pooling};
 
 /// A running transaction. It is rolled back if it is dropped without [`Tx::commit`].
 pub(in crate::store) struct Tx {
-    borrowed: PooledConnection,
+    connection: PooledConnection,
     pooling: Pooling,
 }
 
 impl Tx {
     /// The transaction has to have begun on that connection.
-    pub(super) fn new(borrowed: PooledConnection, pooling: Pooling) -> Self {
-        Self { borrowed, pooling }
+    pub(super) fn new(connection: PooledConnection, pooling: Pooling) -> Self {
+        Self { connection, pooling }
     }
 
     /// The connection, for code that runs its own statements with its own timeout. Any named prepared statements must
     /// be deallocated before the transaction ends: see [`Tx::deallocate_statements`].
     pub(in crate::store) fn connection(&mut self) -> sqlx::Result<&mut PgConnection> {
-        self.borrowed.connection()
+        self.connection.connection()
     }
 
     /// Deallocates the named prepared statements, if a pooler may give this connection to another client next.
@@ -42,7 +43,7 @@ impl Tx {
     }
 
     pub(in crate::store) async fn commit(self) -> sqlx::Result<()> {
-        self.borrowed.commit().await
+        self.connection.commit().await
     }
 
     pub(super) async fn run<'q, E>(&mut self, query: E) -> sqlx::Result<QueryResults>
@@ -50,8 +51,8 @@ impl Tx {
         E: Execute<'q, Postgres> + 'q,
     {
         match self.pooling {
-            Pooling::Session => self.borrowed.run(query).await,
-            Pooling::Transaction => self.borrowed.run(UnnamedStatement(query)).await,
+            Pooling::Session => self.connection.run(query).await,
+            Pooling::Transaction => self.connection.run(UnnamedStatement(query)).await,
         }
     }
 }
@@ -90,7 +91,7 @@ impl<'c> Executor<'c> for &'c mut Tx {
         'c: 'e,
         E: 'q + Execute<'q, Postgres>,
     {
-        answers(self.run(query))
+        result_stream(self.run(query))
     }
 
     fn fetch_optional<'e, 'q: 'e, E>(self, query: E) -> BoxFuture<'e, sqlx::Result<Option<PgRow>>>

@@ -87,7 +87,7 @@ async fn accept(listener: UnixListener, destination: Arc<Destination>) {
     loop {
         match listener.accept().await {
             // Another process must not log in with our client certificate.
-            Ok((client, _)) if is_of_this_process(&client) => drop(tokio::spawn(carry(client, destination.clone()))),
+            Ok((client, _)) if is_of_this_process(&client) => drop(tokio::spawn(forward(client, destination.clone()))),
             Ok(_) => {}
             Err(_) => sleep(ACCEPT_DELAY).await,
         }
@@ -99,14 +99,14 @@ fn is_of_this_process(client: &UnixStream) -> bool {
 }
 
 /// Forwards one connection until either side closes it. sqlx notices that itself, so the result is not used.
-async fn carry(client: UnixStream, destination: Arc<Destination>) -> io::Result<()> {
+async fn forward(client: UnixStream, destination: Arc<Destination>) -> io::Result<()> {
     let (from_client, mut to_client) = client.into_split();
     let mut from_client = BufReader::with_capacity(BUFFER_BYTES, from_client);
     // sqlx reads an error only after it has written its first message.
     from_client.fill_buf().await?;
     let connected = tokio::select! {
         connected = Box::pin(connect(destination.clone())) => connected,
-        () = given_up(from_client.get_ref()) => return Ok(()),
+        () = closed_by_client(from_client.get_ref()) => return Ok(()),
     };
     let (from_server, to_server) = match connected {
         Ok(server) => tokio::io::split(server),
@@ -115,8 +115,8 @@ async fn carry(client: UnixStream, destination: Arc<Destination>) -> io::Result<
     tokio::select! {
         // Poll the server first, because its last message says why it has closed the connection.
         biased;
-        ended = pass_answers(from_server, to_client, &destination) => ended,
-        ended = pass_requests(from_client, to_server) => ended,
+        result = forward_responses(from_server, to_client, &destination) => result,
+        result = forward_requests(from_client, to_server) => result,
     }
 }
 
@@ -137,7 +137,7 @@ async fn connect(destination: Arc<Destination>) -> io::Result<TlsStream<TcpStrea
     }
 }
 
-async fn pass_requests(mut client: BufReader<OwnedReadHalf>, mut server: impl AsyncWrite + Unpin) -> io::Result<()> {
+async fn forward_requests(mut client: BufReader<OwnedReadHalf>, mut server: impl AsyncWrite + Unpin) -> io::Result<()> {
     while !client.fill_buf().await?.is_empty() {
         let written = async {
             server.write_all(client.buffer()).await?;
@@ -146,24 +146,28 @@ async fn pass_requests(mut client: BufReader<OwnedReadHalf>, mut server: impl As
         tokio::select! {
             biased;
             written = written => written?,
-            () = given_up(client.get_ref()) => return Ok(()),
+            () = closed_by_client(client.get_ref()) => return Ok(()),
         }
         client.consume(client.buffer().len());
     }
     Ok(())
 }
 
-async fn pass_answers(server: impl AsyncRead + Unpin, mut client: OwnedWriteHalf, to: &Destination) -> io::Result<()> {
+async fn forward_responses(
+    server: impl AsyncRead + Unpin,
+    mut client: OwnedWriteHalf,
+    destination: &Destination,
+) -> io::Result<()> {
     let mut server = BufReader::with_capacity(BUFFER_BYTES, server);
     // In TLS 1.3, a server refuses a client certificate after the handshake.
     if let Err(error) = server.fill_buf().await {
-        return to.report(&error, &mut client).await;
+        return destination.report(&error, &mut client).await;
     }
     tokio::io::copy_buf(&mut server, &mut client).await.map(drop)
 }
 
 /// Completes when sqlx has closed the connection, even if some of its data is still unread.
-async fn given_up(client: &OwnedReadHalf) {
+async fn closed_by_client(client: &OwnedReadHalf) {
     loop {
         sleep(CHECK_INTERVAL).await;
         if client.ready(Interest::READABLE).await.map_or(true, |ready| ready.is_read_closed()) {

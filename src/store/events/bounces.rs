@@ -67,7 +67,8 @@ impl EventLog {
             )
             .fetch_all(&self.database.slow)
         };
-        let groups = self.database.slow.with_retries("recent_bounces", statement).await?.into_iter().map(|row| {
+        let rows = self.database.slow.with_retries("recent_bounces", statement).await?;
+        let groups = rows.into_iter().map(|row| {
             Ok(RecentBounces {
                 client: row.client,
                 provider: row.provider,

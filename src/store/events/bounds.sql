@@ -1,7 +1,8 @@
--- The bounds of streams, in the order given, and what has to be done before they are final.
+-- Returns the bounds of streams, in input order. `to_subscribe` and `to_publish` say whether the caller must first renew
+-- the subscription or publish staged events, and then read the bounds again.
 --
---  $1, $2  the client of each, and whether it asks for status events
---  $3      how long a subscription has to last at least
+--  $1, $2  the client of each stream, and whether the stream includes status events
+--  $3      the minimum remaining time of a subscription that needs no renewal
 --  $4      the number of kinds of status events
 select
     coalesce(removed.position, 0) as "removed!",
@@ -11,7 +12,7 @@ select
     status.since as "subscription?",
     coalesce(status.lasting_kinds < $4, false) as "to_subscribe!",
     asked.has_status and (select min(ordinal) from status_event_staged) is not null as "to_publish!"
-from unnest($1::text[], $2::boolean[]) with ordinality as asked (client, has_status, nth)
+from unnest($1::text[], $2::boolean[]) with ordinality as asked (client, has_status, stream_index)
 left join delivery_event_removed as removed
     on removed.client = asked.client
 left join lateral (
@@ -24,4 +25,4 @@ left join lateral (
     where client = asked.client
     having asked.has_status
 ) as status on true
-order by asked.nth
+order by asked.stream_index

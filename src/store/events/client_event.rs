@@ -23,8 +23,11 @@ pub struct EventId {
 impl EventId {
     /// Parses an ID from its `Display` form.
     pub fn parse(text: &str) -> Option<Self> {
-        let (message_id, fingerprint) =
-            text.strip_prefix("evt_").filter(|hex| hex.len() == 48)?.split_at_checked(32)?;
+        let hex = text.strip_prefix("evt_")?;
+        if hex.len() != 48 {
+            return None;
+        }
+        let (message_id, fingerprint) = hex.split_at_checked(32)?;
         let fingerprint = u64::from_str_radix(fingerprint, 16).ok()?.cast_signed();
         Some(Self { message_id: message_id.parse().ok()?, fingerprint })
     }
@@ -64,7 +67,7 @@ pub enum EventBody {
     Status(StatusEvent),
 }
 
-/// An event with the references of its message.
+/// An event, with the columns of its message that clients use to identify it.
 pub(in crate::store) struct ClientEventRow {
     pub(in crate::store) message_id: Uuid,
     pub(in crate::store) fingerprint: i64,

@@ -39,14 +39,14 @@ pub(in crate::store) struct EventRow {
 impl EventRow {
     pub(in crate::store) fn into_event(self) -> Result<DeliveryEvent, StoreError> {
         let kind = DeliveryEventKind::parse(&self.kind);
-        let bounce = |reason: String| Bounce {
+        let bounce = self.bounce_reason.map(|reason| Bounce {
             permanent: self.permanent == Some(true),
             // A later version may know more reasons.
             reason: BounceReason::parse(&reason).unwrap_or(BounceReason::Other),
-        };
+        });
         Ok(DeliveryEvent {
             kind: kind.ok_or_else(|| unreadable(format_args!("unknown delivery event {}", self.kind)))?,
-            bounce: self.bounce_reason.map(bounce),
+            bounce,
             cause: self.cause.as_deref().and_then(EventCause::parse),
             at: self.occurred_at,
             recipient: self.recipient.as_deref().map(EmailAddress::parse).transpose().map_err(unreadable)?,
@@ -120,8 +120,8 @@ impl EventLog {
                 detail: row.detail,
             };
             let recipient_index = row.recipient_index.and_then(|index| index.try_into().ok()).map(RecipientIndex);
-            let recorded = |event| RecordedEvent { event, recipient_index, received_at: row.received_at };
-            (row.message_id, stored.into_event().map(recorded))
+            let received_at = row.received_at;
+            (row.message_id, stored.into_event().map(|event| RecordedEvent { event, recipient_index, received_at }))
         });
         Ok(events.collect())
     }

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// An event younger than this may have arrived before the outcome of its attempt was written.
-const YOUNG: Duration = Duration::from_secs(10);
+const RECENT: Duration = Duration::from_secs(10);
 
 /// How long such an event waits for that outcome.
 const SETTLE_WAIT: Duration = Duration::from_secs(1);
@@ -20,8 +20,8 @@ impl EventLog {
     /// Fills in our message id for events that lack it, if their message is found. Runs no statement if all have it.
     pub(super) async fn add_message_ids(&self, events: &mut [IncomingEvent]) -> Result<(), StoreError> {
         self.look_up_provider_ids(events).await?;
-        let young_since = self.database.clock.now() - YOUNG;
-        if events.iter().any(|incoming| id_to_look_up(incoming).is_some() && incoming.event.at > young_since) {
+        let recent_since = self.database.clock.now() - RECENT;
+        if events.iter().any(|incoming| id_to_look_up(incoming).is_some() && incoming.event.at > recent_since) {
             tokio::time::sleep(SETTLE_WAIT).await;
             self.look_up_provider_ids(events).await?;
         }
@@ -60,8 +60,8 @@ impl EventLog {
             rows.iter().map(|row| ((&*row.provider, &*row.provider_message_id), row.message_id)).collect();
         for incoming in events {
             let Some(id) = id_to_look_up(incoming) else { continue };
-            let ours = found.get(&(incoming.event.provider.as_str(), id)).copied();
-            incoming.message_id = ours.and_then(|ours| MessageId::from_uuid(ours).ok());
+            let message_id = found.get(&(incoming.event.provider.as_str(), id)).copied();
+            incoming.message_id = message_id.and_then(|message_id| MessageId::from_uuid(message_id).ok());
         }
         Ok(())
     }

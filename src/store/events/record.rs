@@ -27,7 +27,7 @@ use crate::{
     telemetry,
 };
 
-/// The most events that one transaction stores.
+/// The maximum number of events that one transaction stores.
 const BATCH: usize = 2_000;
 
 /// The maximum length of an event's code, in characters.
@@ -45,7 +45,7 @@ pub struct EventRecorder {
 
 struct Call {
     events: Vec<IncomingEvent>,
-    answer: oneshot::Sender<Result<(), StoreError>>,
+    reply: oneshot::Sender<Result<(), StoreError>>,
 }
 
 impl EventRecorder {
@@ -62,11 +62,14 @@ impl EventRecorder {
             return Ok(());
         }
         self.log.add_message_ids(&mut events).await?;
-        let stopped = || StoreError::Unavailable("the process is stopping".into());
-        let (answer, answered) = oneshot::channel();
-        self.queue.send(Call { events, answer }).await.map_err(|_| stopped())?;
-        answered.await.map_err(|_| stopped())?
+        let (reply, result) = oneshot::channel();
+        self.queue.send(Call { events, reply }).await.map_err(|_| process_stopping())?;
+        result.await.map_err(|_| process_stopping())?
     }
+}
+
+fn process_stopping() -> StoreError {
+    StoreError::Unavailable("the process is stopping".into())
 }
 
 async fn commit_in_groups(log: EventLog, complaints: ComplaintScope, mut calls: mpsc::Receiver<Call>) {
@@ -82,7 +85,7 @@ async fn commit_in_groups(log: EventLog, complaints: ComplaintScope, mut calls: 
         }
         for call in group.drain(..) {
             // The provider may have stopped waiting.
-            drop(call.answer.send(result.clone()));
+            drop(call.reply.send(result.clone()));
         }
     }
 }
@@ -90,18 +93,18 @@ async fn commit_in_groups(log: EventLog, complaints: ComplaintScope, mut calls: 
 impl EventLog {
     /// Stores a batch of events in one transaction.
     async fn store_events(&self, events: &[&IncomingEvent], complaints: ComplaintScope) -> sqlx::Result<()> {
-        let no_erasure = format!("{BY_INDEX} select pg_advisory_xact_lock_shared({});", transaction::ERASE_EVENTS);
-        let mut tx = self.database.general.begin(&no_erasure).await?;
+        let lock_out_erasure =
+            format!("{BY_INDEX} select pg_advisory_xact_lock_shared({});", transaction::ERASE_EVENTS);
+        let mut tx = self.database.general.begin(&lock_out_erasure).await?;
         let messages = find_messages(&mut tx, events).await?;
-        let has_message =
-            |incoming: &IncomingEvent| incoming.message_id.is_some_and(|id| messages.contains_key(&id.as_uuid()));
+
         // Drops the events of notices: a bounce would count towards an alert, and suppress an operator's address.
-        let (of_notices, events): (Vec<&IncomingEvent>, Vec<&IncomingEvent>) =
-            events.iter().copied().partition(|incoming| {
-                incoming.message_id.is_some_and(MessageId::has_notice_mark) && !has_message(incoming)
-            });
+        let (notice_events, events): (Vec<&IncomingEvent>, Vec<&IncomingEvent>) =
+            events.iter().copied().partition(|incoming| is_about_notice(incoming, &messages));
         let events = events.as_slice();
-        record_test_events(&mut tx, events.iter().copied().filter(|incoming| !has_message(incoming))).await?;
+        record_test_events(&mut tx, events.iter().copied().filter(|incoming| !has_message(incoming, &messages)))
+            .await?;
+
         let (mut columns, mut suppressions) = (EventColumns::default(), SuppressionColumns::default());
         let now = self.database.clock.now();
         for incoming in events {
@@ -109,17 +112,25 @@ impl EventLog {
             suppressions.push(&matched, complaints);
             columns.push(&matched, now);
         }
+
         let lock = format!("select pg_advisory_xact_lock({})", transaction::EVENT_POSITIONS);
         sqlx::raw_sql(AssertSqlSafe(lock)).execute(&mut tx).await?;
         let stored = columns.insert(&mut tx, &suppressions).await?;
         record_suspensions(&mut tx, events).await?;
         tx.commit().await?;
-        for incoming in of_notices {
+
+        for incoming in notice_events {
             if let Some(bounce) = incoming.event.bounce {
                 let (provider, reason) = (incoming.event.provider.as_str(), bounce.reason.as_str());
                 tracing::warn!(provider, reason, "the email of a notice has bounced; check alerts.to");
             }
         }
+        self.count_stored(stored, &messages);
+        Ok(())
+    }
+
+    /// Adds committed events to the statistics and the metrics.
+    fn count_stored(&self, stored: Vec<StoredCount>, messages: &HashMap<Uuid, FoundMessage>) {
         for StoredCount { provider, kind, bounce_reason, count, of_messages, bounced_messages } in stored {
             for id in bounced_messages.into_iter().flatten() {
                 if let (Some(message), Ok(id)) = (messages.get(&id), MessageId::from_uuid(id)) {
@@ -131,8 +142,19 @@ impl EventLog {
             }
             telemetry::count_delivery_events(provider, kind, bounce_reason, count.unsigned_abs());
         }
-        Ok(())
     }
+}
+
+fn has_message(incoming: &IncomingEvent, messages: &HashMap<Uuid, FoundMessage>) -> bool {
+    incoming.message_id.is_some_and(|id| messages.contains_key(&id.as_uuid()))
+}
+
+fn is_about_notice(incoming: &IncomingEvent, messages: &HashMap<Uuid, FoundMessage>) -> bool {
+    incoming.message_id.is_some_and(MessageId::has_notice_mark) && !has_message(incoming, messages)
+}
+
+fn is_plausible(time: OffsetDateTime, now: OffsetDateTime) -> bool {
+    OffsetDateTime::UNIX_EPOCH < time && time < now + CLOCK_TOLERANCE
 }
 
 /// Records the time of any of these stored events that report a suspended account. Runs no statement if there is none.
@@ -298,6 +320,7 @@ struct StoredCount {
     kind: String,
     bounce_reason: Option<String>,
     count: i64,
+    /// How many of these events are about a stored message.
     of_messages: i64,
     bounced_messages: Option<Vec<Uuid>>,
 }
@@ -305,11 +328,11 @@ struct StoredCount {
 impl<'a> EventColumns<'a> {
     fn push(&mut self, matched: &MatchedEvent<'a>, now: OffsetDateTime) {
         let IncomingEvent { event, message_id, .. } = matched.incoming;
-        let is_plausible = |time: OffsetDateTime| OffsetDateTime::UNIX_EPOCH < time && time < now + CLOCK_TOLERANCE;
         // Retention uses the time in the id, and would never remove an event whose id is far in the future.
-        self.message_id.push(message_id.filter(|id| is_plausible(id.time())).map_or(Uuid::nil(), MessageId::as_uuid));
+        let message_id = message_id.filter(|id| is_plausible(id.time(), now));
+        self.message_id.push(message_id.map_or(Uuid::nil(), MessageId::as_uuid));
         self.fingerprint.push(matched.fingerprint);
-        self.occurred_at.push(if is_plausible(event.at) { event.at } else { now });
+        self.occurred_at.push(if is_plausible(event.at, now) { event.at } else { now });
         self.kind.push(event.kind.as_str());
         self.bounce_reason.push(event.bounce.map(|bounce| bounce.reason.as_str()));
         self.permanent.push(event.bounce.map(|bounce| bounce.permanent));

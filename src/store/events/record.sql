@@ -1,5 +1,5 @@
--- Stores delivery events, and suppresses the addresses that they call for. Returns how many of each sort were stored,
--- how many of these are about a stored message, and the message of each bounce.
+-- Stores delivery events, and adds the suppressions that result from them. For each provider, kind and bounce reason, it
+-- returns how many events were stored, how many of them are about a stored message, and the message of each bounce.
 --
 -- A duplicate event changes nothing: an operator may have removed its address from the list meanwhile.
 --
@@ -44,7 +44,7 @@ suppressed as (
     join stored on stored.fingerprint = entry.fingerprint
     -- Imports lock rows in the same order.
     order by entry.address collate "C", entry.client collate "C", entry.reason = 'COMPLAINT' desc
-    -- A complaint replaces an entry that removing bounces, or undoing an import, would remove.
+    -- A complaint replaces a bounce or an imported entry, so that it survives if an operator removes those in bulk.
     on conflict (address, client) do update
     set
         reason = excluded.reason,

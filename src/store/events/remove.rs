@@ -37,8 +37,10 @@ impl EventRetention {
             return Ok(());
         }
         let until = Day::of(self.log.database.read_time().await? - age);
-        let (database, batch, kept_for) =
-            (&self.log.database.slow, i64::from(self.messages.batch), interval(self.kept_for));
+
+        let database = &self.log.database.slow;
+        let batch = i64::from(self.messages.batch);
+        let kept_for = interval(self.kept_for);
         let mut after = Some((Uuid::nil(), i64::MIN));
         while let Some((id, fingerprint)) = after {
             let statement = || {

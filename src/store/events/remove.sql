@@ -1,12 +1,12 @@
--- Removes old delivery events whose messages are gone, of one batch in the order of the primary key. Returns the last
--- key of the batch, or no row at the end.
+-- Examines one batch of delivery events in the order of the primary key, and removes the old ones whose messages are
+-- gone. Returns the last key of the batch, or no row at the end.
 --
 --  $1, $2  the key after which the batch begins
---  $3      the id below which it ends
---  $4      the most rows
+--  $3      the message id below which it ends
+--  $4      the maximum number of rows
 --  $5      how long events are kept
 with batch as materialized (
-    select ctid as place, message_id, fingerprint, received_at
+    select ctid as row_address, message_id, fingerprint, received_at
     from delivery_event
     where (message_id, fingerprint) > ($1, $2)
         and message_id < $3
@@ -16,7 +16,7 @@ with batch as materialized (
 deleted as (
     delete from delivery_event
     where ctid = any (array(
-        select batch.place
+        select batch.row_address
         from batch
         left join lateral (
             select id

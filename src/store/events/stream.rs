@@ -80,10 +80,10 @@ struct BoundsRow {
 
 impl BoundsRow {
     fn bounds(&self) -> StreamBounds {
-        let position = |delivery, status| StreamPosition { delivery, status, subscription: self.subscription };
+        let subscription = self.subscription;
         StreamBounds {
-            removed: position(self.removed, self.status_removed),
-            newest: position(self.newest, self.status_newest),
+            removed: StreamPosition { delivery: self.removed, status: self.status_removed, subscription },
+            newest: StreamPosition { delivery: self.newest, status: self.status_newest, subscription },
         }
     }
 }

@@ -1,5 +1,5 @@
--- Up to $4 events of client $1: its delivery events after position $2, and its status events after $3, unless that is null.
--- Positions are in the order of commits, so none can appear later among those that were read.
+-- Returns up to $4 events of client $1: its delivery events after position $2 and, unless $3 is null, its status events
+-- after position $3. Positions follow commit order, so no event can later appear before one that was read.
 select
     stored.message_id as "message_id!", stored.fingerprint as "fingerprint!", stored.position as "position!",
     stored.occurred_at as "occurred_at!", stored.received_at as "received_at!", stored.kind as "kind!",

@@ -11,7 +11,7 @@ use crate::store::{StoreError, database::within};
 
 /// How long the check may take, including the replacement of connections. Callers would not wait longer for an email to
 /// be stored.
-const TRIAL_LIMIT: Duration = Duration::from_secs(5);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Tracks the successes and failures of storing emails. Clones share their state.
 #[derive(Clone, Default)]
@@ -24,10 +24,11 @@ struct WriteHealthState {
 }
 
 impl WriteHealth {
-    pub(super) fn record(&self, stored: bool) {
-        match stored {
-            true => *self.0.stored_at.lock() = Some(Instant::now()),
-            false => self.0.failed.notify_one(),
+    pub(super) fn record(&self, is_stored: bool) {
+        if is_stored {
+            *self.0.stored_at.lock() = Some(Instant::now());
+        } else {
+            self.0.failed.notify_one();
         }
     }
 }
@@ -39,13 +40,9 @@ impl Outbox {
     ///
     /// One round trip, and one dead row in each table, which the next vacuum removes.
     pub async fn try_accept(&self) -> Result<(), StoreError> {
-        within(
-            TRIAL_LIMIT,
-            self.database
-                .frequent
-                .with_retries("trial", || self.database.frequent.transact(include_str!("write_probe.sql"))),
-        )
-        .await
+        let database = &self.database.frequent;
+        let statement = || database.transact(include_str!("write_probe.sql"));
+        within(PROBE_TIMEOUT, database.with_retries("trial", statement)).await
     }
 
     /// How long ago emails were last stored here, if they ever were.

@@ -18,8 +18,8 @@ with stored as (
     -- More than half a page, so that each probe needs an unused page, and fails if the disk is full. Hashes
     -- cannot be compressed.
     from (
-        select string_agg(sha256(int4send(nth)), '') as content
-        from generate_series(1, 132) as nth
+        select string_agg(sha256(int4send(n)), '') as content
+        from generate_series(1, 132) as n
     ) as filler
     returning id, size_bytes
 ),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 // The stored histograms depend on these two constants.
-const SHORTEST: Duration = Duration::from_micros(100);
+const FIRST_BUCKET_START: Duration = Duration::from_micros(100);
 const BUCKETS_PER_DOUBLING: f64 = 4.0;
 
 /// The last bucket ends at 28 minutes, and also counts all longer durations.
@@ -28,7 +28,7 @@ impl AttemptCounts {
         for (bucket, &count) in self.latency.iter().enumerate() {
             if rank <= count {
                 let position = bucket.min(LAST_BUCKET) as f64 + (rank as f64 - 0.5) / count as f64;
-                return Some(SHORTEST.mul_f64((position / BUCKETS_PER_DOUBLING).exp2()));
+                return Some(FIRST_BUCKET_START.mul_f64((position / BUCKETS_PER_DOUBLING).exp2()));
             }
             rank -= count;
         }
@@ -62,7 +62,7 @@ impl AttemptCounts {
 }
 
 fn bucket_of(duration: Duration) -> usize {
-    let doublings = duration.max(SHORTEST).div_duration_f64(SHORTEST).log2();
+    let doublings = duration.max(FIRST_BUCKET_START).div_duration_f64(FIRST_BUCKET_START).log2();
     ((doublings * BUCKETS_PER_DOUBLING) as usize).min(LAST_BUCKET)
 }
 

@@ -134,9 +134,11 @@ impl StatisticsStore {
                 refusals: Vec::new(),
             });
             for (position, &index) in row.indexes.iter().enumerate() {
-                let [accepted, bounced, refused] =
-                    [&row.accepted, &row.bounced, &row.refused].map(|counts| unsigned(counts[position]));
-                let counts = ClientCounts { accepted, bounced, refused };
+                let counts = ClientCounts {
+                    accepted: unsigned(row.accepted[position]),
+                    bounced: unsigned(row.bounced[position]),
+                    refused: unsigned(row.refused[position]),
+                };
                 activity.intervals[index as usize].add(counts);
                 activity.total.add(counts);
             }

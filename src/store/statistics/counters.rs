@@ -63,9 +63,10 @@ impl StatisticsStore {
             let counts = minute.providers.entry(provider.clone()).or_default();
             counts.traffic.record(message, attempt);
             counts.deliveries.sent += accepted as u64;
-            match accepted {
-                0 => counts.attempts.count_failure(attempt.duration),
-                _ => counts.attempts.count_sent(attempt.duration),
+            if accepted == 0 {
+                counts.attempts.count_failure(attempt.duration);
+            } else {
+                counts.attempts.count_sent(attempt.duration);
             }
         });
     }

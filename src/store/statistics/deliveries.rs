@@ -94,14 +94,18 @@ impl StatisticsStore {
         };
         let rows = self.database.general.with_retries("statistics", statement).await?;
         let start = first_day_of_week(now).start();
-        let (first, last) = (minute_of(start), minute_of(now) / STEP * STEP);
+        let first = minute_of(start);
+        let last = minute_of(now) / STEP * STEP;
         let counted_from = rows.first().map_or(last, |row| row.minute).clamp(first, last);
         let mut hours = vec![DeliveryCounts::default(); ((last - first) / STEP) as usize + 1];
         let mut providers: BTreeMap<String, DeliveryCounts> = BTreeMap::new();
         for row in rows.into_iter().filter(|row| (first..=last).contains(&row.minute)) {
-            let [sent, delivered, bounced, complained] =
-                [row.sent, row.delivered, row.bounced, row.complained].map(unsigned);
-            let counts = DeliveryCounts { sent, delivered, bounced, complained };
+            let counts = DeliveryCounts {
+                sent: unsigned(row.sent),
+                delivered: unsigned(row.delivered),
+                bounced: unsigned(row.bounced),
+                complained: unsigned(row.complained),
+            };
             hours[((row.minute - first) / STEP) as usize].add(counts);
             providers.entry(row.provider).or_default().add(counts);
         }

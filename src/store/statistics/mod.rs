@@ -77,13 +77,15 @@ impl Statistics {
 
     /// The totals of a provider; zero if it is unknown.
     pub fn of_provider(&self, name: &str) -> ProviderTotals {
-        let mut all = AttemptCounts::default();
-        self.providers.get(name).into_iter().flatten().for_each(|counts| all.add(counts));
+        let mut total = AttemptCounts::default();
+        for counts in self.providers.get(name).into_iter().flatten() {
+            total.add(counts);
+        }
         ProviderTotals {
-            attempts: all.sent + all.failures,
-            failures: all.failures,
-            median: all.percentile(50),
-            p95: all.percentile(95),
+            attempts: total.sent + total.failures,
+            failures: total.failures,
+            median: total.percentile(50),
+            p95: total.percentile(95),
         }
     }
 }
@@ -130,7 +132,7 @@ impl StatisticsStore {
                 r#"
                 select
                     known.provider as "provider!",
-                    coalesce((counted.minute - $1) / counted.step, 0) as "nth!",
+                    coalesce((counted.minute - $1) / counted.step, 0) as "interval_index!",
                     coalesce(counted.sent, 0) as "sent!",
                     coalesce(counted.failures, 0) as "failures!",
                     coalesce(counted.latency, '{}') as "latency!"
@@ -147,8 +149,8 @@ impl StatisticsStore {
         };
         let mut providers = BTreeMap::new();
         for row in self.database.general.with_retries("statistics", statement).await? {
-            let all = providers.entry(row.provider).or_insert_with(|| vec![AttemptCounts::default(); intervals]);
-            if let Some(counts) = usize::try_from(row.nth).ok().and_then(|index| all.get_mut(index)) {
+            let series = providers.entry(row.provider).or_insert_with(|| vec![AttemptCounts::default(); intervals]);
+            if let Some(counts) = usize::try_from(row.interval_index).ok().and_then(|index| series.get_mut(index)) {
                 let latency = row.latency.into_iter().map(unsigned).collect();
                 *counts = AttemptCounts { sent: unsigned(row.sent), failures: unsigned(row.failures), latency };
             }

@@ -55,16 +55,19 @@ impl LatestActivity {
 
     /// A row of `provider_traffic`, as `write.sql` reads it.
     pub(super) fn row(&self, provider: &str) -> Value {
-        let text = |time: OffsetDateTime| rfc3339::exact(time).ok();
         let failure = self.failure.as_ref();
         json!({
             "provider": provider,
-            "accepted_at": self.accepted_at.and_then(text),
-            "last_event_at": self.last_event_at.and_then(text),
-            "failed_at": failure.and_then(|(at, ..)| text(*at)),
+            "accepted_at": self.accepted_at.and_then(format_time),
+            "last_event_at": self.last_event_at.and_then(format_time),
+            "failed_at": failure.and_then(|(at, ..)| format_time(*at)),
             "failure_kind": failure.map(|(_, kind, _)| kind.as_str()),
             "failure_cause": failure.map(|(.., cause)| cause.as_ref().map_or("no cause is known", HealthCause::as_str)),
             "failed_messages": self.failed_messages.iter().map(MessageId::to_string).collect::<Vec<_>>(),
         })
     }
+}
+
+fn format_time(time: OffsetDateTime) -> Option<String> {
+    rfc3339::exact(time).ok()
 }

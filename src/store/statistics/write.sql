@@ -46,8 +46,8 @@ attempts as (
         failures = known.failures + excluded.failures,
         latency = array(
             select coalesce(stored, 0) + coalesce(added, 0)
-            from unnest(known.latency, excluded.latency) with ordinality as bucket (stored, added, nth)
-            order by nth
+            from unnest(known.latency, excluded.latency) with ordinality as bucket (stored, added, ordinal)
+            order by ordinal
         )
 ),
 traffic as (
@@ -97,7 +97,7 @@ clients as (
         bounced = known.bounced + excluded.bounced,
         refused = known.refused + excluded.refused
 ),
--- For each length of interval, so that the index finds the old rows among those of many clients.
+-- Runs once for each interval length, so that the index finds the old rows among those of many clients.
 old_clients as (
     delete from statistics_client
     where ctid = any (array(
@@ -140,7 +140,7 @@ old_attempts as (
         for update skip locked
     ))
 ),
--- The newest of the old counts stays: it holds at the beginning of the chart.
+-- The newest of the old counts is kept, because it gives the value at the beginning of the chart.
 old_statuses as (
     delete from statistics_status
     where minute = any (array(

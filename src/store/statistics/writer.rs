@@ -41,8 +41,9 @@ impl StatisticsWriter {
         }
         let accepted = self.unconfirmed.iter().map(|(minute, counts)| (*minute, counts.accepted.cast_signed()));
         let (minutes, accepted): (Vec<i64>, Vec<i64>) = accepted.filter(|(_, messages)| *messages > 0).unzip();
-        let attempts = ProviderColumns::of(&self.unconfirmed);
-        let (traffic, reported) = (traffic_rows(&self.unconfirmed), delivery_rows(&self.unconfirmed));
+        let attempts = ProviderColumns::new(&self.unconfirmed);
+        let traffic = traffic_rows(&self.unconfirmed);
+        let reported = delivery_rows(&self.unconfirmed);
         let clients = client_rows(&self.unconfirmed);
         let statement = || {
             sqlx::query_file!(
@@ -107,7 +108,7 @@ struct ProviderColumns {
 }
 
 impl ProviderColumns {
-    fn of(minutes: &Minutes) -> Self {
+    fn new(minutes: &Minutes) -> Self {
         let mut rows: BTreeMap<_, AttemptCounts> = BTreeMap::new();
         for (minute, counts) in minutes {
             for (provider, counts) in &counts.providers {

@@ -8,18 +8,19 @@ with upserted as (
         address, client, reason::suppression_reason, at, nullif(provider, ''), message_id, code, detail, $9::text
     from unnest(
         $1::text[], $2::text[], $3::text[], $4::timestamptz[], $5::text[], $6::uuid[], $7::text[], $8::text[]
-    ) with ordinality as entry (address, client, reason, at, provider, message_id, code, detail, nth)
+    ) with ordinality as entry (address, client, reason, at, provider, message_id, code, detail, ordinal)
     -- In the order of the key, so that there are no deadlocks.
-    order by address collate "C", client collate "C", nth
+    order by address collate "C", client collate "C", ordinal
     on conflict (address, client) do update
     set
         second_reason = excluded.reason,
         second_added_at = excluded.added_at,
         second_import_id = excluded.import_id
-    -- Only what a removal could tell from the entry: another reason, or an operator's own addition after an import.
+    -- An existing entry records a second addition only if a removal could tell the two apart: it has another reason,
+    -- or an operator adds by hand what was imported.
     where (suppression.reason <> excluded.reason or suppression.import_id is not null and excluded.import_id is null)
         and (excluded.import_id = suppression.import_id) is not true
-        -- There is room for one. A bounce and an import are the most likely to be wrong, so they give way.
+        -- Only one second addition is stored. A bounce or an import is the most likely to be wrong, so it is replaced.
         and (
             suppression.second_reason is null
             or excluded.reason <> 'BOUNCE'

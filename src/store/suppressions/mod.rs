@@ -65,9 +65,20 @@ struct EntryRow {
 /// the result is unreliable because an address has a non-ASCII uppercase letter; call [`SuppressionList::suppressed`]
 /// then.
 pub(crate) fn read_suppressed(message: &Message, reasons: &[String]) -> Option<SuppressedRecipients> {
-    let is_exact =
-        |address: &EmailAddress| address.is_ascii() || address.as_str().to_ascii_lowercase() == address.key();
-    message.email.recipients().all(|(_, mailbox)| is_exact(&mailbox.address)).then(|| recipients(message, reasons))
+    if !message.email.recipients().all(|(_, mailbox)| has_ascii_case_only(&mailbox.address)) {
+        return None;
+    }
+    Some(recipients(message, reasons))
+}
+
+/// Whether lowercasing only the ASCII letters of an address gives its key.
+fn has_ascii_case_only(address: &EmailAddress) -> bool {
+    address.is_ascii() || address.as_str().to_ascii_lowercase() == address.key()
+}
+
+/// Collects one text from each entry into an array parameter for a statement.
+fn column(entries: &[SuppressionEntry], text: fn(&SuppressionEntry) -> &str) -> Vec<&str> {
+    entries.iter().map(text).collect()
 }
 
 fn recipients(message: &Message, reasons: &[String]) -> SuppressedRecipients {
@@ -110,20 +121,19 @@ impl SuppressionList {
     }
 
     async fn insert_entries(&self, entries: &[SuppressionEntry], import_id: Option<&str>) -> Result<u64, StoreError> {
-        let texts = |text: fn(&SuppressionEntry) -> &str| entries.iter().map(text).collect::<Vec<_>>();
         let times: Vec<_> = entries.iter().map(|entry| entry.created_at).collect();
         let ids: Vec<_> = entries.iter().map(|entry| entry.message_id.map(|id| id.as_uuid())).collect();
         let statement = || {
             sqlx::query_file_scalar!(
                 "src/store/suppressions/insert.sql",
-                &texts(|entry| &entry.address) as _,
-                &texts(|entry| entry.client.as_ref().map_or("", ClientId::as_str)) as _,
-                &texts(|entry| entry.reason.as_str()) as _,
+                &column(entries, |entry| &entry.address) as _,
+                &column(entries, |entry| entry.client.as_ref().map_or("", ClientId::as_str)) as _,
+                &column(entries, |entry| entry.reason.as_str()) as _,
                 &times,
-                &texts(|entry| entry.provider.as_ref().map_or("", ProviderName::as_str)) as _,
+                &column(entries, |entry| entry.provider.as_ref().map_or("", ProviderName::as_str)) as _,
                 &ids as _,
-                &texts(|entry| &entry.code) as _,
-                &texts(|entry| &entry.detail) as _,
+                &column(entries, |entry| &entry.code) as _,
+                &column(entries, |entry| &entry.detail) as _,
                 import_id
             )
             .fetch_one(&self.database.general)
@@ -158,15 +168,15 @@ impl SuppressionList {
         entries: &[SuppressionEntry],
         filter: &SuppressionFilter,
     ) -> Result<u64, StoreError> {
-        let texts = |text: fn(&SuppressionEntry) -> &str| entries.iter().map(text).collect::<Vec<_>>();
-        let since = filter.since.max(filter.added_since);
+        // Of two bounds, the narrower one applies.
+        let since = filter.since.into_iter().chain(filter.added_since).max();
         let before = filter.before.into_iter().chain(filter.added_before).min();
         let statement = || {
             sqlx::query_file_scalar!(
                 "src/store/suppressions/remove.sql",
-                &texts(|entry| &entry.address) as _,
-                &texts(|entry| entry.client.as_ref().map_or("", ClientId::as_str)) as _,
-                &texts(|entry| entry.reason.as_str()) as _,
+                &column(entries, |entry| &entry.address) as _,
+                &column(entries, |entry| entry.client.as_ref().map_or("", ClientId::as_str)) as _,
+                &column(entries, |entry| entry.reason.as_str()) as _,
                 filter.reason.map(SuppressionReason::as_str),
                 since,
                 before,
@@ -243,14 +253,8 @@ impl SuppressionList {
             )
             .fetch_all(&self.database.slow)
         };
-        Ok(self
-            .database
-            .slow
-            .with_retries("suppression", statement)
-            .await?
-            .into_iter()
-            .map(EntryRow::into_entry)
-            .collect())
+        let rows = self.database.slow.with_retries("suppression", statement).await?;
+        Ok(rows.into_iter().map(EntryRow::into_entry).collect())
     }
 }
 
@@ -258,7 +262,7 @@ impl EntryRow {
     fn into_entry(self) -> SuppressionEntry {
         SuppressionEntry {
             address: self.address,
-            client: (!self.client.is_empty()).then(|| ClientId::new(&self.client)),
+            client: if self.client.is_empty() { None } else { Some(ClientId::new(&self.client)) },
             reason: read_reason(&self.reason),
             created_at: self.created_at,
             provider: self.provider.as_deref().map(ProviderName::new),

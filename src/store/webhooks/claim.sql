@@ -1,5 +1,9 @@
--- Claims up to $2 due webhooks of client $1 under lease $3, which lasts for $4. With $5, only those that were never
--- tried. A row whose event was removed is not returned.
+-- Claims due webhooks. A webhook whose event was removed is not returned.
+--
+--  $1      the client
+--  $2      the maximum number of webhooks
+--  $3, $4  the token and the length of the lease
+--  $5      whether to claim only webhooks that were never tried
 with due as materialized (
     select candidate.position
     from (values ($1::text), (status_log($1))) as log (name)

@@ -1,6 +1,10 @@
--- Moves a cursor of client $1 past up to $3 events, and adds those of the kinds $2 to the queue: with $4 of its status
--- events, else of its delivery events. A missing cursor is set after the newest event. Does nothing while another process
--- moves the cursor.
+-- Advances a client's cursor over its next events, and adds those of the given kinds to the queue. A missing cursor is
+-- created after the newest event. Does nothing while another process advances the cursor.
+--
+--  $1  the client
+--  $2  the kinds of events
+--  $3  the maximum number of events to read
+--  $4  true for status events, false for delivery events
 with log as (
     select case when $4::boolean then status_log($1) else $1 end as name
 ),

@@ -1,4 +1,8 @@
--- Up to $4 failed webhooks of client $1, or of all if that is null, that follow client $2 and position $3.
+-- Lists failed webhooks, ordered by client and position.
+--
+--  $1      the client; null for all
+--  $2, $3  the client and the position after which the page begins
+--  $4      the maximum number of webhooks
 select
     client as "client!", position as "position!", attempts as "attempts!", last_attempt_at, due_at,
     last_error as "last_error!", message_id as "message_id!", fingerprint as "fingerprint!"

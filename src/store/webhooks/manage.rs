@@ -93,16 +93,16 @@ impl WebhookQueue {
             )
             .fetch_all(&self.database.general)
         };
-        let failed =
-            self.database.general.with_retries("webhook_list", statement).await?.into_iter().map(|row| FailedWebhook {
-                client: row.client,
-                position: row.position,
-                event_id: EventId { message_id: row.message_id, fingerprint: row.fingerprint },
-                attempts: row.attempts,
-                last_attempt_at: row.last_attempt_at,
-                last_error: row.last_error,
-                next_attempt_at: row.due_at,
-            });
+        let rows = self.database.general.with_retries("webhook_list", statement).await?;
+        let failed = rows.into_iter().map(|row| FailedWebhook {
+            client: row.client,
+            position: row.position,
+            event_id: EventId { message_id: row.message_id, fingerprint: row.fingerprint },
+            attempts: row.attempts,
+            last_attempt_at: row.last_attempt_at,
+            last_error: row.last_error,
+            next_attempt_at: row.due_at,
+        });
         Ok(failed.collect())
     }
 
@@ -152,13 +152,13 @@ impl WebhookQueue {
             )
             .fetch_all(&self.database.slow)
         };
-        let backlogs =
-            self.database.slow.with_retries("webhook_count", statement).await?.into_iter().map(|row| WebhookBacklog {
-                client: row.client,
-                waiting: row.waiting.unsigned_abs(),
-                given_up: row.given_up.unsigned_abs(),
-                oldest_seconds: row.oldest_seconds.unsigned_abs(),
-            });
+        let rows = self.database.slow.with_retries("webhook_count", statement).await?;
+        let backlogs = rows.into_iter().map(|row| WebhookBacklog {
+            client: row.client,
+            waiting: row.waiting.unsigned_abs(),
+            given_up: row.given_up.unsigned_abs(),
+            oldest_seconds: row.oldest_seconds.unsigned_abs(),
+        });
         Ok(backlogs.collect())
     }
 

@@ -15,7 +15,7 @@ use crate::{
     message::{ClientId, Clock},
 };
 
-/// The most events that one statement adds to the queue.
+/// The maximum number of events that one statement adds to the queue.
 const ENQUEUE_BATCH: i64 = 5_000;
 
 /// The pending work for a client's webhook.
@@ -109,9 +109,8 @@ impl WebhookQueue {
     }
 
     async fn read_work(&self, webhooks: &[(&ClientId, &[String])]) -> Result<Vec<WorkRow>, StoreError> {
-        let names = |kinds| status_kinds(kinds).into_iter().map(StatusEventKind::as_str).collect::<Vec<_>>().join(",");
         let (clients, kinds): (Vec<&str>, Vec<String>) =
-            webhooks.iter().map(|&(client, kinds)| (client.as_str(), names(kinds))).unzip();
+            webhooks.iter().map(|&(client, kinds)| (client.as_str(), join_status_kinds(kinds))).unzip();
         let length = interval(self.events.subscription_length);
         let statement = || {
             sqlx::query_file_as!(WorkRow, "src/store/webhooks/work.sql", &clients as _, &kinds, length)
@@ -162,12 +161,14 @@ impl WebhookQueue {
         };
         let rows = self.database.general.with_retries("webhook_claim", statement).await?;
         let attempts: Vec<u32> = rows.iter().map(|row| row.attempts.unsigned_abs()).collect();
-        let claimed = |(event, attempt): (ClientEvent, u32)| ClaimedWebhook {
-            lease: WebhookLease { position: event.position, token },
-            attempt,
-            event,
-        };
-        Ok(zip(self.events.read_events(rows).await?, attempts).map(claimed).collect())
+        let events = self.events.read_events(rows).await?;
+
+        let mut claimed = Vec::with_capacity(events.len());
+        for (event, attempt) in zip(events, attempts) {
+            let lease = WebhookLease { position: event.position, token };
+            claimed.push(ClaimedWebhook { event, attempt, lease });
+        }
+        Ok(claimed)
     }
 
     /// Stores outcomes. A webhook that fails after more than `retry_for` in the queue is given up. One statement.
@@ -219,4 +220,10 @@ impl WebhookQueue {
 /// The kinds of status events among those of a webhook.
 fn status_kinds(kinds: &[String]) -> Vec<StatusEventKind> {
     kinds.iter().filter_map(|kind| StatusEventKind::parse(kind)).collect()
+}
+
+/// The names of the [`status_kinds`], separated by commas.
+fn join_status_kinds(kinds: &[String]) -> String {
+    let names: Vec<&str> = status_kinds(kinds).into_iter().map(StatusEventKind::as_str).collect();
+    names.join(",")
 }

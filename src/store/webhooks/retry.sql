@@ -1,5 +1,9 @@
--- Queues a batch of the failed webhooks of client $1 after position $2 again: with $5 those of status events, else those
--- of delivery events. With $3 and $4, only that of this event.
+-- Requeues a batch of a client's failed webhooks, and returns their positions.
+--
+--  $1      the client
+--  $2      the position after which the batch begins
+--  $3, $4  the message id and the fingerprint of the only event to requeue; null for all
+--  $5      true for status events, false for delivery events
 update webhook_queue
 set queued_at = now(), due_at = now(), attempts = 0, last_error = null
 where client = case when $5::boolean then status_log($1) else $1 end

@@ -1,6 +1,9 @@
--- Stores the outcomes of attempts for client $1. An accepted webhook is deleted, whoever has its lease by now. A failure
--- counts only under its lease, and is the last one if it has no retry delay, or if the webhook was queued more than $6
--- ago.
+-- Stores the outcomes of attempts. An accepted webhook is deleted, even if its lease was lost. A failure is stored only
+-- if the lease is still held. A failed webhook is given up if it has no retry delay, or has been queued for too long.
+--
+--  $1       the client
+--  $2 … $5  for each attempt: the position, the lease token, the error (null if accepted), and the retry delay
+--  $6       how long after it was queued a webhook is still retried
 with outcome as (
     select position, lease, error, retry_delay
     from unnest($2::bigint[], $3::uuid[], $4::text[], $5::interval[]) as given (position, lease, error, retry_delay)

@@ -1,7 +1,7 @@
--- What there is to do for each webhook, in the order given.
+-- Returns the pending work for each webhook, in input order.
 --
---  $1, $2  the client of each, and the kinds of status events that it posts, with commas
---  $3      how long a subscription has to last at least
+--  $1, $2  the client of each, and the kinds of status events that it posts, separated by commas
+--  $3      the minimum remaining time of a subscription that needs no renewal
 select
     coalesce((select max(position) from delivery_event where client = asked.client), 0)
         > coalesce((select position from webhook_cursor where client = asked.client), -1)
@@ -22,5 +22,5 @@ select
             and expires_at > now() + $3::interval
     ) as "to_subscribe!",
     asked.kinds <> '' and (select min(ordinal) from status_event_staged) is not null as "to_publish!"
-from unnest($1::text[], $2::text[]) with ordinality as asked (client, kinds, nth)
-order by asked.nth
+from unnest($1::text[], $2::text[]) with ordinality as asked (client, kinds, webhook_index)
+order by asked.webhook_index

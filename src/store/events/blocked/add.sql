@@ -1,11 +1,12 @@
--- Adds the recipients of the bounces with a cause in the next batch of delivery events, moves the cursor, and removes the
--- copies that no longer count. Returns whether there are more events; no row if there were none.
+-- Queues the recipients that bounced with a known cause in the next batch of delivery events, and advances the cursor.
+-- Removes the copies that are too old to count toward a limit. Returns whether there are more events; no row if there
+-- were none.
 --
---  $1, $2  whether a client's blocked emails are sent again by default, and the clients that are an exception
+--  $1, $2  whether blocked emails are resent by default, and the clients that are exceptions
 --  $3      the size of a batch
---  $4      how long a copy counts
+--  $4      how long a copy counts toward the limit of its domain
 --
--- The index of positions begins with the client. Each client that has sent a message has a lane.
+-- The index of positions begins with the client, so it is read for each client. `lane` lists all that have sent.
 with clients as materialized (
     select distinct client
     from lane

@@ -21,7 +21,7 @@ const EVENT_BATCH: i64 = 5_000;
 const MAX_WAITING: i64 = 1_000;
 
 /// How long a copy counts toward the limit of its domain.
-const COUNTED_FOR: Duration = Duration::from_mins(10);
+const COPY_LIMIT_PERIOD: Duration = Duration::from_mins(10);
 
 /// If a run is overdue by this much, the setting is assumed to be off in every process.
 const ABANDONED_AFTER: Duration = Duration::from_mins(10);
@@ -88,7 +88,7 @@ impl EventLog {
                 clients.is_default,
                 &clients.exceptions as _,
                 EVENT_BATCH,
-                interval(COUNTED_FOR)
+                interval(COPY_LIMIT_PERIOD)
             )
             .fetch_optional(&self.database.slow)
         };

@@ -1,6 +1,7 @@
--- Up to $1 recipients that wait for a copy. Domains take turns, so that a long queue at one holds up no other.
+-- Returns up to $1 recipients that wait for a copy, round-robin by domain, so that one long queue delays no other.
 --
--- Each row also has the number of copies to its domain since the last one was refused: bounced or deferred with a cause.
+-- Each row also has the number of copies sent to its domain since the last refused one. A copy counts as refused if it
+-- bounced or was deferred with a known cause.
 with waiting as materialized (
     select message_id, recipient_index, domain
     from blocked_recipient

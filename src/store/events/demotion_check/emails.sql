@@ -1,11 +1,11 @@
--- The last messages and test emails that a provider has accepted, and its open trials, with what it has reported about
--- them. Newest first.
+-- Returns the latest messages and test emails that a provider has accepted, and its open trials, each with what the
+-- provider has reported about it. Newest first.
 --
 --  $1      the provider
---  $2, $3  after when, and up to when, the last ones were sent
---  $4      how many of them to return at most
---  $5      among how many messages of all providers to look for them
---  $6, $7  the trials: the ID, and the recipient domain that it is about; null for all
+--  $2, $3  the period in which they were sent; the start is exclusive
+--  $4      the maximum number of messages, and of test emails
+--  $5      how many messages of all providers to scan for them
+--  $6, $7  for each trial its ID and its recipient domain; null for all domains
 with last_messages as (
     select message_id, finished_at, offered
     from (

@@ -128,7 +128,7 @@ impl DemotionCheck {
 
     /// Reads the input of the decision, and returns it with the position up to which events were read.
     async fn read_input(&self, tx: &mut Tx, position: i64, now: OffsetDateTime) -> sqlx::Result<(DecisionInput, i64)> {
-        let known = query_with_newest_position!(
+        let row = query_with_newest_position!(
             r#"
             select
                 (select greatest($2::bigint, position) from newest) as "last_position!",
@@ -138,22 +138,22 @@ impl DemotionCheck {
             self.provider,
             position
         );
-        let known = known.fetch_one(&mut *tx).await?;
+        let row = row.fetch_one(&mut *tx).await?;
         let mut input = DecisionInput {
             now,
             settings: self.settings,
             reports: Vec::new(),
             emails: Vec::new(),
             trials: Vec::new(),
-            suspended_at: known.suspended_at,
+            suspended_at: row.suspended_at,
             reenabled_at: None,
         };
-        if known.last_position > position {
-            input.reports = self.read_reports(tx, position, known.last_position).await?;
+        if row.last_position > position {
+            input.reports = self.read_reports(tx, position, row.last_position).await?;
         }
-        let demotions = DemotionColumns { demotions: known.demotions.unwrap_or_default(), put_back_at: None }.all();
+        let demotions = DemotionColumns { demotions: row.demotions.unwrap_or_default(), put_back_at: None }.all();
         (input.emails, input.trials) = self.read_emails(tx, &demotions, now).await?;
-        Ok((input, known.last_position))
+        Ok((input, row.last_position))
     }
 
     async fn read_reports(&self, tx: &mut Tx, after: i64, last: i64) -> sqlx::Result<Vec<ReportedEvent>> {
@@ -183,9 +183,13 @@ impl DemotionCheck {
         demotions: &[Demotion],
         now: OffsetDateTime,
     ) -> sqlx::Result<(Vec<SentEmail>, Vec<SentEmail>)> {
-        let open = demotions.iter().filter_map(|demotion| Some((demotion.trial?.id, &demotion.scope)));
-        let (trial_ids, trial_domains): (Vec<_>, Vec<_>) =
-            open.map(|(id, scope)| (id, scope.recipient_domain.as_deref())).unzip();
+        let (mut trial_ids, mut trial_domains) = (Vec::new(), Vec::new());
+        for demotion in demotions {
+            if let Some(trial) = demotion.trial {
+                trial_ids.push(trial.id);
+                trial_domains.push(demotion.scope.recipient_domain.as_deref());
+            }
+        }
         let statement = sqlx::query_file!(
             "src/store/events/demotion_check/emails.sql",
             self.provider,

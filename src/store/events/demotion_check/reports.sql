@@ -1,11 +1,11 @@
--- The deliveries, delays and bounces that a provider has reported between two positions, newest first.
+-- Returns the deliveries, delays and bounces that a provider has reported between two positions, newest first.
 --
 --  $1      the provider
---  $2, $3  the position after which to begin, and the last one
---  $4      how many events of all providers to read at most
---  $5      what stands for an erased address
+--  $2, $3  the range of positions; the start is exclusive
+--  $4      the maximum number of events to read, of all providers
+--  $5      the replacement for an erased address
 --
--- The index of positions begins with the client. Each client that has sent a message has a lane.
+-- The index of positions begins with the client, so it is read for each client. `lane` lists all that have sent.
 with newest as materialized (
     select of_client.message_id, of_client.position, of_client.provider, of_client.kind, of_client.cause,
         of_client.recipient, of_client.received_at

@@ -34,8 +34,8 @@ pub(super) fn write_state(state: &DecisionState) -> Value {
         on_time_domains: state.on_time_domains.clone(),
         last_sender_domain: state.last_sender_domain.clone(),
         sender_changed_at: state.sender_changed_at.map(StoredTime),
-        windows: state.windows.iter().map(|(scope, window)| StoredWindow::of(scope, window)).collect(),
-        ended: state.ended.iter().map(StoredEnd::of).collect(),
+        windows: state.windows.iter().map(|(scope, window)| StoredWindow::new(scope, window)).collect(),
+        ended: state.ended.iter().map(StoredEnd::new).collect(),
     };
     serde_json::to_value(stored).expect("texts and numbers can be written as JSON")
 }
@@ -62,18 +62,16 @@ struct StoredWindow {
 }
 
 impl StoredWindow {
-    fn of(scope: &DemotionScope, window: &ResultWindow) -> Self {
+    fn new(scope: &DemotionScope, window: &ResultWindow) -> Self {
         let DemotionScope { recipient_domain, sender_domain } = scope.clone();
-        let results = window.results.iter().map(StoredResult::of).collect();
+        let results = window.results.iter().map(StoredResult::new).collect();
         Self { recipient_domain, sender_domain, since: StoredTime(window.since), results }
     }
 
     fn read(self) -> (DemotionScope, ResultWindow) {
         let scope = DemotionScope { recipient_domain: self.recipient_domain, sender_domain: self.sender_domain };
-        (
-            scope,
-            ResultWindow { since: self.since.0, results: self.results.into_iter().map(StoredResult::read).collect() },
-        )
+        let results = self.results.into_iter().map(StoredResult::read).collect();
+        (scope, ResultWindow { since: self.since.0, results })
     }
 }
 
@@ -89,7 +87,7 @@ struct StoredResult {
 }
 
 impl StoredResult {
-    fn of(result: &AddressResult) -> Self {
+    fn new(result: &AddressResult) -> Self {
         let EmailFacts { sender_domain, recipient_domain, address_hash, accepted_at, sent_at } = result.email.clone();
         Self {
             sender_domain,
@@ -123,7 +121,7 @@ struct StoredEnd {
 }
 
 impl StoredEnd {
-    fn of(ended: &RememberedEnd) -> Self {
+    fn new(ended: &RememberedEnd) -> Self {
         let DemotionScope { recipient_domain, sender_domain } = ended.scope.clone();
         Self {
             recipient_domain,

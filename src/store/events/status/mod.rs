@@ -14,7 +14,7 @@ use crate::{
     store::{StoreError, database::transaction, error::interval},
 };
 
-/// The most events that one statement publishes.
+/// The maximum number of events that one statement publishes.
 const BATCH: i64 = 2_000;
 
 /// How much longer than `events.retention` a subscription lasts, so that it needs renewing only once per interval.

@@ -1,7 +1,7 @@
--- Moves up to $1 staged events to `status_event`, oldest first, under the lock $2. Returns how many it has found; another
--- process may have moved them while this one waited for the lock.
+-- Moves up to $1 staged events to `status_event`, oldest first, under the advisory lock $2. Returns how many it found;
+-- another process may have moved them while this one waited for the lock.
 --
--- It is one statement, so that a process that stops answering does not keep the lock.
+-- It is one statement, so that a process that hangs cannot keep the lock.
 with batch as materialized (
     select ordinal
     from status_event_staged

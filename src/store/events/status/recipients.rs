@@ -32,8 +32,9 @@ struct AttemptRow {
 impl EventLog {
     /// Fills in the recipients of the status events among `events`. One statement if there are any.
     pub(in crate::store) async fn add_recipients(&self, events: &mut [ClientEvent]) -> Result<(), StoreError> {
-        let ends = events.iter().filter(|stored| matches!(stored.event, EventBody::Status(_)));
-        let (ids, ordinals): (Vec<Uuid>, Vec<i64>) = ends.map(|end| (end.id.message_id, end.id.fingerprint)).unzip();
+        let status_events = events.iter().filter(|stored| matches!(stored.event, EventBody::Status(_)));
+        let (ids, ordinals): (Vec<Uuid>, Vec<i64>) =
+            status_events.map(|event| (event.id.message_id, event.id.fingerprint)).unzip();
         if ids.is_empty() {
             return Ok(());
         }
@@ -59,7 +60,9 @@ impl EventLog {
 
 fn read_results(history: &[AttemptRow], status: Status) -> Result<Vec<RecipientResult>, StoreError> {
     let addresses = history.first().and_then(|row| row.recipients.clone()).unwrap_or_default();
-    let read = |row: &AttemptRow| {
+
+    let mut attempts = Vec::with_capacity(history.len());
+    for row in history {
         let columns = VerdictColumns {
             class: row.class.as_deref(),
             scope: row.scope.as_deref(),
@@ -68,9 +71,9 @@ fn read_results(history: &[AttemptRow], status: Status) -> Result<Vec<RecipientR
             offered: row.offered.as_deref(),
             verdicts: row.verdicts.as_ref(),
         };
-        Ok((columns.read(addresses.len())?, read_provider(row.provider.as_deref()), row.is_late))
-    };
-    let attempts = history.iter().map(read).collect::<Result<Vec<_>, StoreError>>()?;
+        attempts.push((columns.read(addresses.len())?, read_provider(row.provider.as_deref()), row.is_late));
+    }
+
     let verdicts = attempts.iter().flat_map(|(verdicts, provider, is_late)| {
         verdicts.iter().map(|(recipient, verdict)| RecordedVerdict {
             recipient: *recipient,

@@ -1,11 +1,11 @@
--- For each status event, its message's recipients and the verdicts up to that end: a row for each attempt, and one for a
--- message without any. A removed message has no row.
+-- Reads, for each status event, the recipients of its message and the verdicts before the event. Returns a row for each
+-- attempt, or a single row for a message without attempts. A removed message has no row.
 --
 --  $1, $2  the message and the ordinal of each event
 --  $3, $4  the lowest and the highest id, so that only the partitions between them are read
 select
     ended.ordinal as "ordinal!",
-    case when coalesce(history.nth, 1) = 1 then message.recipients end as recipients,
+    case when coalesce(history.row_index, 1) = 1 then message.recipients end as recipients,
     coalesce(history.kind = 'LATE_OUTCOME', false) as "is_late!",
     history.provider as "provider?",
     history.class::text as "class?",
@@ -23,7 +23,7 @@ cross join lateral (
 ) as message
 left join lateral (
     select
-        row_number() over (order by event.ordinal) as nth,
+        row_number() over (order by event.ordinal) as row_index,
         kind, provider, class, scope, code, detail, offered, verdicts
     from event
     where event.message_id = ended.id
@@ -32,4 +32,4 @@ left join lateral (
         and event.ordinal < ended.ordinal
         and event.class is not null
 ) as history on true
-order by ended.ordinal, history.nth
+order by ended.ordinal, history.row_index

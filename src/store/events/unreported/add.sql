@@ -1,4 +1,4 @@
--- Reads the next batch of messages that were finished longer ago than the timeout, and adds those that the provider
+-- Reads the next batch of messages whose timeout for a report has passed. Adds those to `unreported` that the provider
 -- accepted and that have no delivery event. Returns whether there may be more to read.
 --
 --  $1  the provider

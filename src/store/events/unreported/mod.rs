@@ -35,15 +35,15 @@ impl ReportCheck {
     /// provider are not counted.
     pub async fn run_once(&self) -> Result<Vec<UnreportedMessages>, StoreError> {
         let database = &self.events.database.slow;
-        database.with_retries("unreported", || self.forget_abandoned()).await?;
+        database.with_retries("unreported", || self.remove_abandoned()).await?;
         for provider in &self.providers {
             while database.with_retries("unreported", || self.advance(provider)).await? {}
         }
         database.with_retries("unreported", || self.counts()).await
     }
 
-    async fn forget_abandoned(&self) -> sqlx::Result<()> {
-        let forget = sqlx::query!(
+    async fn remove_abandoned(&self) -> sqlx::Result<()> {
+        let statement = sqlx::query!(
             r#"
             with abandoned as (
                 delete from report_check
@@ -56,7 +56,7 @@ impl ReportCheck {
             "#,
             interval(ABANDONED_AFTER)
         );
-        forget.execute(&self.events.database.slow).await.map(drop)
+        statement.execute(&self.events.database.slow).await.map(drop)
     }
 
     /// Moves both cursors by a batch, in one transaction. Returns whether there may be more to read.

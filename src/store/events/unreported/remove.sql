@@ -3,11 +3,11 @@
 --
 --  $1  the provider
 --  $2  its `event_position`
---  $3  how many unreported messages it has; with none, the events are skipped unread
+--  $3  how many unreported messages it has; if none, the cursor skips to the newest event
 --  $4  the age at which a message is removed
 --  $5  the size of a batch
 --
--- The index of positions begins with the client. Each client that has sent a message has a lane.
+-- The index of positions begins with the client, so it is read for each client. `lane` lists all that have sent.
 with clients as materialized (
     select distinct client
     from lane

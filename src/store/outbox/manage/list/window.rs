@@ -4,9 +4,8 @@ use sqlx::AssertSqlSafe;
 use uuid::Uuid;
 
 use super::Filter;
-use crate::{
-    delivery::Status,
-    store::{Outbox, StoreError, address_pattern::AddressPattern, database::BY_INDEX, day::Day, error::has_code},
+use crate::store::{
+    Outbox, StoreError, address_pattern::AddressPattern, database::BY_INDEX, day::Day, error::has_code,
 };
 
 /// The maximum work in one window. The unit of work is examining one message with small content.
