@@ -45,13 +45,17 @@ new_key as (
     on conflict do nothing
     returning message_id
 ),
+-- The steps from here on compare with arrays and use no joins. The plan expects one message, so a join would scan one
+-- side again for each row of the other.
 to_store as materialized (
-    select id
+    select
+        ordinal, id, client, accepted_at, chain, priority, unknown_outcome, sender, recipients, tags, document_type,
+        correlation_id, traceparent, tracestate, key, lane, send_at, expire_at, give_up_at, content_version, token,
+        provider,
+        ($27::bigint[])[ordinal] as size_bytes
     from input
-    where key is null
-    union all
-    select message_id
-    from new_key
+    where id = any (array(select message_id from new_key))
+        or key is null
 ),
 stored as (
     insert into message (
@@ -59,15 +63,11 @@ stored as (
         correlation_id, traceparent, tracestate, idempotency_key, size_bytes, content_version, content
     )
     select
-        input.id, input.client, input.accepted_at, input.chain, input.priority, input.unknown_outcome, input.sender,
-        input.recipients, input.tags, input.document_type, input.correlation_id, input.traceparent, input.tracestate,
-        input.key,
-        ($27::bigint[])[input.ordinal],
-        input.content_version,
+        id, client, accepted_at, chain, priority, unknown_outcome, sender, recipients, tags, document_type,
+        correlation_id, traceparent, tracestate, key, size_bytes, content_version,
         -- Read from the array only here, so that the content is not copied between the steps.
-        ($16::bytea[])[input.ordinal]
-    from input
-    join to_store on to_store.id = input.id
+        ($16::bytea[])[ordinal]
+    from to_store
     on conflict do nothing
     returning id, size_bytes
 ),
@@ -81,19 +81,19 @@ sensitive as (
 queued as (
     insert into pending (id, lane, status, due_at, expire_at, give_up_at, hold, size_bytes, token, provider, begun_at)
     select
-        input.id, input.lane,
-        case when input.token is null then 'NOT_YET_SENT' else 'IN_PROCESS' end::status,
+        id, lane,
+        case when token is null then 'NOT_YET_SENT' else 'IN_PROCESS' end::status,
         case
-            when input.token is null then least(input.send_at, input.expire_at, input.give_up_at)
+            when token is null then least(send_at, expire_at, give_up_at)
             else now() + $24::interval
         end,
-        input.expire_at, input.give_up_at,
-        input.unknown_outcome = 'HOLD',
-        stored.size_bytes, input.token, input.provider,
+        expire_at, give_up_at,
+        unknown_outcome = 'HOLD',
+        size_bytes, token, provider,
         -- With RESEND the first attempt may begin immediately. With HOLD its start is recorded separately.
-        case when input.token is not null and input.unknown_outcome <> 'HOLD' then now() end
-    from input
-    join stored on stored.id = input.id
+        case when token is not null and unknown_outcome <> 'HOLD' then now() end
+    from to_store
+    where id = any (array(select id from stored))
     returning id, status
 ),
 tallied as (
@@ -103,10 +103,9 @@ tallied as (
     group by day_of(id), status
 )
 select
-    input.id as "id!",
-    input.id in (select id from stored) as "is_inserted!",
+    id as "id!",
+    id = any (array(select id from stored)) as "is_inserted!",
     case
-        when input.token is not null then array(select reason from suppression_reasons(input.client, input.recipients))
+        when token is not null then array(select reason from suppression_reasons(client, recipients))
     end as suppression_reasons
-from input
-join to_store on to_store.id = input.id
+from to_store
