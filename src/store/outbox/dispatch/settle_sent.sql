@@ -56,14 +56,15 @@ history as (
 ),
 tallied as (
     insert into tally (day, status, n)
-    select day_of(sent.id), change.status, sum(change.n)
-    from sent
-    cross join (
-        values
-            ('IN_PROCESS'::status, -1),
-            ('SUCCESS_SENT', 1)
+    select counted.day, change.status, change.n
+    from (
+        select day_of(id) as day, count(*) as n
+        from deleted
+        group by day_of(id)
+    ) as counted
+    cross join lateral (
+        values ('IN_PROCESS'::status, -counted.n), ('SUCCESS_SENT', counted.n)
     ) as change (status, n)
-    group by day_of(sent.id), change.status
 )
 select id as "id!", token as "token!"
 from sent
