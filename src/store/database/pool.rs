@@ -344,6 +344,8 @@ async fn wait_for<T>(
 ) -> sqlx::Result<T> {
     let mut ping_timeouts = suspects.watch_ping_timeouts();
     tokio::select! {
+        // Most rows have arrived already, and then no timer has to be registered.
+        biased;
         answer = answer => answer,
         () = sleep(limit) => Err(no_answer(limit)),
         Ok(()) = ping_timeouts.changed(), if limit >= LONG_TIMEOUT => {
