@@ -2,6 +2,7 @@
 
 use std::{
     collections::{BTreeMap, HashMap},
+    pin::pin,
     sync::{
         Arc,
         atomic::{AtomicUsize, Ordering},
@@ -197,11 +198,15 @@ impl Worker {
         let mut batch = WriteBatch::default();
         batch.add(first);
 
-        let deadline = tokio::time::Instant::now() + self.batch_delay;
+        let mut delay = pin!(tokio::time::sleep(self.batch_delay));
         for _ in 1..self.batch_size {
-            match tokio::time::timeout_at(deadline, self.receiver.recv()).await {
-                Ok(Some(pending)) => batch.add(pending),
-                Ok(None) | Err(_) => break,
+            tokio::select! {
+                biased;
+                pending = self.receiver.recv() => match pending {
+                    Some(pending) => batch.add(pending),
+                    None => break,
+                },
+                () = &mut delay => break,
             }
         }
         batch
