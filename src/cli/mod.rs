@@ -35,6 +35,7 @@ use std::{ffi::OsString, path::PathBuf, process::ExitCode};
 
 use clap::{Args, CommandFactory as _, Parser, Subcommand};
 use clap_complete::Shell;
+use futures_util::FutureExt as _;
 use rand::distr::{Alphanumeric, SampleString as _};
 
 use crate::{config::KeyHash, telemetry::version};
@@ -177,36 +178,37 @@ impl Cli {
         Self::try_parse_from(command_first(arguments.into_iter().map(Into::into).collect()))
     }
 
+    /// Each command is boxed, so that the compiler does not inline all of them into one very large function.
     async fn run(self) -> Result<ExitStatus, CommandError> {
         match self.command {
-            Command::Serve(serve) => serve.run().await,
-            Command::Migrate(file) => serve::migrate(&file).await,
-            Command::CheckConfig(check) => check.run().await,
+            Command::Serve(serve) => serve.run().boxed_local().await,
+            Command::Migrate(file) => serve::migrate(&file).boxed_local().await,
+            Command::CheckConfig(check) => check.run().boxed_local().await,
             Command::Key => run_key(),
-            Command::Ready(file) => serve::run_ready(&file).await,
-            Command::Intake(intake) => intake.run().await,
-            Command::Send(send) => send.run().await,
-            Command::Status(status) => status.run().await,
-            Command::List(list) => list.run().await,
-            Command::Show(show) => show.run().await,
-            Command::Retry(retry) => retry.run().await,
-            Command::Resend(resend) => resend.run().await,
-            Command::Providers(providers) => providers.run().await,
-            Command::Watch(watch) => watch.run().await,
-            Command::Events(events) => events.run().await,
-            Command::Cancel(cancel) => cancel.run().await,
-            Command::Erase(erase) => erase.run().await,
-            Command::Webhooks(webhooks) => webhooks.run().await,
-            Command::Suppressions(suppressions) => suppressions.run().await,
-            Command::Problems(problems) => problems.run().await,
-            Command::Overview(overview) => overview.run().await,
-            Command::Lanes(lanes) => lanes.run().await,
+            Command::Ready(file) => serve::run_ready(&file).boxed_local().await,
+            Command::Intake(intake) => intake.run().boxed_local().await,
+            Command::Send(send) => send.run().boxed_local().await,
+            Command::Status(status) => status.run().boxed_local().await,
+            Command::List(list) => list.run().boxed_local().await,
+            Command::Show(show) => show.run().boxed_local().await,
+            Command::Retry(retry) => retry.run().boxed_local().await,
+            Command::Resend(resend) => resend.run().boxed_local().await,
+            Command::Providers(providers) => providers.run().boxed_local().await,
+            Command::Watch(watch) => watch.run().boxed_local().await,
+            Command::Events(events) => events.run().boxed_local().await,
+            Command::Cancel(cancel) => cancel.run().boxed_local().await,
+            Command::Erase(erase) => erase.run().boxed_local().await,
+            Command::Webhooks(webhooks) => webhooks.run().boxed_local().await,
+            Command::Suppressions(suppressions) => suppressions.run().boxed_local().await,
+            Command::Problems(problems) => problems.run().boxed_local().await,
+            Command::Overview(overview) => overview.run().boxed_local().await,
+            Command::Lanes(lanes) => lanes.run().boxed_local().await,
             Command::Completions(completions) => completions.run(),
             Command::Proto(proto) => proto.run(),
-            Command::Bounce(bounce) => bounce.run().await,
-            Command::Dev(dev) => dev.run().await,
-            Command::Demo(demo) => demo.run().await,
-            Command::Bench(bench) => bench.run().await,
+            Command::Bounce(bounce) => bounce.run().boxed_local().await,
+            Command::Dev(dev) => dev.run().boxed_local().await,
+            Command::Demo(demo) => demo.run().boxed_local().await,
+            Command::Bench(bench) => bench.run().boxed_local().await,
         }
     }
 }
