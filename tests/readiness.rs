@@ -176,7 +176,7 @@ async fn a_missing_partition_is_created_immediately_for_an_email() {
 #[tokio::test]
 async fn a_trial_insert_leaves_nothing_behind() {
     let database = Database::new().await;
-    database.outbox.try_accept().await.expect("an email can be stored");
+    database.outbox.probe_write().await.expect("an email can be stored");
     for table in ["message", "pending", "event", "idempotency", "tally", "lane"] {
         assert_eq!(database.count(table).await, 0, "{table}");
     }

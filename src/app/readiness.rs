@@ -140,7 +140,7 @@ impl DatabaseMonitor {
 
     /// Makes a trial write, and updates the state from its result and from the result of the claims.
     pub(super) async fn check(&mut self) {
-        let trial = self.outbox.try_accept().await;
+        let trial = self.outbox.probe_write().await;
         let claiming = self.claiming.as_mut().and_then(|claiming| claiming.borrow_and_update().clone());
         let only_claims_fail = trial.is_ok() && claiming.is_some();
         self.claims_fail_since = only_claims_fail.then(|| self.claims_fail_since.unwrap_or_else(Instant::now));
@@ -188,7 +188,7 @@ impl DatabaseMonitor {
         };
         tokio::select! {
             () = quiet => None,
-            () = self.outbox.accepting_failed() => None,
+            () = self.outbox.next_write_failure() => None,
             error = failure => error,
         }
     }

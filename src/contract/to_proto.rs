@@ -88,7 +88,7 @@ fn lane(LaneDue { lane, earliest }: LaneDue, backlog: Option<&Backlog>, now: Off
 }
 
 fn lane_counts(backlog: &Backlog, lane: LaneId, now: OffsetDateTime) -> pb::LaneCounts {
-    let counts = backlog.of(lane);
+    let counts = backlog.lane(lane);
     let wait = counts.oldest.map(|oldest| Duration::try_from(now - oldest.since).unwrap_or_default());
     pb::LaneCounts {
         waiting: counts.waiting,

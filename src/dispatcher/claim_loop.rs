@@ -242,7 +242,7 @@ impl<'a> ClaimLoop<'a> {
         telemetry::count_claim(claims.messages.len());
         self.check_clock(sent_at, claims.at);
         self.lane_index.lock().apply_claim(&plan, &claims);
-        self.has_backlog = claims.has_rest();
+        self.has_backlog = claims.has_remaining();
         if claims.was_retried {
             self.poll_schedule.scan_within(LOST_STATEMENT_DURATION);
         }

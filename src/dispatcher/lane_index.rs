@@ -164,7 +164,7 @@ impl LaneIndex {
             if params.look_back == LookBack::Long {
                 entry.looked_back_at = Some(claims.at);
             }
-            match result.rest {
+            match result.remaining {
                 Remaining::From(position) => {
                     entry.may_have_due = true;
                     entry.has_more = true;

@@ -293,7 +293,7 @@ impl Sender {
             round: claimed.state.rounds + 1,
             expire_at: claimed.state.expire_at,
             // With HOLD, and after a message was reclaimed, even the first attempt must be recorded before it starts.
-            recorded_provider: claimed.is_begun.then(|| claimed.provider.clone()),
+            recorded_provider: claimed.is_start_recorded.then(|| claimed.provider.clone()),
             rejection,
             slots: self.slots.clone(),
             stop: self.stop.clone(),

@@ -361,7 +361,7 @@ fn to_claimed_message(
         chain: new.chain.clone(),
         provider: provider.clone(),
         ask_first: false,
-        is_begun: new.message.unknown_outcome != UnknownOutcome::Hold,
+        is_start_recorded: new.message.unknown_outcome != UnknownOutcome::Hold,
         open: None,
         state: DeliveryState::new(new.expire_at, new.give_up_at, new.message.unknown_outcome),
         size_bytes: size_bytes as u64,

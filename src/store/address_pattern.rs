@@ -44,7 +44,7 @@ pub(super) struct AddressPattern {
 
 impl AddressPattern {
     /// `address` has the form in which addresses are stored.
-    pub(super) fn of(address: &str) -> Self {
+    pub(super) fn new(address: &str) -> Self {
         let key = address_key(address);
         let (local, domain) = key.rsplit_once('@').unwrap_or((&key, ""));
         Self { local: letters(local), domain: domain.to_owned() }
@@ -171,7 +171,7 @@ mod tests {
 
     #[test]
     fn an_index_is_searched_for_each_case_of_the_letters_outside_ascii() {
-        let spellings = |address| AddressPattern::of(address).index_spellings();
+        let spellings = |address| AddressPattern::new(address).index_spellings();
         assert_eq!(spellings("Ada@example.org").unwrap(), ["ada@example.org"]);
         assert_eq!(spellings("ÉMa@example.org").unwrap(), ["éma@example.org", "Éma@example.org"]);
         assert_eq!(spellings("константин@example.org"), None);

@@ -75,7 +75,7 @@ impl Sender {
             written: 0,
             skipped: Vec::new(),
             offered: claimed.open,
-            recorded_provider: claimed.is_begun.then_some(claimed.provider),
+            recorded_provider: claimed.is_start_recorded.then_some(claimed.provider),
             cancel_requested: false,
             stage: Stage::Offering,
             is_accounted_for: false,

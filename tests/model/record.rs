@@ -62,7 +62,7 @@ pub struct Record {
 pub struct Claimed {
     pub provider: Provider,
     pub ask_first: bool,
-    pub is_begun: bool,
+    pub is_start_recorded: bool,
     pub untried: bool,
     pub rounds: u8,
     pub open: Recipients,
@@ -315,7 +315,7 @@ impl Row {
         Claimed {
             provider,
             ask_first: self.ask_first,
-            is_begun: self.begun_at.is_some(),
+            is_start_recorded: self.begun_at.is_some(),
             untried: self.attempts == 0,
             rounds: self.rounds,
             open: self.open,

@@ -113,12 +113,12 @@ async fn lanes_are_claimed_from_in_the_given_order_up_to_the_limit() {
     let claims = db.outbox.claim(&ClaimRequest { lanes: asked, ..request(&db.outbox, 4).await }).await.unwrap();
     assert_eq!(ids_of(&claims), [ids[2][0], ids[2][1], ids[0][0], ids[0][1]]);
     let (of_c, of_a) = (accepted_at(&db, ids[2][1]).await, accepted_at(&db, ids[0][1]).await);
-    let found = |asked: &LaneClaim, rest| LaneResult { lane: asked.lane, found: 2, rest };
+    let found = |asked: &LaneClaim, remaining| LaneResult { lane: asked.lane, found: 2, remaining };
     assert_eq!(claims.lanes, [found(c, Remaining::From(of_c)), found(a, Remaining::From(of_a))], "b was not scanned");
 
     let claims = db.outbox.claim(&ClaimRequest { lanes, ..request(&db.outbox, 100).await }).await.unwrap();
     assert_eq!(ids_of(&claims), [vec![ids[0][2]], ids[1].clone(), vec![ids[2][2]]].concat());
-    let left: Vec<(usize, Remaining)> = claims.lanes.iter().map(|lane| (lane.found, lane.rest)).collect();
+    let left: Vec<(usize, Remaining)> = claims.lanes.iter().map(|lane| (lane.found, lane.remaining)).collect();
     assert_eq!(left, [(1, Remaining::Nothing), (3, Remaining::Nothing), (1, Remaining::Nothing)]);
 }
 
@@ -131,7 +131,7 @@ async fn messages_due_before_the_position_are_not_claimed() {
     request.lanes[0].since = Some(db.outbox.clock().now() - HOUR / 2);
     let claims = db.outbox.claim(&request).await.unwrap();
     assert_eq!(ids_of(&claims), after);
-    assert_eq!(claims.lanes[0].rest, Remaining::Nothing);
+    assert_eq!(claims.lanes[0].remaining, Remaining::Nothing);
 }
 
 #[tokio::test]
@@ -144,7 +144,11 @@ async fn a_lane_with_a_reclaimed_message_is_scanned_again_from_there() {
     assert_eq!(claims.messages.len(), 4);
     let taken_over = claims.messages.iter().find(|one| one.lease.id == held.lease.id).unwrap();
     assert_eq!((taken_over.state.rounds, taken_over.ask_first, taken_over.lane), (1, true, held.lane));
-    assert!(matches!(claims.lanes[0], LaneResult { found: 4, rest: Remaining::From(_), .. }), "{:?}", claims.lanes);
+    assert!(
+        matches!(claims.lanes[0], LaneResult { found: 4, remaining: Remaining::From(_), .. }),
+        "{:?}",
+        claims.lanes
+    );
 }
 
 #[tokio::test]
@@ -397,7 +401,7 @@ async fn claims_continue_past_expired_messages() {
     loop {
         let claims = db.outbox.claim(&request(&db.outbox, 5).await).await.unwrap();
         claimed.extend(ids_of(&claims));
-        if !claims.has_rest() {
+        if !claims.has_remaining() {
             break;
         }
     }
@@ -433,7 +437,7 @@ async fn a_message_claimed_by_crashing_processes_loses_at_most_one_round() {
     for _ in 0..2 * policy().max_rounds {
         let_leases_run_out(&db).await;
         let again = claim(&db.outbox, 10).await;
-        assert_eq!((again.len(), again[0].state.rounds, again[0].is_begun), (1, 1, false));
+        assert_eq!((again.len(), again[0].state.rounds, again[0].is_start_recorded), (1, 1, false));
     }
     let after = db.outbox.status(&[id], None).await.unwrap().remove(0);
     let unknown = after.events.iter().filter(|event| event.class == Some(OutcomeClass::OutcomeUnknown)).count();

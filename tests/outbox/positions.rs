@@ -56,7 +56,7 @@ async fn work(outbox: &Outbox, mut request: ClaimRequest, batches: usize) -> (us
             .collect();
         outbox.settle(&settlements).await.unwrap();
         done += settlements.len();
-        position = match claims.lanes[0].rest {
+        position = match claims.lanes[0].remaining {
             Remaining::From(position) => Some(position),
             Remaining::Nothing => Some(claims.at),
         };

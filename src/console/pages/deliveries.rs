@@ -66,7 +66,7 @@ fn events(figure: DeliveryFigure) -> Markup {
 fn wrong_addresses(deliveries: &Deliveries, backlog: &Backlog) -> Markup {
     let (mut rejected, mut suppressed) = (0, 0);
     for group in &backlog.wrong_addresses {
-        *(if group.provider.is_some() { &mut rejected } else { &mut suppressed }) += group.of_week;
+        *(if group.provider.is_some() { &mut rejected } else { &mut suppressed }) += group.last_week;
     }
     let list = wrong_address_filter().with("accepted_after", &deliveries.statistics.start.date().to_string());
     html! {

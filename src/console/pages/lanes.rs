@@ -76,7 +76,7 @@ pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
                         th.number { "Scheduled" } th.number { "Failed" }
                         th { span.visually-hidden { "Action" } }
                     } }
-                    tbody { @for lane in &lanes { (row(context, lane, backlog.of(lane.id))) } }
+                    tbody { @for lane in &lanes { (row(context, lane, backlog.lane(lane.id))) } }
                 }
             }
             (count_time(context, &backlog))
@@ -143,7 +143,7 @@ pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
             (dl_item("Client", lane.client.as_str()))
             (dl_item("Chain", &lane.chain))
             (dl_item("Priority", &format::label(lane.priority.as_str())))
-            (dl_item("Waiting", &format::count(backlog.of(lane.id).waiting, "message")))
+            (dl_item("Waiting", &format::count(backlog.lane(lane.id).waiting, "message")))
         }
         (count_time(context, &backlog))
         p { (effect) " " a href=(messages_link(&lane, "")) { "Show its messages" } }

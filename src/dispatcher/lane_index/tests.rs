@@ -49,8 +49,9 @@ impl TestLanes {
             let found = claimed.limit.min(*waiting).min(left);
             *waiting -= found;
             left -= found;
-            let rest = if found < claimed.limit && left > 0 { Remaining::Nothing } else { Remaining::From(self.now) };
-            lanes.push(LaneResult { lane: claimed.lane, found, rest });
+            let remaining =
+                if found < claimed.limit && left > 0 { Remaining::Nothing } else { Remaining::From(self.now) };
+            lanes.push(LaneResult { lane: claimed.lane, found, remaining });
             taken.insert(claimed.lane.as_i32(), found);
         }
         taken.retain(|_, found| *found > 0);
@@ -258,7 +259,7 @@ fn a_future_due_time_triggers_a_claim_and_is_then_forgotten() {
     // Not due yet by the database's clock.
     test.now = at(5);
     let plan = test.lane_index.plan(1, usize::MAX, &capacities, test.now);
-    let lanes = vec![LaneResult { lane: first, found: 0, rest: Remaining::Nothing }];
+    let lanes = vec![LaneResult { lane: first, found: 0, remaining: Remaining::Nothing }];
     test.lane_index.apply_claim(&plan, &ClaimResult { messages: Vec::new(), lanes, at: at(4), was_retried: false });
     assert!(test.lane_index.is_waiting(&capacities, test.now), "it is claimed from again");
     test.claim(1);
@@ -338,7 +339,7 @@ fn a_message_committed_long_after_it_was_due_is_found_if_reported() {
     lane_index.refresh(vec![LaneDue { lane: lane(1, "default", Priority::Normal), earliest: None }], at(0));
     assert!(lane_index.add_due(LaneId::new(1), at(10), at(10)));
     let plan = lane_index.plan(9, usize::MAX, &chains(9, 0), at(10));
-    let found = LaneResult { lane: LaneId::new(1), found: 0, rest: Remaining::Nothing };
+    let found = LaneResult { lane: LaneId::new(1), found: 0, remaining: Remaining::Nothing };
     lane_index
         .apply_claim(&plan, &ClaimResult { messages: Vec::new(), lanes: vec![found], at: at(10), was_retried: false });
     // The message is committed late: it waited in a queue, or was stored again after a lost connection.

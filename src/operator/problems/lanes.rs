@@ -30,7 +30,7 @@ pub(super) fn sorted(mut lanes: Vec<LaneDue>) -> Vec<LaneDue> {
 }
 
 pub(super) fn find(snapshot: &Snapshot, backlog: &Backlog) -> Vec<Problem> {
-    snapshot.lanes.iter().filter_map(|due| lane_problem(due, backlog.of(due.lane.id), snapshot.now)).collect()
+    snapshot.lanes.iter().filter_map(|due| lane_problem(due, backlog.lane(due.lane.id), snapshot.now)).collect()
 }
 
 fn lane_problem(due: &LaneDue, backlog: LaneBacklog, now: OffsetDateTime) -> Option<Problem> {

@@ -41,7 +41,7 @@ pub(super) async fn find(
 
     let sent_in_hour = last_hour.providers.values().flatten().map(|minute| minute.sent).sum();
     let sent_since_yesterday = count_of(&counts, Status::SuccessSent);
-    let wrong_addresses = many_wrong_addresses(backlog, |group| group.of_hour, sent_in_hour, "In the last hour")
+    let wrong_addresses = many_wrong_addresses(backlog, |group| group.last_hour, sent_in_hour, "In the last hour")
         .or_else(|| {
             many_wrong_addresses(backlog, |group| group.since_yesterday, sent_since_yesterday, "Today and yesterday")
         });

@@ -56,7 +56,7 @@ impl AuditRetention {
 impl AuditLog {
     /// Replaces an address in the entries that name it, or whose search terms contain it as a whole. One statement.
     pub(crate) async fn erase_from_audit_log(&self, address: &EmailAddress) -> Result<(), StoreError> {
-        let pattern = AddressPattern::of(address.as_str());
+        let pattern = AddressPattern::new(address.as_str());
         let statement = || {
             sqlx::query!(
                 "

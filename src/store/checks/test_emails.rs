@@ -126,7 +126,7 @@ impl CheckStore {
                 set sender = $2, recipient = $2, reply = '', bounce_reply = '', provider_message_id = null
                 where sender ~ $1 or recipient ~ $1
                 "#,
-                AddressPattern::of(address.as_str()).exact(),
+                AddressPattern::new(address.as_str()).exact(),
                 ERASED_ADDRESS
             )
             .execute(&self.database.general)

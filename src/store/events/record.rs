@@ -131,14 +131,14 @@ impl EventLog {
 
     /// Adds committed events to the statistics and the metrics.
     fn count_stored(&self, stored: Vec<StoredCount>, messages: &HashMap<Uuid, FoundMessage>) {
-        for StoredCount { provider, kind, bounce_reason, count, of_messages, bounced_messages } in stored {
+        for StoredCount { provider, kind, bounce_reason, count, with_message, bounced_messages } in stored {
             for id in bounced_messages.into_iter().flatten() {
                 if let (Some(message), Ok(id)) = (messages.get(&id), MessageId::from_uuid(id)) {
                     self.statistics.count_bounce(&ClientId::new(&message.client), id.time());
                 }
             }
             if let Some(kind) = DeliveryEventKind::parse(&kind) {
-                self.statistics.count_events(ProviderName::new(&provider), kind, of_messages.unsigned_abs());
+                self.statistics.count_events(ProviderName::new(&provider), kind, with_message.unsigned_abs());
             }
             telemetry::count_delivery_events(provider, kind, bounce_reason, count.unsigned_abs());
         }
@@ -321,7 +321,7 @@ struct StoredCount {
     bounce_reason: Option<String>,
     count: i64,
     /// How many of these events are about a stored message.
-    of_messages: i64,
+    with_message: i64,
     bounced_messages: Option<Vec<Uuid>>,
 }
 

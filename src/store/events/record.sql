@@ -59,7 +59,7 @@ suppressed as (
         and (suppression.reason = 'BOUNCE' or suppression.import_id is not null)
 )
 select
-    provider, kind::text as "kind!", bounce_reason::text, count(*) as "count!", count(client) as "of_messages!",
+    provider, kind::text as "kind!", bounce_reason::text, count(*) as "count!", count(client) as "with_message!",
     array_agg(message_id) filter (where kind = 'BOUNCED') as bounced_messages
 from stored
 group by provider, kind, bounce_reason

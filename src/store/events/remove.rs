@@ -82,7 +82,7 @@ impl EventLog {
         min_id: Uuid,
         below: Uuid,
     ) -> Result<(), StoreError> {
-        let pattern = AddressPattern::of(address.as_str());
+        let pattern = AddressPattern::new(address.as_str());
         let statement = || {
             sqlx::query!(
                 "

@@ -39,7 +39,7 @@ impl Outbox {
     /// leaves nothing behind, but waits for the write-ahead log as any other does.
     ///
     /// One round trip, and one dead row in each table, which the next vacuum removes.
-    pub async fn try_accept(&self) -> Result<(), StoreError> {
+    pub async fn probe_write(&self) -> Result<(), StoreError> {
         let database = &self.database.frequent;
         let statement = || database.transact(include_str!("write_probe.sql"));
         within(PROBE_TIMEOUT, database.with_retries("trial", statement)).await
@@ -51,7 +51,7 @@ impl Outbox {
     }
 
     /// Waits until storing emails fails. Returns immediately if it has failed since the last call.
-    pub async fn accepting_failed(&self) {
+    pub async fn next_write_failure(&self) {
         self.write_health.0.failed.notified().await;
     }
 }

@@ -72,12 +72,12 @@ impl StatisticsStore {
     }
 
     /// Records that a provider has reported events of this kind, and counts those of them that are about stored messages.
-    pub(in crate::store) fn count_events(&self, provider: ProviderName, kind: DeliveryEventKind, of_messages: u64) {
+    pub(in crate::store) fn count_events(&self, provider: ProviderName, kind: DeliveryEventKind, with_message: u64) {
         let now = self.database.clock.now();
         self.counters.update(minute_of(now), |minute| {
             let counts = minute.providers.entry(provider).or_default();
             counts.traffic.record_event(now);
-            counts.deliveries.count_events(kind, of_messages);
+            counts.deliveries.count_events(kind, with_message);
         });
     }
 

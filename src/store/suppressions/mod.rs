@@ -190,7 +190,7 @@ impl SuppressionList {
     /// Clears the text and the message ID in the entries of an address, and in those that quote it. The entries stay, so
     /// that the address still gets no email. One statement.
     pub async fn erase_suppression_details(&self, address: &EmailAddress) -> Result<(), StoreError> {
-        let pattern = AddressPattern::of(address.as_str());
+        let pattern = AddressPattern::new(address.as_str());
         let statement = || {
             sqlx::query!(
                 "

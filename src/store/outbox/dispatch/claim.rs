@@ -43,7 +43,7 @@ struct ClaimRow {
     give_up_at: Option<OffsetDateTime>,
     hold: Option<bool>,
     ask_first: Option<bool>,
-    is_begun: Option<bool>,
+    is_start_recorded: Option<bool>,
     provider: Option<String>,
     size_bytes: Option<i64>,
     needs_reclaim: bool,
@@ -390,7 +390,7 @@ impl ClaimRow {
             chain: lane_claim.chain.clone(),
             provider: ProviderName::new(&self.provider.ok_or_else(missing_column)?),
             ask_first: self.ask_first.ok_or_else(missing_column)?,
-            is_begun: self.is_begun.ok_or_else(missing_column)?,
+            is_start_recorded: self.is_start_recorded.ok_or_else(missing_column)?,
             open: self.open_recipients.as_deref().map(recipients),
             state: DeliveryState {
                 untried: self.attempts == Some(0),
@@ -422,18 +422,18 @@ fn lane_results(request: &ClaimRequest, found: &[ClaimRow]) -> Vec<LaneResult> {
 
     let mut lanes: Vec<LaneResult> = request.lanes[..scanned]
         .iter()
-        .map(|lane_claim| LaneResult { lane: lane_claim.lane, found: 0, rest: Remaining::Nothing })
+        .map(|lane_claim| LaneResult { lane: lane_claim.lane, found: 0, remaining: Remaining::Nothing })
         .collect();
     for row in found {
         let (lane, lane_claim) = (&mut lanes[row.lane()], &request.lanes[row.lane()]);
         lane.found += 1;
         if lane.found >= lane_claim.limit || partly_scanned == Some(row.lane()) {
-            lane.rest = Remaining::From(row.due_at());
+            lane.remaining = Remaining::From(row.due_at());
         }
     }
     // The next scan of a lane begins at the first message that was not claimed.
     for row in found.iter().filter(|row| row.token.is_none()).rev() {
-        lanes[row.lane()].rest = Remaining::From(row.due_at());
+        lanes[row.lane()].remaining = Remaining::From(row.due_at());
     }
     lanes
 }

@@ -80,7 +80,7 @@ select
     found.id, found.due_at, found.rounds, found.attempts, found.open_recipients, found.accepted_before,
     found.unknown_since, found.unknown_provider, found.deferred_by, found.deferrals, found.expire_at, found.give_up_at,
     found.hold, found.ask_first,
-    not found.hold as is_begun,
+    not found.hold as is_start_recorded,
     found.provider, found.size_bytes,
     coalesce(found.needs_reclaim, false) as "needs_reclaim!",
     false as "waits_again!",

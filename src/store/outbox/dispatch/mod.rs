@@ -68,8 +68,8 @@ pub struct ClaimResult {
 
 impl ClaimResult {
     /// Whether a lane may have more due messages.
-    pub fn has_rest(&self) -> bool {
-        self.lanes.iter().any(|lane| lane.rest != Remaining::Nothing)
+    pub fn has_remaining(&self) -> bool {
+        self.lanes.iter().any(|lane| lane.remaining != Remaining::Nothing)
     }
 }
 
@@ -80,7 +80,7 @@ pub struct LaneResult {
     /// How many messages were found.
     pub found: usize,
     /// Whether the lane may have more due messages.
-    pub rest: Remaining,
+    pub remaining: Remaining,
 }
 
 /// What is left in a lane after a claim.
@@ -108,7 +108,7 @@ pub struct ClaimedMessage {
     pub ask_first: bool,
     /// Whether the start of an attempt with `provider` is already recorded. If not, it must be recorded before the
     /// first byte is sent.
-    pub is_begun: bool,
+    pub is_start_recorded: bool,
     /// The recipients still open; `None` for all.
     pub open: Option<Vec<RecipientIndex>>,
     /// The delivery state, including the effects of a takeover.

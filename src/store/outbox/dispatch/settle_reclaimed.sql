@@ -152,7 +152,7 @@ select
     case when decided.last_class = 'OUTCOME_UNKNOWN' then decided.last_provider end as unknown_provider,
     (decided.message).deferred_by, (decided.message).deferrals, (decided.message).expire_at,
     updated.give_up_at as "give_up_at?", (decided.message).hold, updated.ask_first as "ask_first?",
-    false as is_begun,
+    false as is_start_recorded,
     updated.provider, (decided.message).size_bytes,
     false as "needs_reclaim!",
     decided.new_status is null and decided.waits_again as "waits_again!",

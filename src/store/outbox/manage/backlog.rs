@@ -92,11 +92,11 @@ pub(crate) struct WrongAddresses {
     /// The provider that rejected them; `None` if they were suppressed.
     pub provider: Option<ProviderName>,
     /// Those that failed in the last hour.
-    pub of_hour: u64,
+    pub last_hour: u64,
     /// Those that were accepted today or yesterday (UTC).
     pub since_yesterday: u64,
     /// Those that were accepted today or in the 6 days before.
-    pub of_week: u64,
+    pub last_week: u64,
 }
 
 struct BacklogRow {
@@ -111,9 +111,9 @@ struct BacklogRow {
     begun_at: Option<OffsetDateTime>,
     count: i64,
     retryable: i64,
-    of_hour: i64,
+    last_hour: i64,
     since_yesterday: i64,
-    of_week: i64,
+    last_week: i64,
     failed_at: Option<OffsetDateTime>,
     last_failed_at: Option<OffsetDateTime>,
     give_up_at: OffsetDateTime,
@@ -121,7 +121,7 @@ struct BacklogRow {
 }
 
 impl Backlog {
-    pub fn of(&self, lane: LaneId) -> LaneBacklog {
+    pub fn lane(&self, lane: LaneId) -> LaneBacklog {
         self.lanes.get(&lane).copied().unwrap_or_default()
     }
 
@@ -187,16 +187,22 @@ impl Backlog {
     /// Like `add_failed`, for wrong addresses.
     fn add_wrong_addresses(&mut self, row: BacklogRow) {
         let (client, provider) = (row.client, read_provider(row.last_provider.as_deref()));
-        let [of_hour, since_yesterday, of_week] =
-            [row.of_hour, row.since_yesterday, row.of_week].map(i64::unsigned_abs);
+        let [last_hour, since_yesterday, last_week] =
+            [row.last_hour, row.since_yesterday, row.last_week].map(i64::unsigned_abs);
         let Some(last) =
             self.wrong_addresses.last_mut().filter(|last| last.client == client && last.provider == provider)
         else {
-            return self.wrong_addresses.push(WrongAddresses { client, provider, of_hour, since_yesterday, of_week });
+            return self.wrong_addresses.push(WrongAddresses {
+                client,
+                provider,
+                last_hour,
+                since_yesterday,
+                last_week,
+            });
         };
-        last.of_hour += of_hour;
+        last.last_hour += last_hour;
         last.since_yesterday += since_yesterday;
-        last.of_week += of_week;
+        last.last_week += last_week;
     }
 }
 

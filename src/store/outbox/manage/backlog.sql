@@ -17,9 +17,9 @@ with counted as (
         -- For failed messages, the conditions of `retry.sql`.
         count(*) filter (where not cancel_requested and (expire_at is null or expire_at > now())) as retryable,
         -- For wrong addresses: those that failed in the last hour, and those that were accepted in the last days.
-        count(*) filter (where failed_at > now() - interval '1 hour') as of_hour,
+        count(*) filter (where failed_at > now() - interval '1 hour') as last_hour,
         count(*) filter (where id >= $1) as since_yesterday,
-        count(*) filter (where id >= $2) as of_week,
+        count(*) filter (where id >= $2) as last_week,
         min(begun_at) as begun_at,
         min(failed_at) as failed_at,
         max(failed_at) as last_failed_at,
@@ -38,7 +38,7 @@ select
     counted.last_class::text as "last_class?",
     counted.called_provider as "called_provider?", counted.begun_at as "begun_at?", counted.count as "count!",
     counted.retryable as "retryable!", counted.failed_at as "failed_at?", counted.last_failed_at as "last_failed_at?",
-    counted.of_hour as "of_hour!", counted.since_yesterday as "since_yesterday!", counted.of_week as "of_week!",
+    counted.last_hour as "last_hour!", counted.since_yesterday as "since_yesterday!", counted.last_week as "last_week!",
     counted.give_up_at as "give_up_at!",
     encode(counted.oldest[2], 'hex')::uuid as "oldest?"
 from counted

@@ -160,7 +160,7 @@ impl Outbox {
         min_id: Uuid,
         below: Uuid,
     ) -> sqlx::Result<ErasureCandidates> {
-        let pattern = AddressPattern::of(address.as_str());
+        let pattern = AddressPattern::new(address.as_str());
         let mut tx = self.database.slow.begin(BY_INDEX).await?;
         let rows = sqlx::query_file!(
             "src/store/outbox/manage/erase_candidates.sql",
@@ -198,7 +198,7 @@ impl Outbox {
     /// after all.
     async fn erase_messages(&self, address: &EmailAddress, day: Day, ids: &[Uuid]) -> sqlx::Result<(u64, u64)> {
         let (min_id, max_id) = id_range(ids);
-        let pattern = AddressPattern::of(address.as_str());
+        let pattern = AddressPattern::new(address.as_str());
         let mut tx = self.begin_with_content_locks([day]).await?;
         // The lock makes a late outcome either commit before the erasure, or run after it and see the message erased.
         lock_messages(&mut tx, ids).await?;

@@ -134,7 +134,7 @@ impl Filter {
     }
 
     pub(super) fn recipient_pattern(&self) -> Option<String> {
-        self.recipient.as_deref().map(|address| AddressPattern::of(address).exact())
+        self.recipient.as_deref().map(|address| AddressPattern::new(address).exact())
     }
 
     /// The names of the statuses; `None` for any status.

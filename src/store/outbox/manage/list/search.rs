@@ -75,7 +75,7 @@ impl SearchText {
         names.dedup();
         let keys = vec![self.whole.clone(), self.whole.to_lowercase(), self.whole.to_uppercase()];
         Lookup {
-            address: self.address().map(|address| AddressPattern::of(address.as_str())),
+            address: self.address().map(|address| AddressPattern::new(address.as_str())),
             names: names.iter().map(|name| name.to_ascii_lowercase()).collect(),
             keys,
             ids: Vec::new(),

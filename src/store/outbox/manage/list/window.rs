@@ -42,7 +42,7 @@ impl Lookup {
     /// Builds a lookup that finds every message matching the filter; `None` if no condition of the filter has an index.
     pub fn for_filter(filter: &Filter) -> Option<Self> {
         if let Some(recipient) = filter.recipient.as_deref() {
-            return Some(Self { address: Some(AddressPattern::of(recipient)), ..Self::default() });
+            return Some(Self { address: Some(AddressPattern::new(recipient)), ..Self::default() });
         }
 
         let correlation_id = filter.correlation_id.as_ref()?;
