@@ -78,7 +78,7 @@ impl CheckFinding {
 
     /// Builds a check that ends with this finding at the step `name`. `steps` lists the steps in order, each with the
     /// detail to show if it passed. Those before `name` are reported as passed.
-    pub(super) fn ends(self, name: &'static str, steps: Vec<(&'static str, String)>) -> Check {
+    pub(super) fn into_check(self, name: &'static str, steps: Vec<(&'static str, String)>) -> Check {
         let earlier = steps.into_iter().take_while(|(step, _)| *step != name);
         let passed = earlier.map(|(name, detail)| CheckStep::new(name, StepResult::Passed, detail));
         let last = CheckStep::new(name, self.result, self.detail);

@@ -32,7 +32,7 @@ impl EventSource for BrevoEvents {
             self.0.verify(request)?;
             let is_array = request.body.trim_ascii_start().starts_with(b"[");
             let items: Vec<&RawValue> = if is_array { request.json("JSON")? } else { vec![request.json("JSON")?] };
-            Ok(EventBatch::of(request, &items, BrevoEvent::convert))
+            Ok(EventBatch::from_items(request, &items, BrevoEvent::convert))
         })
     }
 
@@ -63,7 +63,7 @@ impl BrevoEvent {
         let kind = self.kind()?;
         let cause = match self.reason.as_deref() {
             Some(reason) if self.event == "error" => CauseSource::of_provider_error(reason),
-            _ => CauseSource::of(kind),
+            _ => CauseSource::for_kind(kind),
         };
         Some(RawEvent {
             kind,

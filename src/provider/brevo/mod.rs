@@ -99,7 +99,7 @@ impl Api for Brevo {
                 let delay = response.retry_after().or_else(|| response.delay_in("x-sib-ratelimit-reset"));
                 Classification::new(OutcomeClass::Throttled).with_retry_after(delay)
             }
-            None if is_success => return Some(Classification::accepted(fields::id_of(&json["messageId"]))),
+            None if is_success => return Some(Classification::accepted(fields::provider_id(&json["messageId"]))),
             None => return None,
             // The idempotency key was used before. Brevo does not say whether that request succeeded.
             Some("duplicate_parameter") => Classification::known_key(),
@@ -210,5 +210,6 @@ fn classify_invalid_parameter(context: &RequestContext<'_>, message: &str) -> Cl
     }
     // Elsewhere in a sentence, "to" is an ordinary word.
     let is_named = |name: &str| words.first() == Some(&name) || words.windows(2).any(|pair| pair == ["in", name]);
-    Classification::of_lists(context, message, is_named).unwrap_or_else(|| Classification::new(OutcomeClass::Declined))
+    Classification::lists_refused(context, message, is_named)
+        .unwrap_or_else(|| Classification::new(OutcomeClass::Declined))
 }

@@ -3,7 +3,7 @@ use bytes::Bytes;
 use super::{MissingCapability::*, OtherRecipients::*, *};
 use crate::message::{Attachment, EmailAddress, EmailHeader, Mailbox};
 
-fn nothing() -> Capabilities {
+fn restricted() -> Capabilities {
     Capabilities {
         max_bytes: Some(3_000),
         max_recipients: Some(2),
@@ -62,7 +62,7 @@ fn all(email: &Email) -> Vec<RecipientIndex> {
 fn missing_capabilities_are_found() {
     let program = Attachment { filename: "a.exe".to_owned(), ..attachment(10, None) };
     let header = |name: &str| EmailHeader { name: name.to_owned(), value: "1".to_owned() };
-    let valued = |value: &str| EmailHeader { name: "X-A".to_owned(), value: value.to_owned() };
+    let with_value = |value: &str| EmailHeader { name: "X-A".to_owned(), value: value.to_owned() };
     let table = [
         (email(|_| ()), None),
         (email(|e| e.attachments.push(attachment(200, None))), None),
@@ -76,9 +76,9 @@ fn missing_capabilities_are_found() {
         (email(|e| e.to[1] = mailbox("reader@почта.example")), None),
         (email(|e| e.attachments.push(program.clone())), Some(MissingCapability::Attachment)),
         (email(|e| e.headers = ["X-A", "x-a"].map(header).to_vec()), Some(RepeatedHeader)),
-        (email(|e| e.headers = vec![valued("ü")]), Some(NonAsciiHeader)),
-        (email(|e| e.headers = vec![valued("=?utf-8?q?=C3=BC?=")]), Some(NonAsciiHeader)),
-        (email(|e| e.headers = vec![valued(&"x".repeat(100))]), Some(Header(100))),
+        (email(|e| e.headers = vec![with_value("ü")]), Some(NonAsciiHeader)),
+        (email(|e| e.headers = vec![with_value("=?utf-8?q?=C3=BC?=")]), Some(NonAsciiHeader)),
+        (email(|e| e.headers = vec![with_value(&"x".repeat(100))]), Some(Header(100))),
         (email(|e| e.to[1] = mailbox(&format!("{}@{}.example", "x".repeat(60), "y".repeat(30)))), Some(Header(100))),
         (email(|e| e.from.name = Some("Магазин-ёж".to_owned())), None),
         (email(|e| e.from.name = Some("Магазин-ёжи".to_owned())), Some(Name(10))),
@@ -89,7 +89,7 @@ fn missing_capabilities_are_found() {
         (email(|e| e.subject = " ".to_owned()), Some(NoSubject)),
     ];
     for (email, expected) in table {
-        assert_eq!(nothing().missing(&email, &all(&email), Refused), expected);
+        assert_eq!(restricted().missing(&email, &all(&email), Refused), expected);
         assert_eq!(Capabilities::unlimited().missing(&email, &all(&email), Refused), None);
     }
 }
@@ -112,7 +112,7 @@ fn the_field_that_needs_a_capability_is_named_by_its_path() {
         (email(|e| e.to[1] = mailbox(&format!("{}@{}.example", "x".repeat(60), "y".repeat(30)))), "email.to"),
     ];
     for (email, expected) in table {
-        let missing = nothing().missing(&email, &all(&email), Refused).expect(expected);
+        let missing = restricted().missing(&email, &all(&email), Refused).expect(expected);
         assert_eq!(missing.field(&email), expected);
     }
 }
@@ -120,44 +120,44 @@ fn the_field_that_needs_a_capability_is_named_by_its_path() {
 #[test]
 fn some_recipients_need_a_separate_envelope_unless_nobody_else_has_the_email() {
     let email = email(|_| ());
-    assert_eq!(nothing().missing(&email, &[RecipientIndex(1)], Reached), Some(PartialRecipients));
-    assert_eq!(nothing().missing(&email, &[RecipientIndex(1)], Refused), None);
+    assert_eq!(restricted().missing(&email, &[RecipientIndex(1)], Reached), Some(PartialRecipients));
+    assert_eq!(restricted().missing(&email, &[RecipientIndex(1)], Refused), None);
     assert_eq!(Capabilities::unlimited().missing(&email, &[RecipientIndex(1)], Reached), None);
 }
 
 #[test]
 fn without_a_separate_envelope_the_headers_name_the_offered_recipients() {
-    let can = Capabilities { smtputf8: false, without_to: false, ..Capabilities::unlimited() };
-    let as_one = Capabilities { separate_envelope: false, ..can.clone() };
+    let capabilities = Capabilities { smtputf8: false, without_to: false, ..Capabilities::unlimited() };
+    let without_envelope = Capabilities { separate_envelope: false, ..capabilities.clone() };
     let email = email(|e| {
         e.to.truncate(1);
         e.to[0] = non_ascii();
         e.cc.push(mailbox("vera@example.net"));
     });
     let (to, cc) = ([RecipientIndex(0)], [RecipientIndex(1)]);
-    assert_eq!(as_one.missing(&email, &to, Refused), Some(Smtputf8));
-    assert_eq!(as_one.missing(&email, &cc, Refused), None, "Cc takes the place of To");
-    assert_eq!(can.missing(&email, &cc, Refused), Some(Smtputf8));
-    assert_eq!(Capabilities { smtputf8: true, ..can }.missing(&email, &cc, Refused), None);
+    assert_eq!(without_envelope.missing(&email, &to, Refused), Some(Smtputf8));
+    assert_eq!(without_envelope.missing(&email, &cc, Refused), None, "Cc takes the place of To");
+    assert_eq!(capabilities.missing(&email, &cc, Refused), Some(Smtputf8));
+    assert_eq!(Capabilities { smtputf8: true, ..capabilities }.missing(&email, &cc, Refused), None);
 }
 
 #[test]
 fn a_blind_copy_matters_only_while_it_is_offered() {
-    let can = Capabilities { smtputf8: false, ..Capabilities::unlimited() };
+    let capabilities = Capabilities { smtputf8: false, ..Capabilities::unlimited() };
     let email = email(|e| e.bcc.push(non_ascii()));
-    assert_eq!(can.missing(&email, &[RecipientIndex(0), RecipientIndex(1)], Reached), None);
-    assert_eq!(can.missing(&email, &[RecipientIndex(2)], Reached), Some(Smtputf8));
+    assert_eq!(capabilities.missing(&email, &[RecipientIndex(0), RecipientIndex(1)], Reached), None);
+    assert_eq!(capabilities.missing(&email, &[RecipientIndex(2)], Reached), Some(Smtputf8));
 }
 
 #[test]
 fn only_recipients_that_are_offered_are_counted() {
-    let can = Capabilities { max_recipients: Some(1), ..Capabilities::unlimited() };
-    assert_eq!(can.missing(&email(|_| ()), &[RecipientIndex(1)], Reached), None);
+    let capabilities = Capabilities { max_recipients: Some(1), ..Capabilities::unlimited() };
+    assert_eq!(capabilities.missing(&email(|_| ()), &[RecipientIndex(1)], Reached), None);
 }
 
 #[test]
 fn the_size_of_json_counts_escapes_and_base64() {
-    let can = Capabilities { max_bytes: Some(1_000_000), ..Capabilities::unlimited() };
+    let capabilities = Capabilities { max_bytes: Some(1_000_000), ..Capabilities::unlimited() };
     let text = |bytes: usize| email(|e| e.text = Some("x".repeat(bytes)));
     let file = |bytes: usize| email(|e| e.attachments.push(attachment(bytes, None)));
     for (email, expected) in [
@@ -167,24 +167,25 @@ fn the_size_of_json_counts_escapes_and_base64() {
         (file(740_000), None),
         (file(750_001), Some(Size(1_000_000))),
     ] {
-        assert_eq!(can.missing(&email, &all(&email), Refused), expected);
+        assert_eq!(capabilities.missing(&email, &all(&email), Refused), expected);
     }
 }
 
 #[test]
-fn some_headers_may_be_retried_and_others_not() {
+fn some_headers_may_be_repeated_and_others_not() {
     let twice = |name: &str| {
         let header = EmailHeader { name: name.to_owned(), value: "1".to_owned() };
         email(|e| e.headers = vec![header.clone(), header])
     };
-    let can = Capabilities { repeated_headers: RepeatedHeaders::AllBut(&["comments"]), ..Capabilities::unlimited() };
+    let capabilities =
+        Capabilities { repeated_headers: RepeatedHeaders::AllBut(&["comments"]), ..Capabilities::unlimited() };
     for (email, expected) in [(twice("X-A"), None), (twice("Comments"), Some(RepeatedHeader))] {
-        assert_eq!(can.missing(&email, &all(&email), Refused), expected);
+        assert_eq!(capabilities.missing(&email, &all(&email), Refused), expected);
     }
 }
 
 #[test]
-fn an_attachment_is_taken_by_the_last_extension_of_its_name() {
+fn an_attachment_is_allowed_by_the_last_extension_of_its_name() {
     let pdf: &[&str] = &["pdf"];
     for (name, only, all_but) in [
         ("a.pdf", true, false),
@@ -194,8 +195,8 @@ fn an_attachment_is_taken_by_the_last_extension_of_its_name() {
         ("pdf", false, true),
         ("a.pdf ", true, false),
     ] {
-        assert!(AttachmentNames::Any.take(name));
-        assert_eq!(AttachmentNames::Only(pdf).take(name), only, "{name}");
-        assert_eq!(AttachmentNames::AllBut(pdf).take(name), all_but, "{name}");
+        assert!(AttachmentNames::Any.allows(name));
+        assert_eq!(AttachmentNames::Only(pdf).allows(name), only, "{name}");
+        assert_eq!(AttachmentNames::AllBut(pdf).allows(name), all_but, "{name}");
     }
 }

@@ -60,7 +60,7 @@ pub(in crate::provider) enum CauseSource {
 
 impl CauseSource {
     /// Returns `Reply` if a receiving server refused or deferred the email, and `Never` otherwise.
-    pub(in crate::provider) fn of(kind: Reported) -> Self {
+    pub(in crate::provider) fn for_kind(kind: Reported) -> Self {
         if matches!(kind, Reported::Delayed | Reported::UnclassifiedBounce(_)) { Self::Reply } else { Self::Never }
     }
 
@@ -110,7 +110,7 @@ pub(in crate::provider) struct CustomFields {
 impl EventBatch {
     /// Parses each item separately, so that a bad one does not affect the others. `convert` returns no event for a kind
     /// that we ignore.
-    pub(in crate::provider) fn of<T: DeserializeOwned, E: IntoIterator<Item = RawEvent>>(
+    pub(in crate::provider) fn from_items<T: DeserializeOwned, E: IntoIterator<Item = RawEvent>>(
         request: &EventRequest<'_>,
         items: &[&RawValue],
         convert: impl Fn(T) -> E,

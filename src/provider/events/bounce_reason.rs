@@ -23,7 +23,7 @@ use crate::{
     },
     message::EmailAddress,
     provider::smtp::{
-        refusal_reason::{RefusalReason, has},
+        refusal_reason::{RefusalReason, contains_phrase},
         reply::Reply,
     },
 };
@@ -109,7 +109,7 @@ impl Evidence {
             text,
             reply,
             step: RefusedStep::find(beginning(whole)),
-            named_address: NamedAddress::of(quoted, recipient),
+            named_address: NamedAddress::find(quoted, recipient),
             mailboxes: mailboxes(unintroduced, recipient),
         };
         if evidence.is_about_domain() && names_another_domain(unintroduced, &domain) {
@@ -120,8 +120,9 @@ impl Evidence {
 
     /// Whether the reply may be about a missing domain or host rather than a missing mailbox.
     fn is_about_domain(&self) -> bool {
-        let names_no_mailbox = self.named_address == NamedAddress::Unknown && has(&self.reply, "exist");
-        let mentions_domain = has_any(&self.text, UNKNOWN_DOMAIN) || has_any(&self.reply, &["domain", "host"]);
+        let names_no_mailbox = self.named_address == NamedAddress::Unknown && contains_phrase(&self.reply, "exist");
+        let mentions_domain =
+            contains_any_phrase(&self.text, UNKNOWN_DOMAIN) || contains_any_phrase(&self.reply, &["domain", "host"]);
         (mentions_domain || names_no_mailbox || self.code == Some((1, 2)))
             && !self.states(UNKNOWN_MAILBOX)
             && !self.states(UNROUTABLE)
@@ -129,7 +130,7 @@ impl Evidence {
 
     /// Whether the text has one of these phrases.
     fn mentions(&self, phrases: &[&str]) -> bool {
-        has_any(&self.text, phrases)
+        contains_any_phrase(&self.text, phrases)
     }
 
     /// Like [`Self::mentions`], but no word inside the phrase or after it may change its meaning.
@@ -139,7 +140,7 @@ impl Evidence {
 
     fn states_phrase(&self, phrase: &str) -> bool {
         if phrase.contains('*') {
-            return has(&self.text, phrase);
+            return contains_phrase(&self.text, phrase);
         }
 
         let (first, last) = phrase.split_once(" _ ").unwrap_or((phrase, ""));
@@ -195,7 +196,7 @@ impl Evidence {
             // IronPort, Outlook.com and Amazon SES.
             Some((1, 0)) if self.has_only_phrase("address rejected") => Some(NoSuchAddress),
             Some((5, 0)) if self.has_only_phrase("mailbox unavailable") => Some(NoSuchAddress),
-            Some((4, 4)) if has(&self.text, "invalid domain") => Some(NoSuchAddress),
+            Some((4, 4)) if contains_phrase(&self.text, "invalid domain") => Some(NoSuchAddress),
             Some((2 | 3, _)) => Some(Other),
             // "<anna@example.org> does not exist".
             _ if self.named_address == NamedAddress::Recipient
@@ -217,12 +218,12 @@ impl Evidence {
 
     /// Exchange Online may look the recipients up only after the content. It then names none of them.
     fn rejects_all_recipients(&self) -> bool {
-        has(&self.reply, "all recipient addresses rejected*access denied")
+        contains_phrase(&self.reply, "all recipient addresses rejected*access denied")
             && self.has_only(&[GENERAL_WORDS, "all addresses access denied end data"])
     }
 
     fn gives_no_reason(&self) -> bool {
-        self.reply.is_empty() || (has_any(&self.reply, AMBIGUOUS) && self.has_only(&[GENERAL_WORDS]))
+        self.reply.is_empty() || (contains_any_phrase(&self.reply, AMBIGUOUS) && self.has_only(&[GENERAL_WORDS]))
     }
 
     /// Whether the reply has this phrase, and no other word that may give a reason.
@@ -251,7 +252,7 @@ fn starts_with_other_subject(text: &str) -> bool {
 
 /// Finds a reason that is unrelated to the recipient, using the rules of the SMTP adapter.
 fn reason_unrelated_to_recipient(enhanced: Option<(u16, u16)>, text: &str) -> Option<BounceReason> {
-    match RefusalReason::of(&Reply { code: 550, enhanced, lines: vec![text.to_owned()] })? {
+    match RefusalReason::find(&Reply { code: 550, enhanced, lines: vec![text.to_owned()] })? {
         RefusalReason::Size | RefusalReason::Content | RefusalReason::Form => Some(Content),
         RefusalReason::Recipient | RefusalReason::SomeAccount | RefusalReason::Outage => None,
         RefusalReason::Connections
@@ -299,8 +300,8 @@ fn is_in_any(word: &str, lists: &[&str]) -> bool {
     lists.iter().any(|list| is_among(word, list))
 }
 
-fn has_any(text: &str, phrases: &[&str]) -> bool {
-    phrases.iter().any(|phrase| has(text, phrase))
+fn contains_any_phrase(text: &str, phrases: &[&str]) -> bool {
+    phrases.iter().any(|phrase| contains_phrase(text, phrase))
 }
 
 #[cfg(test)]

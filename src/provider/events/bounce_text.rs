@@ -11,7 +11,7 @@ use super::{
     reply_text::{RefusedStep, addresses, beginning, code_position, gives_advice, in_one_line},
     report_email::MAX_RECIPIENTS,
 };
-use crate::provider::smtp::refusal_reason::has;
+use crate::provider::smtp::refusal_reason::contains_phrase;
 
 /// A text with one of these is a warning: the server keeps trying.
 const DELAY: [&str; 11] = [
@@ -214,7 +214,7 @@ impl<'a> BounceText<'a> {
 
     fn mentions(&self, phrases: &[&str]) -> bool {
         let text = in_one_line(beginning(&join_paragraphs(&self.paragraphs))).to_lowercase();
-        phrases.iter().any(|phrase| has(&text, phrase))
+        phrases.iter().any(|phrase| contains_phrase(&text, phrase))
     }
 }
 

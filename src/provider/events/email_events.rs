@@ -17,7 +17,7 @@ use super::{
 use crate::{
     delivery::{Bounce, BounceReason},
     message::{EmailAddress, MessageId},
-    provider::smtp::refusal_reason::has,
+    provider::smtp::refusal_reason::contains_phrase,
 };
 
 /// Parts of a From header that identify an email as written by a mail server.
@@ -30,7 +30,7 @@ const REPLY_SUBJECTS: [&str; 9] =
 
 impl EventBatch {
     /// The events in a bounce or a complaint about the message `id`.
-    pub(in crate::provider) fn of_email(request: &EventRequest<'_>, email: &ReportEmail, id: MessageId) -> Self {
+    pub(in crate::provider) fn from_email(request: &EventRequest<'_>, email: &ReportEmail, id: MessageId) -> Self {
         let mut batch = Self::default();
         batch.add(request, 0, events(email, id));
         batch
@@ -71,7 +71,8 @@ fn events(email: &ReportEmail, id: MessageId) -> Vec<RawEvent> {
 fn complaint(email: &ReportEmail, event: &RawEvent) -> Option<RawEvent> {
     const OUTLOOK_RECIPIENT: &str = "x-hmxmroriginalrecipient";
     let is_outlook = email.returned.get(OUTLOOK_RECIPIENT).is_some()
-        && (has(&header(email, "subject"), "complaint about") || has(&header(email, "from"), "staff@hotmail.com"));
+        && (contains_phrase(&header(email, "subject"), "complaint about")
+            || contains_phrase(&header(email, "from"), "staff@hotmail.com"));
     let (feedback_type, mut named) = match email.feedback.keyword("feedback-type") {
         Some(word) if word == "abuse" || word == "fraud" => (word, email.feedback.all("original-rcpt-to")),
         None if is_outlook => ("abuse".to_owned(), email.returned.all(OUTLOOK_RECIPIENT)),
@@ -247,7 +248,7 @@ fn bounce(permanent: bool, is_about_another: bool, explanation: Option<&Explanat
 /// A forwarded email has no cause: the reply is about the forwarding server, not about our provider.
 fn cause_source(kind: Reported, is_about_another: bool, explanation: Option<&Explanation>) -> CauseSource {
     let is_forwarded = is_about_another || explanation.is_some_and(|explanation| explanation.forwarded_by.is_some());
-    if is_forwarded { CauseSource::Never } else { CauseSource::of(kind) }
+    if is_forwarded { CauseSource::Never } else { CauseSource::for_kind(kind) }
 }
 
 fn is_permanent(reply: &str) -> bool {

@@ -90,7 +90,7 @@ impl GatewayEvent {
         }
         let cause = match kind {
             Reported::ClassifiedBounce(Bounce { reason: BounceReason::Blocked, .. }) => CauseSource::Reply,
-            _ => CauseSource::of(kind),
+            _ => CauseSource::for_kind(kind),
         };
         let provider_message_id = text("provider_message_id", self.provider_message_id)?;
         let at = match text("occurred_at", self.occurred_at)? {

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::{
     delivery::OutcomeClass,
     outbound::response::json_object,
-    provider::http_api::fields::{id_of, plain_code},
+    provider::http_api::fields::{plain_code, provider_id},
 };
 
 #[derive(Debug, Default, PartialEq)]
@@ -46,7 +46,7 @@ impl GatewayResponse {
     pub(super) fn read(body: &[u8]) -> Option<Self> {
         let json = json_object(body)?;
         let recipients = json["recipients"].as_array().into_iter().flatten().filter_map(recipient_result).collect();
-        Some(Self { id: id_of(&json["id"]), refusal: refusal(&json), recipients })
+        Some(Self { id: provider_id(&json["id"]), refusal: refusal(&json), recipients })
     }
 }
 

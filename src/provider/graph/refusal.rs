@@ -80,7 +80,7 @@ impl GraphError {
             Reason::Recipients => match context.named_in(&self.text) {
                 // Exchange also says this if it has found no recipient in the headers.
                 named if named.is_empty() => about_this_email(OutcomeClass::Declined),
-                named => Classification::of_recipients(context, named),
+                named => Classification::recipients_refused(context, named),
             },
             Reason::Throttled => Classification::new(OutcomeClass::Throttled),
             Reason::Other => classify::by_status(context.unknown_outcome, response),

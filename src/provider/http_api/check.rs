@@ -20,11 +20,11 @@ impl HttpApiProvider {
         let deadline = Instant::now() + self.client.timeout.min(CHECK_TIMEOUT);
         let token = match self.renew_credentials(deadline).await {
             Ok(step) => step,
-            Err(finding) => return finding.ends("token", Vec::new()),
+            Err(finding) => return finding.into_check("token", Vec::new()),
         };
         let request = match self.authorize_check(self.api.check_request(), deadline).await {
             Ok(request) => request,
-            Err(finding) => return finding.ends("token", Vec::new()),
+            Err(finding) => return finding.into_check("token", Vec::new()),
         };
 
         let steps = token.into_iter().chain(self.steps(&request)).collect();
@@ -47,7 +47,7 @@ impl HttpApiProvider {
         }
         finding.detail = without_secrets(&finding.detail, &secrets);
         finding.cause = finding.cause.filter(|cause| without_secrets(cause.as_str(), &secrets) == cause.as_str());
-        finding.ends(step, steps)
+        finding.into_check(step, steps)
     }
 
     /// Renews temporary credentials, and returns the passed "token" step; `None` if the provider has no such step.
@@ -105,7 +105,7 @@ impl HttpApiProvider {
 
 /// What a response to a check means, by the rules for the response to an email.
 fn classify_response(api: &dyn Api, response: &ApiResponse) -> CheckFinding {
-    let outcome = api.outcome(&RequestContext::of_check(), response);
+    let outcome = api.outcome(&RequestContext::for_check(), response);
     let (status, signal) = (response.status, outcome.signal);
     let Some((_, verdict)) = outcome.verdicts.first() else { return CheckFinding::inconclusive(status.to_string()) };
     let line = reply_line(verdict);

@@ -80,7 +80,10 @@ impl Classification {
     /// The provider refused the request because of recipients. The named ones are rejected. The others did not get the
     /// email either, and can be offered to the same provider again. If it names none of several recipients, the message
     /// goes to another provider, which may name one.
-    pub(in crate::provider) fn of_recipients(context: &RequestContext<'_>, mut named: Vec<RecipientIndex>) -> Self {
+    pub(in crate::provider) fn recipients_refused(
+        context: &RequestContext<'_>,
+        mut named: Vec<RecipientIndex>,
+    ) -> Self {
         // Several errors may name the same recipient.
         named.sort_unstable();
         named.dedup();
@@ -97,7 +100,7 @@ impl Classification {
 
     /// Classifies a refusal whose text names recipient lists; `is_named` tells whether it names `to`, `cc` or `bcc`.
     /// Returns `None` if it names no list, or is about a provider limit rather than an address.
-    pub(in crate::provider) fn of_lists(
+    pub(in crate::provider) fn lists_refused(
         context: &RequestContext<'_>,
         text: &str,
         is_named: impl Fn(&str) -> bool,
@@ -115,7 +118,7 @@ impl Classification {
         if lists.is_empty() {
             return None;
         }
-        Some(Self::of_recipients(context, context.refused_recipients(&lists, text)))
+        Some(Self::recipients_refused(context, context.refused_recipients(&lists, text)))
     }
 
     pub(in crate::provider) fn about(self, scope: OutcomeScope) -> Self {

@@ -102,7 +102,7 @@ fn is_empty(value: &Value) -> bool {
 }
 
 /// A provider's message id, from text or a number, without control characters.
-pub(in crate::provider) fn id_of(value: &Value) -> Option<String> {
+pub(in crate::provider) fn provider_id(value: &Value) -> Option<String> {
     let text: String = text_or_number(value)?.trim().chars().filter(|c| !c.is_control()).take(MAX_ID_CHARS).collect();
     (!text.is_empty()).then_some(text)
 }
@@ -163,8 +163,8 @@ mod tests {
 
     #[test]
     fn an_id_is_bounded_and_a_code_is_plain() {
-        assert_eq!(id_of(&" a\r\nb ".into()).as_deref(), Some("ab"));
-        assert_eq!(id_of(&"я".repeat(1000).into()).unwrap().chars().count(), 255);
+        assert_eq!(provider_id(&" a\r\nb ".into()).as_deref(), Some("ab"));
+        assert_eq!(provider_id(&"я".repeat(1000).into()).unwrap().chars().count(), 255);
         assert_eq!(plain_code(&300.into()).as_deref(), Some("300"));
         assert_eq!(plain_code(&"write to <anna@example.com>".into()), None);
     }

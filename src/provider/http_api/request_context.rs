@@ -49,7 +49,7 @@ impl<'a> RequestContext<'a> {
     }
 
     /// The context for the response to a check. It has one placeholder recipient, which no response will name.
-    pub(super) fn of_check() -> Self {
+    pub(super) fn for_check() -> Self {
         let recipients = vec![(RecipientIndex(0), "nobody@postrider.invalid")];
         Self { recipients, unknown_outcome: UnknownOutcome::Resend, sender: "", lines: Vec::new(), to: 1, cc: 0 }
     }
@@ -98,7 +98,7 @@ impl<'a> RequestContext<'a> {
 
     /// The recipients whose address is in a text.
     pub(in crate::provider) fn named_in(&self, text: &str) -> Vec<RecipientIndex> {
-        self.recipients.iter().filter(|(_, address)| names(text, address)).map(|(index, _)| *index).collect()
+        self.recipients.iter().filter(|(_, address)| contains_address(text, address)).map(|(index, _)| *index).collect()
     }
 
     fn list_of(&self, index: RecipientIndex) -> List {
@@ -119,7 +119,7 @@ impl<'a> RequestContext<'a> {
 }
 
 /// Whether a text contains an address as a whole, not as part of a longer one.
-pub(in crate::provider) fn names(text: &str, address: &str) -> bool {
+pub(in crate::provider) fn contains_address(text: &str, address: &str) -> bool {
     let (text, address) = (text.to_lowercase(), address.to_lowercase());
     text.match_indices(&address).any(|(start, found)| {
         let before = text[..start].chars().next_back();

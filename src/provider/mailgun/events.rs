@@ -151,10 +151,10 @@ impl MailgunEvent {
     fn convert(self) -> Option<RawEvent> {
         let kind = self.kind()?;
         let status = self.delivery_status.unwrap_or_default();
-        let codes = [fields::id_of(&status.code), status.enhanced_code].map(Option::unwrap_or_default);
+        let codes = [fields::provider_id(&status.code), status.enhanced_code].map(Option::unwrap_or_default);
         Some(RawEvent {
             kind,
-            cause: CauseSource::of(kind),
+            cause: CauseSource::for_kind(kind),
             // An ID is unique only within a day.
             deduplication_key: format!("{} {}", self.id, self.timestamp),
             message_id: self.user_variables.and_then(|fields| fields.postrider_id),

@@ -195,7 +195,7 @@ fn is_greeting(response: &ApiResponse) -> bool {
 }
 
 fn classify_success(json: Option<&serde_json::Value>, message: Option<&str>) -> Option<Classification> {
-    let id = fields::id_of(&json?["id"]);
+    let id = fields::provider_id(&json?["id"]);
     match message {
         // There is a message, and it does not say that the email was queued.
         Some(text) if id.is_none() && !text.starts_with("Queued") => {
@@ -209,7 +209,7 @@ fn classify_bad_request(context: &RequestContext<'_>, lowercase: &str) -> Classi
     // The parameter's name may be in quotes.
     let parameter = lowercase.split(' ').next().unwrap_or_default().trim_matches('\'');
     if matches!(parameter, "to" | "cc" | "bcc") && lowercase.contains("not a valid address") {
-        return Classification::of_recipients(context, context.named_in(lowercase));
+        return Classification::recipients_refused(context, context.named_in(lowercase));
     }
     // A limit of Mailgun, such as 16 kB for options, variables and headers together, or an unknown reason.
     Classification::new(OutcomeClass::Declined)

@@ -25,7 +25,7 @@ impl EventSource for PostmarkEvents {
     fn read<'a>(&'a self, request: &'a EventRequest<'a>) -> BoxFuture<'a, Result<EventBatch, EventRefusal>> {
         Box::pin(async move {
             self.0.verify(request)?;
-            Ok(EventBatch::of(request, &[request.json("JSON")?], PostmarkEvent::convert))
+            Ok(EventBatch::from_items(request, &[request.json("JSON")?], PostmarkEvent::convert))
         })
     }
 }
@@ -56,7 +56,7 @@ impl PostmarkEvent {
         let cause = match self.r#type.as_deref() {
             Some("DMARCPolicy") => CauseSource::Stated(EventCause::Authentication),
             Some("SpamNotification" | "VirusNotification") => CauseSource::Never,
-            _ => CauseSource::of(kind),
+            _ => CauseSource::for_kind(kind),
         };
         Some(RawEvent {
             kind,

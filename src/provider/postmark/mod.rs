@@ -93,7 +93,7 @@ impl Api for Postmark {
             None | Some(0) if is_success => {
                 // "Message OK, but will not deliver to these inactive addresses: …"
                 let inactive = if message.contains("inactive") { context.named_in(message) } else { Vec::new() };
-                Classification::accepted(fields::id_of(&json["MessageID"]))
+                Classification::accepted(fields::provider_id(&json["MessageID"]))
                     .except(inactive, OutcomeClass::RecipientRejected)
             }
             None | Some(0) => return None,
@@ -168,7 +168,7 @@ fn by_code(context: &RequestContext<'_>, response: &ApiResponse, code: u64, mess
         300 => classify_invalid_field(context, message),
         400 | 401 => Classification::sender_not_verified(),
         405 => Classification::new(OutcomeClass::QuotaUsedUp),
-        406 => Classification::of_recipients(context, context.named_in(message)),
+        406 => Classification::recipients_refused(context, context.named_in(message)),
         429 => Classification::new(OutcomeClass::Throttled),
         // 411 is a refused type of attachment. An unknown code says nothing about other providers.
         _ if matches!(response.status, 200..300 | 400 | 422) => Classification::new(OutcomeClass::Declined),
@@ -182,7 +182,7 @@ fn classify_invalid_field(context: &RequestContext<'_>, message: &str) -> Classi
     if mentions_field(&lowercase, "from") {
         return Classification::sender_not_verified();
     }
-    Classification::of_lists(context, &lowercase, |list| mentions_field(&lowercase, list))
+    Classification::lists_refused(context, &lowercase, |list| mentions_field(&lowercase, list))
         .unwrap_or_else(|| Classification::new(OutcomeClass::Declined))
 }
 

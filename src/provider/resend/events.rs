@@ -38,7 +38,7 @@ impl EventSource for ResendEvents {
     fn read<'a>(&'a self, request: &'a EventRequest<'a>) -> BoxFuture<'a, Result<EventBatch, EventRefusal>> {
         Box::pin(async move {
             let id = self.0.verify(request)?;
-            Ok(EventBatch::of(request, &[request.json("JSON")?], |event: ResendEvent| event.convert(id)))
+            Ok(EventBatch::from_items(request, &[request.json("JSON")?], |event: ResendEvent| event.convert(id)))
         })
     }
 }
@@ -86,7 +86,7 @@ impl ResendEvent {
         };
         let cause = match self.data.failed["reason"].as_str() {
             Some(reason) if self.r#type == "email.failed" => CauseSource::of_provider_error(reason),
-            _ if bounce.reply().is_some() => CauseSource::of(kind),
+            _ if bounce.reply().is_some() => CauseSource::for_kind(kind),
             _ => CauseSource::Never,
         };
         let has_cc_or_bcc = self.data.tag(HAS_CC_OR_BCC).is_some();

@@ -102,7 +102,7 @@ impl Api for Resend {
             if !(200..300).contains(&response.status) {
                 return None;
             }
-            return Some(Classification::accepted(fields::id_of(&json["id"])));
+            return Some(Classification::accepted(fields::provider_id(&json["id"])));
         };
         let classification = match name {
             _ if is_about_api_key(&json) => Classification::misconfigured(HealthCause::CREDENTIALS_REFUSED),
@@ -176,7 +176,7 @@ fn classify_general_error(context: &RequestContext<'_>, response: &ApiResponse, 
         {
             Classification::sender_not_verified()
         }
-        400 | 422 => Classification::of_lists(context, lowercase, |list| mentions_field(lowercase, list))
+        400 | 422 => Classification::lists_refused(context, lowercase, |list| mentions_field(lowercase, list))
             .unwrap_or_else(|| classify::by_status(context.unknown_outcome, response)),
         200..300 => classify::server_error(context.unknown_outcome),
         _ => classify::by_status(context.unknown_outcome, response),

@@ -43,7 +43,7 @@ impl EventSource for SendgridEvents {
         Box::pin(async move {
             self.verify(request)?;
             let items: Vec<&RawValue> = request.json("a JSON array")?;
-            Ok(EventBatch::of(request, &items, SendgridEvent::convert))
+            Ok(EventBatch::from_items(request, &items, SendgridEvent::convert))
         })
     }
 }
@@ -74,7 +74,11 @@ impl SendgridEvent {
         let kind = self.kind()?;
         Some(RawEvent {
             kind,
-            cause: if self.is_suspension() { CauseSource::Stated(EventCause::Account) } else { CauseSource::of(kind) },
+            cause: if self.is_suspension() {
+                CauseSource::Stated(EventCause::Account)
+            } else {
+                CauseSource::for_kind(kind)
+            },
             deduplication_key: self.sg_event_id.unwrap_or_else(|| self.timestamp.unwrap_or_default().to_string()),
             message_id: self.postrider_id.or(id_in_header.map(|id| id.to_string())),
             // `sg_message_id` begins with the X-Message-Id of the send response.

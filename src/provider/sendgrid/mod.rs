@@ -92,7 +92,7 @@ impl Api for Sendgrid {
         let lowercase = message.to_lowercase();
         let classification = match response.status {
             200..300 if errors.is_empty() => {
-                let id = response.header("x-message-id").and_then(|id| fields::id_of(&id.into()));
+                let id = response.header("x-message-id").and_then(|id| fields::provider_id(&id.into()));
                 return Some(Classification::accepted(id));
             }
             200..300 => classify::server_error(context.unknown_outcome),
@@ -234,7 +234,7 @@ fn classify_bad_request(context: &RequestContext<'_>, errors: &[SendGridError]) 
     if has_other_errors {
         Classification::new(OutcomeClass::Declined).except(named, OutcomeClass::RecipientRejected)
     } else {
-        Classification::of_recipients(context, named)
+        Classification::recipients_refused(context, named)
     }
 }
 

@@ -28,7 +28,7 @@ impl EventSource for SesEvents {
             let Some(notification) = self.0.receive(request).await? else { return Ok(EventBatch::ignored()) };
             // SES tests a topic with a message in plain text.
             let Ok(item) = serde_json::from_str(&notification.message) else { return Ok(EventBatch::ignored()) };
-            Ok(EventBatch::of(request, &[item], |event: SesEvent| event.convert(&notification.message_id)))
+            Ok(EventBatch::from_items(request, &[item], |event: SesEvent| event.convert(&notification.message_id)))
         })
     }
 }
@@ -94,7 +94,7 @@ impl SesEvent {
             (Reported::Delayed, Some("IPFailure")) => CauseSource::Stated(EventCause::Ip),
             (Reported::Delayed, Some("InternalFailure")) => CauseSource::Stated(EventCause::Account),
             (Reported::Delayed, Some("SpamDetected" | "MailboxFull")) => CauseSource::Never,
-            _ => CauseSource::of(kind),
+            _ => CauseSource::for_kind(kind),
         };
         let event = RawEvent {
             kind,

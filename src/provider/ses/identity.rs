@@ -4,7 +4,7 @@
 //! text for all of them (<https://docs.aws.amazon.com/ses/latest/dg/troubleshoot-smtp.html>). So does IAM for an
 //! identity that the policy does not name.
 
-use crate::provider::http_api::request_context::names;
+use crate::provider::http_api::request_context::contains_address;
 
 /// The text that precedes the unverified identities in a refusal.
 const NOT_VERIFIED: &str = "identities failed the check";
@@ -36,9 +36,9 @@ impl RefusedIdentity {
         if !identities.trim_end_matches('.').contains('.') {
             return None;
         }
-        if senders.iter().any(|sender| names(identities, sender) || names_domain_of(identities, sender)) {
+        if senders.iter().any(|sender| contains_address(identities, sender) || names_domain_of(identities, sender)) {
             Some(Self::Sender)
-        } else if unverified.is_some() && recipients.any(|recipient| names(identities, recipient)) {
+        } else if unverified.is_some() && recipients.any(|recipient| contains_address(identities, recipient)) {
             Some(Self::UnverifiedRecipient)
         } else {
             Some(Self::Other)

@@ -236,7 +236,7 @@ impl Api for Ses {
             if !(200..300).contains(&response.status) || !json.is_object() {
                 return None;
             }
-            return Some(Classification::accepted(fields::id_of(&json["MessageId"])));
+            return Some(Classification::accepted(fields::provider_id(&json["MessageId"])));
         };
         let message = json["message"].as_str().or(json["Message"].as_str()).unwrap_or_default();
         let classification = by_type(context, response, &kind, &message.to_lowercase());
@@ -370,7 +370,7 @@ fn bad_request(context: &RequestContext<'_>, lowercase: &str) -> Classification 
     // The invalid address may be the sender's or a `reply_to`.
     let is_about_other_address = named.is_empty() && lowercase.replace("'@domain'", "").contains('@');
     if ADDRESS_ERRORS.iter().any(|phrase| lowercase.contains(phrase)) && !is_about_other_address {
-        Classification::of_recipients(context, named)
+        Classification::recipients_refused(context, named)
     } else {
         Classification::new(OutcomeClass::Declined)
     }

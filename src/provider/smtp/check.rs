@@ -19,10 +19,10 @@ impl SmtpProvider {
     pub(super) async fn check_server(&self) -> Check {
         let SmtpTimeouts { connect, command, data } = self.timeouts;
         let timeouts = StageTimeouts { connect, command, data, deadline: Instant::now() + CHECK_TIMEOUT };
-        let done = self.pool.done();
+        let completed_commands = self.pool.completed_commands();
         let running = self.pool.count_check();
         let mut opened = self.server.open_for_check(&timeouts).await;
-        if opened.as_ref().is_err_and(may_be_connection_limit) && self.pool.wait_for_leaving(timeouts.deadline).await {
+        if opened.as_ref().is_err_and(may_be_connection_limit) && self.pool.wait_for_quitting(timeouts.deadline).await {
             opened = self.server.open_for_check(&timeouts).await;
         }
         let (step, finding) = match opened {
@@ -40,8 +40,8 @@ impl SmtpProvider {
                 drop(running);
                 let is_connection_limit = may_be_connection_limit(&failure)
                     && (self.pool.has_idle()
-                        || self.pool.other_checks_work(done, timeouts.deadline).await
-                        || self.pool.other_connections_work(done, timeouts.until(Stage::Connect)).await);
+                        || self.pool.other_checks_work(completed_commands, timeouts.deadline).await
+                        || self.pool.other_connections_work(completed_commands, timeouts.until(Stage::Connect)).await);
                 let (step, finding) = classify_failure(&failure);
                 if is_connection_limit {
                     (step, CheckFinding::inconclusive(finding.detail).with_note("other connections are open"))
@@ -50,7 +50,7 @@ impl SmtpProvider {
                 }
             }
         };
-        finding.ends(step, self.server.steps())
+        finding.into_check(step, self.server.steps())
     }
 }
 

@@ -6,7 +6,7 @@
 
 use super::{
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
-    refusal_reason::{RefusalReason, own_words},
+    refusal_reason::{RefusalReason, normalized_text},
     reply::Reply,
 };
 use crate::{
@@ -88,7 +88,7 @@ pub(super) fn classify(failure: &SmtpFailure) -> ClassifiedReply {
 }
 
 fn refused(stage: Stage, reply: &Reply) -> ClassifiedReply {
-    let reason = RefusalReason::of(reply);
+    let reason = RefusalReason::find(reply);
     let classification = refusal(stage, reply, reason);
     let general = ClassifiedReply::new(classification, &reply.code_text(), &reply.text());
     let is_spam =
@@ -107,7 +107,8 @@ pub(super) fn may_be_connection_limit(failure: &SmtpFailure) -> bool {
         Cause::Reply(reply) => match classify(failure).signal {
             ProviderSignal::ConnectionLimit { .. } | ProviderSignal::Failing { .. } => true,
             ProviderSignal::Misconfigured => {
-                failure.stage <= Stage::Hello && matches!(RefusalReason::of(reply), None | Some(RefusalReason::Outage))
+                failure.stage <= Stage::Hello
+                    && matches!(RefusalReason::find(reply), None | Some(RefusalReason::Outage))
             }
             _ => false,
         },
@@ -136,12 +137,12 @@ pub(super) fn is_envelope_full(reply: &Reply) -> bool {
     if reply.enhanced == Some((5, 3)) {
         return true;
     }
-    own_words(reply).contains("too many recipients")
-        && !matches!(RefusalReason::of(reply), Some(RefusalReason::Quota | RefusalReason::Rate))
+    normalized_text(reply).contains("too many recipients")
+        && !matches!(RefusalReason::find(reply), Some(RefusalReason::Quota | RefusalReason::Rate))
 }
 
 /// The priority of a signal. If several envelopes or recipients give different signals, the highest wins.
-pub(super) fn weight(signal: ProviderSignal) -> u8 {
+pub(super) fn priority(signal: ProviderSignal) -> u8 {
     match signal {
         ProviderSignal::Neutral => 0,
         ProviderSignal::Healthy => 1,
@@ -268,7 +269,7 @@ fn refused_permanently(stage: Stage, reply: &Reply, reason: Option<RefusalReason
         // Another connection would get the same reply: the server has a problem.
         _ if reply.code == 503 => UNAVAILABLE,
         // A refusal that says "try again" is transient, so it is not about the recipient or the content.
-        (None, _) if own_words(reply).contains("try again") => REFUSING,
+        (None, _) if normalized_text(reply).contains("try again") => REFUSING,
         (_, Stage::Mail) => sender_refused(reply, reason),
         (Some(RefusalReason::Recipient | RefusalReason::SomeAccount), Stage::Rcpt | Stage::FinalDot) => {
             RECIPIENT_REJECTED
@@ -283,7 +284,7 @@ fn refused_permanently(stage: Stage, reply: &Reply, reason: Option<RefusalReason
 /// Classifies a permanent refusal of MAIL. A reply that blames an address can only mean the sender's.
 fn sender_refused(reply: &Reply, reason: Option<RefusalReason>) -> Classification {
     const SENDER: [&str; 3] = ["sender", "mail from", "originator"];
-    let text = own_words(reply);
+    let text = normalized_text(reply);
     let is_policy = matches!(reply.code, 550 | 553) && reply.enhanced == Some((7, 1));
     let is_about_address = reason == Some(RefusalReason::Recipient) || reply.is_about(1) || reply.code == 553;
     if is_policy || is_about_address || SENDER.iter().any(|word| text.contains(word)) {
@@ -297,7 +298,7 @@ fn sender_refused(reply: &Reply, reason: Option<RefusalReason>) -> Classificatio
 /// two words. An unrecognized sentence may be about anything, so another provider is tried.
 fn is_about_mailbox(reply: &Reply) -> bool {
     const POLICY: [&str; 8] = ["denied", "block", "polic", "prohibit", "refuse", "reject", "allowed", "banned"];
-    let text = own_words(reply);
+    let text = normalized_text(reply);
     matches!(reply.code, 501 | 550..=553 | 556)
         && reply.enhanced.is_none()
         && text.split(' ').count() <= 2

@@ -98,33 +98,36 @@ impl SmtpServer {
 
     /// The steps of [`open`](Self::open) before the login, as a check shows them if they pass.
     pub(super) fn steps(&self) -> Vec<(&'static str, String)> {
-        let has_tokens = matches!(self.account, Some(Account { secret: Secret::Tokens(_), .. }));
-        let way = if self.dialer.has_proxy() { " through the proxy" } else { "" };
-        let tls = || ("TLS", "certificate verified".to_owned());
-        let steps = [
-            has_tokens.then(|| ("token", "issued".to_owned())),
-            Some(("connection", format!("{}:{}{way}", self.host, self.port))),
-            matches!(self.security, Security::Implicit(_)).then(tls),
-            Some(("greeting", "accepted".to_owned())),
-            matches!(self.security, Security::StartTls(_)).then(tls),
-        ];
-        steps.into_iter().flatten().collect()
+        let mut steps = Vec::new();
+        if matches!(self.account, Some(Account { secret: Secret::Tokens(_), .. })) {
+            steps.push(("token", "issued".to_owned()));
+        }
+        let via = if self.dialer.has_proxy() { " through the proxy" } else { "" };
+        steps.push(("connection", format!("{}:{}{via}", self.host, self.port)));
+        if matches!(self.security, Security::Implicit(_)) {
+            steps.push(("TLS", "certificate verified".to_owned()));
+        }
+        steps.push(("greeting", "accepted".to_owned()));
+        if matches!(self.security, Security::StartTls(_)) {
+            steps.push(("TLS", "certificate verified".to_owned()));
+        }
+        steps
     }
 
     /// Opens a session that is ready for MAIL. After a refused login it fails without a connection.
-    pub(super) async fn open(&self, limits: &StageTimeouts) -> Result<Session, SmtpFailure> {
-        self.open_for(self.logins.attempt_for_email(), limits).await
+    pub(super) async fn open(&self, timeouts: &StageTimeouts) -> Result<Session, SmtpFailure> {
+        self.open_for(self.logins.attempt_for_email(), timeouts).await
     }
 
     /// Opens a session for a check. Unlike `open`, it retries a refused login.
-    pub(super) async fn open_for_check(&self, limits: &StageTimeouts) -> Result<Session, SmtpFailure> {
-        self.open_for(self.logins.attempt_for_check(), limits).await
+    pub(super) async fn open_for_check(&self, timeouts: &StageTimeouts) -> Result<Session, SmtpFailure> {
+        self.open_for(self.logins.attempt_for_check(), timeouts).await
     }
 
-    async fn open_for(&self, mut attempt: LoginAttempt<'_>, limits: &StageTimeouts) -> Result<Session, SmtpFailure> {
-        let Some(account) = &self.account else { return self.connect(limits).await };
+    async fn open_for(&self, mut attempt: LoginAttempt<'_>, timeouts: &StageTimeouts) -> Result<Session, SmtpFailure> {
+        let Some(account) = &self.account else { return self.connect(timeouts).await };
         require_allowed(&attempt)?;
-        let opened = self.open_with(account, &mut attempt, limits).await;
+        let opened = self.open_with(account, &mut attempt, timeouts).await;
         match &opened {
             Ok(_) => attempt.record_accepted(),
             Err(SmtpFailure { stage: Stage::Auth, cause: Cause::Reply(reply) }) if !reply.is_temporary() => {
@@ -139,19 +142,19 @@ impl SmtpServer {
         &self,
         account: &Account,
         attempt: &mut LoginAttempt<'_>,
-        limits: &StageTimeouts,
+        timeouts: &StageTimeouts,
     ) -> Result<Session, SmtpFailure> {
         let tokens = match &account.secret {
             Secret::Password(password) => {
-                return self.open_as(account.login(LoginSecret::Password(password)), attempt, limits).await;
+                return self.open_as(account.login(LoginSecret::Password(password)), attempt, timeouts).await;
             }
             Secret::Tokens(tokens) => tokens,
         };
         let mut is_renewed = false;
         loop {
-            let token = token(tokens, limits).await?;
+            let token = token(tokens, timeouts).await?;
             let login = account.login(LoginSecret::Token(&token, &self.host, self.port));
-            match self.open_as(login, attempt, limits).await {
+            match self.open_as(login, attempt, timeouts).await {
                 // The token may have been revoked. A second refusal with another token means that the account is
                 // refused.
                 Err(failure) if failure.refuses_credentials() => {
@@ -161,7 +164,7 @@ impl SmtpServer {
                     }
                     is_renewed = true;
                 }
-                ended => return ended,
+                result => return result,
             }
         }
     }
@@ -170,27 +173,27 @@ impl SmtpServer {
         &self,
         login: Login<'_>,
         attempt: &mut LoginAttempt<'_>,
-        limits: &StageTimeouts,
+        timeouts: &StageTimeouts,
     ) -> Result<Session, SmtpFailure> {
-        let mut session = self.connect(limits).await?;
-        let turn = timeout_at(limits.until(Stage::Auth), attempt.wait_for_turn()).await;
+        let mut session = self.connect(timeouts).await?;
+        let turn = timeout_at(timeouts.until(Stage::Auth), attempt.wait_for_turn()).await;
         turn.map_err(|_| SmtpFailure::lost(Stage::Auth, ConnectionLoss::Timeout))?;
         require_allowed(attempt)?;
-        session.authenticate(&login, limits).await.map_err(|failure| login.redact_secret(failure))?;
+        session.authenticate(&login, timeouts).await.map_err(|failure| login.redact_secret(failure))?;
         Ok(session)
     }
 
     /// Opens a session up to the login.
-    async fn connect(&self, limits: &StageTimeouts) -> Result<Session, SmtpFailure> {
-        let mut stream = self.dialer.dial(limits.until(Stage::Connect)).await?;
+    async fn connect(&self, timeouts: &StageTimeouts) -> Result<Session, SmtpFailure> {
+        let mut stream = self.dialer.dial(timeouts.until(Stage::Connect)).await?;
         if let Security::Implicit(tls) = &self.security {
-            stream = tls.secure(stream, limits).await?;
+            stream = tls.secure(stream, timeouts).await?;
         }
-        let mut session = Session::greet(stream, &self.hello_name, limits).await?;
+        let mut session = Session::greet(stream, &self.hello_name, timeouts).await?;
         if let Security::StartTls(tls) = &self.security {
-            session.ask_for_tls(limits).await?;
-            session = Session { stream: tls.secure(session.stream, limits).await?, ..session };
-            session.hello(&self.hello_name, limits).await?;
+            session.ask_for_tls(timeouts).await?;
+            session = Session { stream: tls.secure(session.stream, timeouts).await?, ..session };
+            session.hello(&self.hello_name, timeouts).await?;
         }
         Ok(session)
     }
@@ -216,16 +219,16 @@ impl Tls {
         Ok(Self { connector: TlsConnector::from(Arc::new(config)), name })
     }
 
-    async fn secure(&self, stream: ClientStream, limits: &StageTimeouts) -> Result<ClientStream, SmtpFailure> {
+    async fn secure(&self, stream: ClientStream, timeouts: &StageTimeouts) -> Result<ClientStream, SmtpFailure> {
         let handshake = stream.secure(&self.connector, self.name.clone());
-        let error = match timeout_at(limits.until(Stage::Tls), handshake).await {
+        let error = match timeout_at(timeouts.until(Stage::Tls), handshake).await {
             Ok(Ok(stream)) => return Ok(stream),
             Ok(Err(error)) => error,
             Err(_) => return Err(SmtpFailure::lost(Stage::Tls, ConnectionLoss::Timeout)),
         };
         Err(match error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
             None | Some(rustls::Error::AlertReceived(_)) => {
-                SmtpFailure::lost(Stage::Tls, ConnectionLoss::of_io(&error))
+                SmtpFailure::lost(Stage::Tls, ConnectionLoss::from_io(&error))
             }
             Some(reason) => SmtpFailure::local(
                 Stage::Tls,
@@ -244,26 +247,26 @@ fn require_allowed(attempt: &LoginAttempt<'_>) -> Result<(), SmtpFailure> {
 
 async fn token(
     tokens: &Arc<CredentialCache<TokenServer>>,
-    limits: &StageTimeouts,
+    timeouts: &StageTimeouts,
 ) -> Result<Arc<SecretString>, SmtpFailure> {
-    let refused = |refusal| SmtpFailure::local(Stage::Auth, refusal);
-    match timeout_at(limits.deadline, tokens.get()).await {
-        Ok(token) => token.map_err(|reason| refused(LocalRefusal::NoToken(reason))),
-        Err(_) => Err(refused(LocalRefusal::TooLate)),
-    }
+    let refusal = match timeout_at(timeouts.deadline, tokens.get()).await {
+        Ok(Ok(token)) => return Ok(token),
+        Ok(Err(reason)) => LocalRefusal::NoToken(reason),
+        Err(_) => LocalRefusal::TooLate,
+    };
+    Err(SmtpFailure::local(Stage::Auth, refusal))
 }
 
 /// The name for EHLO: the one in the settings, or the host name of this machine.
-fn hello_name(set: Option<&str>) -> Result<ClientId, SettingsError> {
-    let Some(name) = set else { return Ok(ClientId::default()) };
+fn hello_name(configured: Option<&str>) -> Result<ClientId, SettingsError> {
+    let Some(name) = configured else { return Ok(ClientId::default()) };
     let bare = without_brackets(name).trim_start_matches("IPv6:");
-    let is_name = |name: &str| {
-        !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_'))
-    };
+    let is_host_name =
+        !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_'));
     match bare.parse() {
         Ok(std::net::IpAddr::V4(address)) => Ok(ClientId::Ipv4(address)),
         Ok(std::net::IpAddr::V6(address)) => Ok(ClientId::Ipv6(address)),
-        Err(_) if is_name(name) => Ok(ClientId::Domain(name.to_owned())),
+        Err(_) if is_host_name => Ok(ClientId::Domain(name.to_owned())),
         Err(_) => Err(SettingsError::new("hello_name", "is not a host name or an address")),
     }
 }

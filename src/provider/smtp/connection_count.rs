@@ -10,9 +10,9 @@ pub(super) struct ConnectionCounts {
     pub(super) all: BTreeSet<u64>,
     pub(super) next: u64,
     /// How many have sent QUIT and wait for the reply: the server still counts them.
-    pub(super) leaving: usize,
+    pub(super) quitting: usize,
     /// How many commands the server has completed, over all connections.
-    pub(super) done: u64,
+    pub(super) completed_commands: u64,
     /// How many checks are running. Their connections are not in `all`.
     pub(super) checks: usize,
     pub(super) checks_ended: u64,
@@ -22,22 +22,22 @@ pub(super) struct ConnectionCounts {
 pub(super) struct ConnectionGuard {
     pub(super) connections: watch::Sender<ConnectionCounts>,
     pub(super) number: u64,
-    pub(super) is_leaving: bool,
+    pub(super) is_quitting: bool,
 }
 
 impl ConnectionGuard {
-    pub(super) fn record_done(&self) {
+    pub(super) fn record_completed_command(&self) {
         // This runs for every reply, and notifying is costly even if nobody waits.
         self.connections.send_if_modified(|connections| {
-            connections.done += 1;
+            connections.completed_commands += 1;
             self.connections.receiver_count() > 0
         });
     }
 
     /// Call this before QUIT is sent.
-    pub(super) fn leave(&mut self) {
-        self.is_leaving = true;
-        self.connections.send_modify(|connections| connections.leaving += 1);
+    pub(super) fn mark_quitting(&mut self) {
+        self.is_quitting = true;
+        self.connections.send_modify(|connections| connections.quitting += 1);
     }
 }
 
@@ -45,7 +45,7 @@ impl Drop for ConnectionGuard {
     fn drop(&mut self) {
         self.connections.send_modify(|connections| {
             connections.all.remove(&self.number);
-            connections.leaving -= usize::from(self.is_leaving);
+            connections.quitting -= usize::from(self.is_quitting);
         });
     }
 }
@@ -56,7 +56,7 @@ pub(super) struct RunningCheck(pub(super) watch::Sender<ConnectionCounts>);
 impl RunningCheck {
     /// Call this when the server has accepted the session.
     pub(super) fn record_accepted(&self) {
-        self.0.send_modify(|connections| connections.done += 1);
+        self.0.send_modify(|connections| connections.completed_commands += 1);
     }
 }
 

@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// The longest response of a proxy, in bytes.
-const RESPONSE_LIMIT: usize = 8 * 1024;
+const MAX_RESPONSE_BYTES: usize = 8 * 1024;
 
 /// How the server is reached.
 pub(super) struct Dialer {
@@ -53,11 +53,13 @@ impl Dialer {
     }
 
     /// Opens the connection, and leaves the server's greeting unread.
-    pub(super) async fn dial(&self, until: Instant) -> Result<ClientStream, SmtpFailure> {
+    pub(super) async fn dial(&self, deadline: Instant) -> Result<ClientStream, SmtpFailure> {
         let Some(tunnel) = &self.tunnel else {
-            return connect(&self.host, self.port, until).await.map_err(|loss| SmtpFailure::lost(Stage::Connect, loss));
+            return connect(&self.host, self.port, deadline)
+                .await
+                .map_err(|loss| SmtpFailure::lost(Stage::Connect, loss));
         };
-        let opened = timeout_at(until, Box::pin(tunnel.open(&self.host, self.port, until))).await;
+        let opened = timeout_at(deadline, Box::pin(tunnel.open(&self.host, self.port, deadline))).await;
         let opened = opened.unwrap_or_else(|_| Err(no_answer(ConnectionLoss::Timeout)));
         opened.map_err(|failure| SmtpFailure::local(Stage::Connect, LocalRefusal::Proxy(failure)))
     }
@@ -74,11 +76,11 @@ impl Tunnel {
         Ok(Self { proxy, tls: Some((connector, name)) })
     }
 
-    async fn open(&self, host: &str, port: u16, until: Instant) -> Result<ClientStream, ProxyFailure> {
+    async fn open(&self, host: &str, port: u16, deadline: Instant) -> Result<ClientStream, ProxyFailure> {
         let url = &self.proxy.url;
         let proxy_host = without_brackets(url.host_str().unwrap_or_default());
         let mut stream =
-            connect(proxy_host, url.port_or_known_default().unwrap_or_default(), until).await.map_err(no_answer)?;
+            connect(proxy_host, url.port_or_known_default().unwrap_or_default(), deadline).await.map_err(no_answer)?;
         if let Some((connector, name)) = &self.tls {
             stream = stream.secure(connector, name.clone()).await.map_err(failed_handshake)?;
         }
@@ -104,7 +106,7 @@ impl Tunnel {
 /// Reads the proxy's response byte by byte, since what follows it belongs to the server.
 async fn read_status(stream: &mut ClientStream) -> Result<u16, ProxyFailure> {
     let mut head = Vec::new();
-    while head.len() < RESPONSE_LIMIT {
+    while head.len() < MAX_RESPONSE_BYTES {
         head.push(stream.read_byte().await.map_err(no_answer)?);
         if head.ends_with(b"\n") {
             let mut headers = [EMPTY_HEADER; 64];
@@ -136,24 +138,25 @@ pub(super) fn without_brackets(host: &str) -> &str {
 
 /// Connects to the first of the host's addresses that responds. Each gets an equal share of the time left, so that one
 /// that drops packets does not use it all.
-async fn connect(host: &str, port: u16, until: Instant) -> Result<ClientStream, ConnectionLoss> {
-    let addresses: Vec<_> = match timeout_at(until, lookup_host((host, port))).await {
+async fn connect(host: &str, port: u16, deadline: Instant) -> Result<ClientStream, ConnectionLoss> {
+    let addresses: Vec<_> = match timeout_at(deadline, lookup_host((host, port))).await {
         Err(_) => return Err(ConnectionLoss::Timeout),
         Ok(Err(_)) => return Err(ConnectionLoss::Resolve),
         Ok(Ok(addresses)) => addresses.collect(),
     };
-    let mut last = ConnectionLoss::Resolve;
-    for (address, to_try) in addresses.iter().zip((1..=addresses.len()).rev()) {
+    let mut last_error = ConnectionLoss::Resolve;
+    for (index, address) in addresses.iter().enumerate() {
+        let untried = addresses.len() - index;
         let now = Instant::now();
-        let share = until.saturating_duration_since(now) / u32::try_from(to_try).unwrap_or(u32::MAX);
+        let share = deadline.saturating_duration_since(now) / u32::try_from(untried).unwrap_or(u32::MAX);
         match timeout_at(now + share, TcpStream::connect(address)).await {
-            Err(_) => last = ConnectionLoss::Timeout,
-            Ok(Err(error)) => last = ConnectionLoss::Connect(error.kind()),
+            Err(_) => last_error = ConnectionLoss::Timeout,
+            Ok(Err(error)) => last_error = ConnectionLoss::Connect(error.kind()),
             Ok(Ok(socket)) => match socket.set_nodelay(true).and_then(|()| ClientStream::new(socket)) {
                 Ok(stream) => return Ok(stream),
-                Err(error) => last = ConnectionLoss::Connect(error.kind()),
+                Err(error) => last_error = ConnectionLoss::Connect(error.kind()),
             },
         }
     }
-    Err(last)
+    Err(last_error)
 }

@@ -55,11 +55,11 @@ fn write_relaxed(field: &Field<'_>, out: &mut Vec<u8>) {
     out.extend(field.name.to_ascii_lowercase());
     out.push(b':');
     let unfolded = field.value.iter().filter(|byte| !matches!(byte, b'\r' | b'\n'));
-    collapse(unfolded.skip_while(|byte| matches!(byte, b' ' | b'\t')), out);
+    collapse_whitespace(unfolded.skip_while(|byte| matches!(byte, b' ' | b'\t')), out);
 }
 
 /// Appends the text with one space for each run of white space, and none at the end.
-fn collapse<'a>(text: impl Iterator<Item = &'a u8>, out: &mut Vec<u8>) {
+fn collapse_whitespace<'a>(text: impl Iterator<Item = &'a u8>, out: &mut Vec<u8>) {
     for &byte in text {
         match byte {
             b' ' | b'\t' if out.ends_with(b" ") => {}
@@ -85,12 +85,14 @@ fn body_hash(body: &[u8]) -> [u8; 32] {
             None => (rest, &rest[rest.len()..]),
         };
         rest = after;
-        let line = relax(line, &mut relaxed);
+        let line = relax_line(line, &mut relaxed);
         if line.is_empty() {
             empty_lines += 1;
             continue;
         }
-        (0..empty_lines).for_each(|_| hash.update(b"\r\n"));
+        for _ in 0..empty_lines {
+            hash.update(b"\r\n");
+        }
         empty_lines = 0;
         hash.update(line);
         hash.update(b"\r\n");
@@ -99,12 +101,12 @@ fn body_hash(body: &[u8]) -> [u8; 32] {
 }
 
 /// The line in canonical form. Most lines need no copy.
-fn relax<'a>(line: &'a [u8], relaxed: &'a mut Vec<u8>) -> &'a [u8] {
+fn relax_line<'a>(line: &'a [u8], relaxed: &'a mut Vec<u8>) -> &'a [u8] {
     if memchr2(b' ', b'\t', line).is_none() {
         return line;
     }
     relaxed.clear();
-    collapse(line.iter(), relaxed);
+    collapse_whitespace(line.iter(), relaxed);
     relaxed
 }
 
@@ -113,7 +115,7 @@ fn relax<'a>(line: &'a [u8], relaxed: &'a mut Vec<u8>) -> &'a [u8] {
 const OVERSIGNED_HEADERS: [&str; 6] = ["from", "to", "cc", "reply-to", "subject", "date"];
 
 /// The longest line of a list or of base64, in characters.
-const LINE: usize = 72;
+const MAX_LINE_CHARS: usize = 72;
 
 pub(super) struct Keys(Vec<Key>);
 
@@ -144,13 +146,14 @@ impl Keys {
         at: OffsetDateTime,
         content: &[u8],
     ) -> Result<String, rustls::Error> {
-        let speaking: Vec<&Key> = self.0.iter().filter(|key| key.speaks_for(sender.domain())).collect();
-        if speaking.is_empty() {
+        let aligned: Vec<&Key> = self.0.iter().filter(|key| key.is_aligned_with(sender.domain())).collect();
+        if aligned.is_empty() {
             return Ok(String::new());
         }
         let (header, body) = split(content);
-        let (fields, body_hash) = (fields(header), BASE64_STANDARD.encode(body_hash(body)));
-        speaking.into_iter().map(|key| key.sign(at, &fields, &body_hash)).collect()
+        let fields = fields(header);
+        let body_hash = BASE64_STANDARD.encode(body_hash(body));
+        aligned.into_iter().map(|key| key.sign(at, &fields, &body_hash)).collect()
     }
 }
 
@@ -159,9 +162,9 @@ impl Key {
         let setting = format!("dkim.{name}.key_file");
         let key = config::read_private_key(&settings.key_file);
         let key = key.map_err(|reason| bad_file(&setting, &settings.key_file, &reason))?;
-        let (algorithm, signer) = any_supported_type(&key).ok().and_then(|key| suitable(&*key)).ok_or_else(|| {
-            SettingsError::new(setting, "expected an RSA key of at least 2048 bits, or an Ed25519 key")
-        })?;
+        let Some((algorithm, signer)) = any_supported_type(&key).ok().and_then(|key| signer_for(&*key)) else {
+            return Err(SettingsError::new(setting, "expected an RSA key of at least 2048 bits, or an Ed25519 key"));
+        };
         Ok(Self {
             domain: settings.domain.trim_end_matches('.').to_ascii_lowercase(),
             selector: settings.selector.clone(),
@@ -173,14 +176,14 @@ impl Key {
 
     /// Whether the sender's domain is the key's or below it, so that the signature is aligned (RFC 7489, section
     /// 3.1.1).
-    fn speaks_for(&self, domain: &str) -> bool {
+    fn is_aligned_with(&self, domain: &str) -> bool {
         let domain = domain.to_ascii_lowercase();
-        let above = domain.strip_suffix(self.domain.as_str());
-        above.is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
+        let prefix = domain.strip_suffix(self.domain.as_str());
+        prefix.is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
     }
 
     fn sign(&self, at: OffsetDateTime, fields: &[Field<'_>], body_hash: &str) -> Result<String, rustls::Error> {
-        let signed = self.choose(fields);
+        let signed = self.fields_to_sign(fields);
         let names: Vec<&str> = signed.iter().map(|(name, _)| name.as_str()).collect();
         let unsigned = format!(
             "DKIM-Signature: v=1; a={algorithm}; c=relaxed/relaxed; d={domain};\r\n s={selector}; t={time};\r\n \
@@ -197,7 +200,10 @@ impl Key {
             hashed.extend_from_slice(b"\r\n");
         }
         // The signature field itself, with an empty signature and without a line end.
-        self::fields(unsigned.as_bytes()).iter().for_each(|field| write_relaxed(field, &mut hashed));
+        for field in self::fields(unsigned.as_bytes()) {
+            write_relaxed(&field, &mut hashed);
+        }
+
         let signature = match self.algorithm {
             Algorithm::RsaSha256 => self.signer.sign(&hashed),
             // Ed25519 signs the hash (RFC 8463, section 3).
@@ -209,15 +215,15 @@ impl Key {
 
     /// The fields to sign with their names, in hashing order. Fields of the same name go from last to first (RFC 6376,
     /// section 5.4.2). `None` is the extra entry that oversigns a field of [`OVERSIGNED_HEADERS`].
-    fn choose<'a>(&self, fields: &'a [Field<'a>]) -> Vec<(String, Option<&'a Field<'a>>)> {
+    fn fields_to_sign<'a>(&self, fields: &'a [Field<'a>]) -> Vec<(String, Option<&'a Field<'a>>)> {
         let mut chosen = Vec::new();
         for name in &self.signed {
-            let mut occurring: Vec<_> = fields.iter().filter(|field| field.has_name(name)).map(Some).collect();
-            occurring.reverse();
+            let mut occurrences: Vec<_> = fields.iter().filter(|field| field.has_name(name)).map(Some).collect();
+            occurrences.reverse();
             if OVERSIGNED_HEADERS.contains(&name.as_str()) {
-                occurring.push(None);
+                occurrences.push(None);
             }
-            chosen.extend(occurring.into_iter().map(|field| (name.clone(), field)));
+            chosen.extend(occurrences.into_iter().map(|field| (name.clone(), field)));
         }
         chosen
     }
@@ -233,7 +239,7 @@ impl Algorithm {
 }
 
 /// The algorithm and the signer of a key, if DKIM supports its type.
-fn suitable(key: &dyn SigningKey) -> Option<(Algorithm, Box<dyn Signer>)> {
+fn signer_for(key: &dyn SigningKey) -> Option<(Algorithm, Box<dyn Signer>)> {
     let (algorithm, scheme) = match key.algorithm() {
         SignatureAlgorithm::RSA => (Algorithm::RsaSha256, SignatureScheme::RSA_PKCS1_SHA256),
         SignatureAlgorithm::ED25519 => (Algorithm::Ed25519Sha256, SignatureScheme::ED25519),
@@ -245,12 +251,12 @@ fn suitable(key: &dyn SigningKey) -> Option<(Algorithm, Box<dyn Signer>)> {
 /// Joins the names with colons, in lines of limited length.
 fn fold_list(names: &[&str]) -> String {
     let (mut folded, mut length) = (String::new(), 0);
-    for (place, name) in names.iter().enumerate() {
-        if place > 0 {
+    for (index, name) in names.iter().enumerate() {
+        if index > 0 {
             folded.push(':');
             length += 1;
         }
-        if length + name.len() > LINE {
+        if length + name.len() > MAX_LINE_CHARS {
             folded.push_str("\r\n  ");
             length = 0;
         }
@@ -262,7 +268,8 @@ fn fold_list(names: &[&str]) -> String {
 
 /// Splits base64 into lines of limited length.
 fn fold_text(text: &str) -> String {
-    let lines: Vec<&str> = text.as_bytes().chunks(LINE).filter_map(|line| std::str::from_utf8(line).ok()).collect();
+    let lines: Vec<&str> =
+        text.as_bytes().chunks(MAX_LINE_CHARS).filter_map(|line| std::str::from_utf8(line).ok()).collect();
     lines.join("\r\n  ")
 }
 

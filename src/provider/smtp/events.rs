@@ -39,13 +39,18 @@ impl SmtpEvents {
         let Some(id) = path.as_ref().map(|path| path.id).or_else(|| returned_id(&email)) else {
             return EventBatch::ignored();
         };
-        let mut batch = EventBatch::of_email(request, &email, id);
-        let is_proven = |incoming: &IncomingEvent| match (&self.verp, &path, &incoming.event.recipient) {
+        let mut batch = EventBatch::from_email(request, &email, id);
+        let events = std::mem::take(&mut batch.events);
+        (batch.events, batch.unverified) = events.into_iter().partition(|event| self.is_verified(path.as_ref(), event));
+        batch
+    }
+
+    /// Whether the return path proves that the email was sent to the event's recipient.
+    fn is_verified(&self, path: Option<&ReturnPath>, incoming: &IncomingEvent) -> bool {
+        match (&self.verp, path, &incoming.event.recipient) {
             (Some(verp), Some(path), Some(recipient)) => verp.verifies(path, recipient),
             _ => false,
-        };
-        (batch.events, batch.unverified) = batch.events.into_iter().partition(is_proven);
-        batch
+        }
     }
 }
 
@@ -71,10 +76,11 @@ fn return_path(email: &ReportEmail) -> Option<ReturnPath> {
 /// Finds our message ID in the returned email. A MIME email has it in X-Postrider-Id, since the client chose its
 /// Message-ID.
 fn returned_id(email: &ReportEmail) -> Option<MessageId> {
-    // Lines of a notice that follow the header may have been read as a part of it.
-    let own = email.returned.get("x-postrider-id").and_then(|value| value.split_whitespace().next()?.parse().ok());
+    // Lines of the bounce's text that follow the header may have been read as a part of it.
+    let in_our_header =
+        email.returned.get("x-postrider-id").and_then(|value| value.split_whitespace().next()?.parse().ok());
     // Only the last reference is the returned email. The earlier ones are that email's own references.
     let reference = email.headers.get("references").and_then(|ids| ids.split_whitespace().next_back());
     let ids = email.returned.get("message-id").into_iter().chain(email.headers.all("in-reply-to"));
-    own.or_else(|| ids.chain(reference).find_map(our_id))
+    in_our_header.or_else(|| ids.chain(reference).find_map(our_id))
 }

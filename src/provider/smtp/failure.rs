@@ -84,7 +84,9 @@ pub(super) enum LocalRefusal {
     },
     /// The server sent clear text after its reply to STARTTLS: an attacker may have added it.
     PlaintextAfterStartTls,
+    /// The server offers no AUTH mechanism that we may use.
     NoMechanism,
+    /// The credentials would go to another machine without TLS.
     ClearText,
     /// The login is not tried, for this reason.
     LoginBlocked(String),
@@ -94,9 +96,11 @@ pub(super) enum LocalRefusal {
     NeedsSmtpUtf8,
     /// The server cannot carry the original of a MIME email, and there is no converted form.
     Conversion(ConversionError),
+    /// The address has a character that could end the command.
     UnsafeAddress,
     /// The message cannot be rendered or signed, or has a line end other than CRLF.
     UnsafeContent,
+    /// The deadline has passed.
     TooLate,
 }
 
@@ -157,9 +161,9 @@ impl ConnectionLoss {
     }
 
     /// Converts an error of the socket or of TLS.
-    pub(super) fn of_io(error: &io::Error) -> Self {
+    pub(super) fn from_io(error: &io::Error) -> Self {
         if let Some(reason) = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
-            return Self::of_tls(reason);
+            return Self::from_tls(reason);
         }
         match error.kind() {
             io::ErrorKind::UnexpectedEof => ConnectionLoss::Eof,
@@ -169,7 +173,7 @@ impl ConnectionLoss {
 
     /// Converts a TLS error. A server that refuses or requires our certificate says so only after the handshake (RFC
     /// 8446, section 4.4.2.4). Older servers report a failed handshake.
-    fn of_tls(reason: &rustls::Error) -> Self {
+    fn from_tls(reason: &rustls::Error) -> Self {
         use rustls::AlertDescription as Alert;
         match reason {
             rustls::Error::AlertReceived(

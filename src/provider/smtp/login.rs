@@ -19,7 +19,7 @@ use crate::{config::SmtpAuth, provider::check::without_secrets};
 
 /// The longest command line, in bytes (RFC 5321, section 4.5.3.1.4). A longer response to AUTH goes on a line of its
 /// own (RFC 4954, section 4).
-const COMMAND_LINE: usize = 512;
+const MAX_COMMAND_BYTES: usize = 512;
 
 pub(super) struct Login<'a> {
     pub(super) username: &'a str,
@@ -41,10 +41,12 @@ impl Login<'_> {
         let (LoginSecret::Password(secret) | LoginSecret::Token(secret, ..)) = self.secret;
         let secret = secret.expose_secret();
         // The base64 of a token depends on how many bytes are before it.
-        let before = ["", " ", "  ", &format!("\0{}\0", self.username)];
-        let encoded = before.map(|before| BASE64_STANDARD.encode(format!("{before}{secret}")));
+        let prefixes = ["", " ", "  ", &format!("\0{}\0", self.username)];
+        let encoded = prefixes.map(|prefix| BASE64_STANDARD.encode(format!("{prefix}{secret}")));
         let secrets: Vec<String> = encoded.into_iter().chain([secret.to_owned()]).collect();
-        reply.lines.iter_mut().for_each(|line| *line = without_secrets(line, &secrets));
+        for line in &mut reply.lines {
+            *line = without_secrets(line, &secrets);
+        }
         failure
     }
 }
@@ -60,38 +62,43 @@ impl LoginSecret<'_> {
 }
 
 impl Session {
-    pub(super) async fn authenticate(&mut self, login: &Login<'_>, limits: &StageTimeouts) -> Result<(), SmtpFailure> {
-        let refused = |refusal| SmtpFailure::local(Stage::Auth, refusal);
+    pub(super) async fn authenticate(
+        &mut self,
+        login: &Login<'_>,
+        timeouts: &StageTimeouts,
+    ) -> Result<(), SmtpFailure> {
         if !self.stream.is_private() {
-            return Err(refused(LocalRefusal::ClearText));
+            return Err(auth_refusal(LocalRefusal::ClearText));
         }
-        let usual = login.secret.mechanisms();
-        let mechanism =
-            self.extensions.mechanism(login.mechanism, usual).ok_or_else(|| refused(LocalRefusal::NoMechanism))?;
+        let supported = login.secret.mechanisms();
+        let mechanism = self
+            .extensions
+            .mechanism(login.mechanism, supported)
+            .ok_or_else(|| auth_refusal(LocalRefusal::NoMechanism))?;
         match (mechanism, login.secret) {
             (SmtpAuth::Plain, LoginSecret::Password(password)) => {
                 let credentials = Credentials::new(login.username.to_owned(), password.expose_secret().to_owned());
-                let command =
-                    Auth::new(Mechanism::Plain, credentials, None).map_err(|_| refused(LocalRefusal::NoMechanism))?;
-                self.execute(Stage::Auth, command, limits).await?;
+                let command = Auth::new(Mechanism::Plain, credentials, None)
+                    .map_err(|_| auth_refusal(LocalRefusal::NoMechanism))?;
+                self.execute(Stage::Auth, command, timeouts).await?;
             }
             // The prompts are not standardized, but their order is. lettre recognizes only some of them.
             (SmtpAuth::Login, LoginSecret::Password(password)) => {
-                self.prompted("AUTH LOGIN\r\n", limits).await?;
-                self.prompted(encoded_line(login.username), limits).await?;
-                self.execute(Stage::Auth, encoded_line(password.expose_secret()), limits).await?;
+                self.expect_prompt("AUTH LOGIN\r\n", timeouts).await?;
+                self.expect_prompt(encoded_line(login.username), timeouts).await?;
+                self.execute(Stage::Auth, encoded_line(password.expose_secret()), timeouts).await?;
             }
             (SmtpAuth::Xoauth2, LoginSecret::Token(token, ..)) => {
                 let response = format!("user={}\x01auth=Bearer {}\x01\x01", login.username, token.expose_secret());
-                self.send_token("XOAUTH2", &response, "", limits).await?;
+                self.send_token("XOAUTH2", &response, "", timeouts).await?;
             }
             (SmtpAuth::Oauthbearer, LoginSecret::Token(token, host, port)) => {
                 let user = login.username.replace('=', "=3D").replace(',', "=2C");
                 let token = token.expose_secret();
                 let response = format!("n,a={user},\x01host={host}\x01port={port}\x01auth=Bearer {token}\x01\x01");
-                self.send_token("OAUTHBEARER", &response, "\x01", limits).await?;
+                self.send_token("OAUTHBEARER", &response, "\x01", timeouts).await?;
             }
-            _ => return Err(refused(LocalRefusal::NoMechanism)),
+            _ => return Err(auth_refusal(LocalRefusal::NoMechanism)),
         }
         Ok(())
     }
@@ -104,31 +111,35 @@ impl Session {
         mechanism: &str,
         response: &str,
         acknowledgement: &str,
-        limits: &StageTimeouts,
+        timeouts: &StageTimeouts,
     ) -> Result<Reply, SmtpFailure> {
         let response = encoded_line(response);
         let with_initial_response = format!("AUTH {mechanism} {response}");
-        let mut reply = if with_initial_response.len() <= COMMAND_LINE {
-            self.send(Stage::Auth, with_initial_response, limits).await?
+        let mut reply = if with_initial_response.len() <= MAX_COMMAND_BYTES {
+            self.send(Stage::Auth, with_initial_response, timeouts).await?
         } else {
-            self.prompted(format!("AUTH {mechanism}\r\n"), limits).await?;
-            self.send(Stage::Auth, response, limits).await?
+            self.expect_prompt(format!("AUTH {mechanism}\r\n"), timeouts).await?;
+            self.send(Stage::Auth, response, timeouts).await?
         };
         if reply.code == 334 {
-            reply = self.send(Stage::Auth, encoded_line(acknowledgement), limits).await?;
+            reply = self.send(Stage::Auth, encoded_line(acknowledgement), timeouts).await?;
         }
         self.require_success(Stage::Auth, reply)
     }
 
     /// Sends a step of AUTH that the server must answer with a prompt.
-    async fn prompted(&mut self, command: impl Display, limits: &StageTimeouts) -> Result<(), SmtpFailure> {
-        let reply = self.send(Stage::Auth, command, limits).await?;
+    async fn expect_prompt(&mut self, command: impl Display, timeouts: &StageTimeouts) -> Result<(), SmtpFailure> {
+        let reply = self.send(Stage::Auth, command, timeouts).await?;
         match reply.code {
             334 => Ok(()),
             _ if reply.is_refusal() => Err(SmtpFailure::reply(Stage::Auth, reply)),
-            _ => Err(self.lose(Stage::Auth, ConnectionLoss::InvalidReply)),
+            _ => Err(self.abort(Stage::Auth, ConnectionLoss::InvalidReply)),
         }
     }
+}
+
+fn auth_refusal(refusal: LocalRefusal) -> SmtpFailure {
+    SmtpFailure::local(Stage::Auth, refusal)
 }
 
 fn encoded_line(text: &str) -> String {

@@ -12,6 +12,9 @@ use crate::{
     provider::{SendRequest, ses::identity::RefusedIdentity},
 };
 
+/// The characters that end an address in MAIL or RCPT, unless they are quoted.
+const PATH_DELIMITERS: [char; 3] = [' ', '<', '>'];
+
 pub(super) struct MessageData {
     /// The sender's address for MAIL.
     pub(super) from: Address,
@@ -37,21 +40,23 @@ impl MessageData {
         let content = request.mime.get_or_render(message).map_err(|_| LocalRefusal::UnsafeContent)?;
         // Sign with the time of acceptance, so that each attempt sends the same bytes.
         let signatures = keys.sign(&message.email.from.address, message.accepted_at, &content);
-        Self::of(message.clone(), signatures.map_err(|_| LocalRefusal::UnsafeContent)?, content)
+        Self::from_parts(message.clone(), signatures.map_err(|_| LocalRefusal::UnsafeContent)?, content)
     }
 
-    fn of(message: Arc<Message>, signatures: String, content: Bytes) -> Result<Self, LocalRefusal> {
+    fn from_parts(message: Arc<Message>, signatures: String, content: Bytes) -> Result<Self, LocalRefusal> {
         if has_bare_line_end(signatures.as_bytes()) || has_bare_line_end(&content) {
             return Err(LocalRefusal::UnsafeContent);
         }
         let from = message.email.envelope_sender();
         let has_eight_bit = !signatures.is_ascii() || !content.is_ascii();
         // Only an original can have 8-bit bytes in its body: the bodies of other emails are encoded.
-        let is_body_only = message.email.original().is_some_and(|it| it.requirement == Requirement::EightBitBody);
+        let is_body_only =
+            message.email.original().is_some_and(|original| original.requirement == Requirement::EightBitBody);
         let needs_smtputf8 = !from.is_ascii() || (has_eight_bit && !is_body_only);
         let from = path(from).ok_or(LocalRefusal::UnsafeContent)?;
         let size = signatures.len() + content.len();
-        let (content, repairs) = (double_dots(content), Repairs::new());
+        let content = dot_stuff(content);
+        let repairs = Repairs::new();
         Ok(Self { from, size, has_eight_bit, signatures, content, needs_smtputf8, repairs, message })
     }
 
@@ -76,12 +81,14 @@ impl MessageData {
 
     /// Whether any of the recipients has a non-ASCII address.
     pub(super) fn has_non_ascii(&self, recipients: &[RecipientIndex]) -> bool {
-        recipients.iter().any(|&index| self.message.email.recipient(index).is_some_and(|r| !r.address.is_ascii()))
+        recipients
+            .iter()
+            .any(|&index| self.message.email.recipient(index).is_some_and(|mailbox| !mailbox.address.is_ascii()))
     }
 }
 
 /// Dot-stuffs the content (RFC 5321, section 4.5.2). Only CRLF ends a line here: see [`has_bare_line_end`].
-fn double_dots(content: Bytes) -> Bytes {
+fn dot_stuff(content: Bytes) -> Bytes {
     if !content.starts_with(b".") && memmem::find(&content, b"\n.").is_none() {
         return content;
     }
@@ -102,13 +109,14 @@ fn double_dots(content: Bytes) -> Bytes {
 /// The address for a command. It is already parsed. This second check makes sure that no character can end the path or
 /// the line, since other messages on the connection depend on it.
 fn path(address: &EmailAddress) -> Option<Address> {
-    let quoted = address.local().len() >= 2 && address.local().starts_with('"') && address.local().ends_with('"');
-    let breaks_out = |c: char| c.is_control() || (!quoted && matches!(c, ' ' | '<' | '>'));
-    let domain_breaks_out = |c: char| c.is_control() || matches!(c, ' ' | '<' | '>');
-    let is_safe = !address.local().is_empty()
-        && !address.local().contains(breaks_out)
-        && !address.domain().contains(domain_breaks_out);
-    is_safe.then(|| Address::new_dangerous(address.local(), address.domain()))
+    let (local, domain) = (address.local(), address.domain());
+    let is_quoted = local.len() >= 2 && local.starts_with('"') && local.ends_with('"');
+    let is_local_safe = !local.contains(char::is_control) && (is_quoted || !local.contains(PATH_DELIMITERS));
+    let is_domain_safe = !domain.contains(char::is_control) && !domain.contains(PATH_DELIMITERS);
+    if local.is_empty() || !is_local_safe || !is_domain_safe {
+        return None;
+    }
+    Some(Address::new_dangerous(local, domain))
 }
 
 /// Whether there is a CR or LF that is not part of a CRLF. Servers disagree on whether it ends a line, so one server's
@@ -131,7 +139,7 @@ mod tests {
         let mailbox = |address| Mailbox { name: None, address: EmailAddress::parse(address).expect("an address") };
         let email = Email::new(mailbox("from@sender.example"), vec![mailbox("to@there.example")]);
         let message = Message::new(ClientId::new("default"), OffsetDateTime::UNIX_EPOCH, email);
-        MessageData::of(Arc::new(message), String::new(), Bytes::copy_from_slice(content))
+        MessageData::from_parts(Arc::new(message), String::new(), Bytes::copy_from_slice(content))
     }
 
     #[test]

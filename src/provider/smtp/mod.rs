@@ -32,7 +32,7 @@ use futures_util::future::BoxFuture;
 use tokio::time::Instant;
 
 use self::{
-    classify::{ClassifiedReply, classify, connection_limit_reached, may_be_connection_limit, weight},
+    classify::{ClassifiedReply, classify, connection_limit_reached, may_be_connection_limit, priority},
     connect::SmtpServer,
     dkim::Keys,
     failure::{LocalRefusal, SmtpFailure, Stage},
@@ -130,21 +130,25 @@ impl SmtpProvider {
     async fn prepare_and_deliver(&self, mut request: SendRequest) -> Outcome {
         let message = match self.prepare(&mut request, &self.capabilities).await {
             Ok(message) => message,
-            Err(meaning) => return outcome_of(&request.recipients, &meaning),
+            Err(classified) => return outcome_of(&request.recipients, &classified),
         };
         let SmtpTimeouts { connect, command, data } = self.timeouts;
-        let limits = StageTimeouts { connect, command, data, deadline: request.deadline };
-        self.deliver(&mut request, message, &limits).await
+        let timeouts = StageTimeouts { connect, command, data, deadline: request.deadline };
+        self.deliver(&mut request, message, &timeouts).await
     }
 
     /// The message in the form for a server with these capabilities.
-    async fn prepare(&self, request: &mut SendRequest, can: &Capabilities) -> Result<MessageData, ClassifiedReply> {
-        let refused = |refusal| classify(&SmtpFailure::local(Stage::Connect, refusal));
+    async fn prepare(
+        &self,
+        request: &mut SendRequest,
+        capabilities: &Capabilities,
+    ) -> Result<MessageData, ClassifiedReply> {
         if request.deadline <= Instant::now() {
-            return Err(refused(LocalRefusal::TooLate));
+            return Err(classify_local(LocalRefusal::TooLate));
         }
-        let repairs = request.choose_form(can).await.map_err(|error| refused(LocalRefusal::Conversion(error)))?;
-        let mut message = MessageData::new(request, &self.keys).map_err(refused)?;
+        let repairs =
+            request.choose_form(capabilities).await.map_err(|error| classify_local(LocalRefusal::Conversion(error)))?;
+        let mut message = MessageData::new(request, &self.keys).map_err(classify_local)?;
         message.repairs = repairs;
         if let Some(sender) = self.verp.as_ref().and_then(|verp| verp.sender(&request.message)) {
             message.from = sender;
@@ -153,21 +157,22 @@ impl SmtpProvider {
     }
 
     /// Sends the message in as many envelopes as needed.
-    async fn deliver(&self, request: &mut SendRequest, mut message: MessageData, limits: &StageTimeouts) -> Outcome {
+    async fn deliver(&self, request: &mut SendRequest, mut message: MessageData, timeouts: &StageTimeouts) -> Outcome {
         let mut outcome =
             Outcome { verdicts: Vec::new(), provider_message_id: None, signal: ProviderSignal::Neutral, cause: None };
-        let mut left = request.recipients.clone();
-        while !left.is_empty() {
-            let part = match self.deliver_part(request, &mut message, &left, limits).await {
+        let mut remaining = request.recipients.clone();
+        while !remaining.is_empty() {
+            let part = match self.deliver_part(request, &mut message, &remaining, timeouts).await {
                 Ok(transaction) => {
-                    left = transaction.left;
+                    remaining = transaction.remaining;
                     transaction.outcome
                 }
-                Err(meaning) => outcome_of(&std::mem::take(&mut left), &meaning),
+                Err(classified) => outcome_of(&std::mem::take(&mut remaining), &classified),
             };
             outcome.verdicts.extend(part.verdicts);
-            if weight(part.signal) > weight(outcome.signal) {
-                (outcome.signal, outcome.cause) = (part.signal, part.cause);
+            if priority(part.signal) > priority(outcome.signal) {
+                outcome.signal = part.signal;
+                outcome.cause = part.cause;
             }
             outcome.provider_message_id = outcome.provider_message_id.or(part.provider_message_id);
         }
@@ -180,38 +185,42 @@ impl SmtpProvider {
         &self,
         request: &mut SendRequest,
         message: &mut MessageData,
-        left: &[RecipientIndex],
-        limits: &StageTimeouts,
+        remaining: &[RecipientIndex],
+        timeouts: &StageTimeouts,
     ) -> Result<TransactionResult, ClassifiedReply> {
         loop {
             let pooled = self.pool.take();
             let is_pooled = pooled.is_some();
             let mut session = match pooled {
                 Some(session) => session,
-                None => self.open(limits).await?,
+                None => self.open(timeouts).await?,
             };
-            let (originals, smtputf8) = (Some(session.extensions.originals()), session.extensions.smtputf8);
-            let (can, email) = (Capabilities { originals, smtputf8, ..self.capabilities }, &request.message.email);
-            if may_need_conversion(email, &can) || (email.converted().is_some() && message.needs_smtputf8 && !smtputf8)
-            {
-                match self.prepare(request, &can).await {
+
+            let originals = Some(session.extensions.originals());
+            let smtputf8 = session.extensions.smtputf8;
+            let capabilities = Capabilities { originals, smtputf8, ..self.capabilities };
+            let email = &request.message.email;
+            let lacks_smtputf8 = message.needs_smtputf8 && !smtputf8;
+            if may_need_conversion(email, &capabilities) || (email.converted().is_some() && lacks_smtputf8) {
+                match self.prepare(request, &capabilities).await {
                     Ok(form) => *message = form,
-                    Err(meaning) => {
+                    Err(classified) => {
                         self.pool.give_back(session);
-                        return Err(meaning);
+                        return Err(classified);
                     }
                 }
             }
-            self.pipelining.prepare(&mut session);
-            let ended = session.deliver(message, left, limits).await;
-            self.pipelining.learn(&session);
-            match ended {
+
+            self.pipelining.disable_if_failed_recently(&mut session);
+            let result = session.deliver(message, remaining, timeouts).await;
+            self.pipelining.record_failure_of(&session);
+            match result {
                 Err(failure) if is_pooled && failure.is_stale() => {
                     tracing::debug!(provider = %self.name, "connection from the pool is unusable; using another one");
                 }
-                ended => {
+                result => {
                     self.pool.give_back(session);
-                    return ended.map_err(|failure| classify(&failure));
+                    return result.map_err(|failure| classify(&failure));
                 }
             }
         }
@@ -222,31 +231,36 @@ impl SmtpProvider {
     /// The server may refuse it because of its connection limit. If one of our connections belongs to a check or has
     /// just sent QUIT, this waits until it is closed and tries again. After that, a refusal counts as the connection
     /// limit if the server still works on other connections, whatever its text says, and as an outage if not.
-    async fn open(&self, limits: &StageTimeouts) -> Result<Session, ClassifiedReply> {
-        let (done, counted) = (self.pool.done(), self.pool.count());
+    async fn open(&self, timeouts: &StageTimeouts) -> Result<Session, ClassifiedReply> {
+        let completed_commands = self.pool.completed_commands();
+        let connection_guard = self.pool.count_connection();
         let checks_ended = self.pool.checks_ended();
-        let mut opened = self.server.open(limits).await;
+        let mut opened = self.server.open(timeouts).await;
         if opened.as_ref().is_err_and(may_be_connection_limit)
-            && self.pool.wait_for_checks(checks_ended, limits.deadline).await
+            && self.pool.wait_for_checks(checks_ended, timeouts.deadline).await
         {
-            opened = self.server.open(limits).await;
+            opened = self.server.open(timeouts).await;
         }
-        if opened.as_ref().is_err_and(may_be_connection_limit) && self.pool.wait_for_leaving(limits.deadline).await {
-            opened = self.server.open(limits).await;
+        if opened.as_ref().is_err_and(may_be_connection_limit) && self.pool.wait_for_quitting(timeouts.deadline).await {
+            opened = self.server.open(timeouts).await;
         }
         let failure = match opened {
-            Ok(session) => return Ok(Session { counted: Some(counted), ..session }),
+            Ok(session) => return Ok(Session { connection_guard: Some(connection_guard), ..session }),
             Err(failure) => failure,
         };
-        drop(counted);
-        let meaning = classify(&failure);
-        let is_one_too_many = matches!(meaning.signal, ProviderSignal::ConnectionLimit { .. })
-            || may_be_connection_limit(&failure)
-                && self.pool.other_connections_work(done, limits.until(Stage::Connect)).await;
-        Err(if is_one_too_many { connection_limit_reached(&failure, self.pool.connections()) } else { meaning })
+        drop(connection_guard);
+        let classified = classify(&failure);
+        let is_connection_limit = matches!(classified.signal, ProviderSignal::ConnectionLimit { .. })
+            || (may_be_connection_limit(&failure)
+                && self.pool.other_connections_work(completed_commands, timeouts.until(Stage::Connect)).await);
+        Err(if is_connection_limit { connection_limit_reached(&failure, self.pool.connections()) } else { classified })
     }
 }
 
-fn outcome_of(recipients: &[RecipientIndex], meaning: &ClassifiedReply) -> Outcome {
-    Outcome::uniform(recipients, &meaning.verdict, meaning.signal).with_cause(meaning.cause.clone())
+fn classify_local(refusal: LocalRefusal) -> ClassifiedReply {
+    classify(&SmtpFailure::local(Stage::Connect, refusal))
+}
+
+fn outcome_of(recipients: &[RecipientIndex], classified: &ClassifiedReply) -> Outcome {
+    Outcome::uniform(recipients, &classified.verdict, classified.signal).with_cause(classified.cause.clone())
 }

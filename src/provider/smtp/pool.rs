@@ -20,9 +20,9 @@ use super::{
 /// The connection pool of one provider. Its callers limit how many connections are in use, and so how many are idle.
 pub(super) struct Pool {
     idle_sessions: Mutex<IdleSessions>,
-    keep: Duration,
-    age: Duration,
-    messages: u32,
+    idle_timeout: Duration,
+    max_age: Duration,
+    max_messages: u32,
     connections: watch::Sender<ConnectionCounts>,
     /// Canceled when the pool must stop keeping sessions.
     retired: CancellationToken,
@@ -33,7 +33,7 @@ struct IdleSessions {
     /// The one used last is at the end.
     idle: Vec<Idle>,
     /// Whether a task is running that closes expired sessions.
-    is_cleaned_up: bool,
+    has_cleanup_task: bool,
 }
 
 struct Idle {
@@ -42,27 +42,29 @@ struct Idle {
 }
 
 impl Pool {
-    /// Keeps an idle session for `keep`. Closes a session once it reaches `age` or has sent `messages` messages.
-    pub(super) fn new(keep: Duration, age: Duration, messages: u32) -> Arc<Self> {
+    /// Keeps an idle session for `idle_timeout`. Closes a session once it reaches `max_age` or has sent `max_messages`.
+    pub(super) fn new(idle_timeout: Duration, max_age: Duration, max_messages: u32) -> Arc<Self> {
         let (idle_sessions, connections, retired) = Default::default();
-        Arc::new(Self { idle_sessions, keep, age, messages, connections, retired })
+        Arc::new(Self { idle_sessions, idle_timeout, max_age, max_messages, connections, retired })
     }
 
     /// Closes the idle sessions, and the others when they are given back.
     pub(super) fn retire(&self) {
         self.retired.cancel();
-        self.idle_sessions.lock().idle.drain(..).for_each(|idle| idle.session.close());
+        for idle in self.idle_sessions.lock().idle.drain(..) {
+            idle.session.close();
+        }
     }
 
     /// Counts a connection that is about to be opened.
-    pub(super) fn count(&self) -> ConnectionGuard {
+    pub(super) fn count_connection(&self) -> ConnectionGuard {
         let mut number = 0;
         self.connections.send_modify(|connections| {
             number = connections.next;
             connections.next += 1;
             connections.all.insert(number);
         });
-        ConnectionGuard { connections: self.connections.clone(), number, is_leaving: false }
+        ConnectionGuard { connections: self.connections.clone(), number, is_quitting: false }
     }
 
     /// How many connections are open or being opened.
@@ -71,32 +73,33 @@ impl Pool {
     }
 
     /// How many commands the server has completed, over all connections.
-    pub(super) fn done(&self) -> u64 {
-        self.connections.borrow().done
+    pub(super) fn completed_commands(&self) -> u64 {
+        self.connections.borrow().completed_commands
     }
 
     /// Whether the server still works on other connections after it refused one. Only a completed command proves that:
     /// a connection may look open although the server has just gone down. Waits until a command completes, the other
     /// connections are closed, or the time `until` is reached.
-    pub(super) async fn other_connections_work(&self, done_before: u64, until: Instant) -> bool {
+    pub(super) async fn other_connections_work(&self, completed_before: u64, until: Instant) -> bool {
         let mut connections = self.connections.subscribe();
         let next = connections.borrow().next;
-        let is_known = |connections: &ConnectionCounts| {
-            connections.done > done_before || connections.all.first().is_none_or(|first| *first >= next)
-        };
-        let known = timeout_at(until, connections.wait_for(is_known)).await;
-        matches!(known, Ok(Ok(connections)) if connections.done > done_before)
+        let decided = connections.wait_for(|counts| {
+            let are_others_closed = counts.all.first().is_none_or(|first| *first >= next);
+            counts.completed_commands > completed_before || are_others_closed
+        });
+        let counts = timeout_at(until, decided).await;
+        matches!(counts, Ok(Ok(counts)) if counts.completed_commands > completed_before)
     }
 
     /// Waits for connections that have sent QUIT. Returns whether there were any and the deadline has not passed.
-    pub(super) async fn wait_for_leaving(&self, deadline: Instant) -> bool {
+    pub(super) async fn wait_for_quitting(&self, deadline: Instant) -> bool {
         let mut connections = self.connections.subscribe();
-        if connections.borrow_and_update().leaving == 0 {
+        if connections.borrow_and_update().quitting == 0 {
             return false;
         }
         // All that have sent QUIT so far are closed within `QUIT_TIMEOUT`. Do not wait for those that send it later.
         let until = deadline.min(Instant::now() + QUIT_TIMEOUT);
-        drop(timeout_at(until, connections.wait_for(|connections| connections.leaving == 0)).await);
+        drop(timeout_at(until, connections.wait_for(|connections| connections.quitting == 0)).await);
         Instant::now() < deadline
     }
 
@@ -116,17 +119,17 @@ impl Pool {
         let mut connections = self.connections.subscribe();
         // Checks that begin later are not awaited.
         let awaited = {
-            let now = connections.borrow();
-            now.checks_ended + now.checks as u64
+            let counts = connections.borrow();
+            counts.checks_ended + counts.checks as u64
         };
         awaited > ended_before
-            && timeout_at(deadline, connections.wait_for(|now| now.checks_ended >= awaited)).await.is_ok()
+            && timeout_at(deadline, connections.wait_for(|counts| counts.checks_ended >= awaited)).await.is_ok()
     }
 
     /// Like [`other_connections_work`](Self::other_connections_work), for the connections of running checks.
-    pub(super) async fn other_checks_work(&self, done_before: u64, deadline: Instant) -> bool {
+    pub(super) async fn other_checks_work(&self, completed_before: u64, deadline: Instant) -> bool {
         self.wait_for_checks(0, deadline).await;
-        self.done() > done_before
+        self.completed_commands() > completed_before
     }
 
     /// Whether an idle session is still open.
@@ -151,14 +154,15 @@ impl Pool {
     /// Takes a session back. Closes it if a reply is missing or it has reached its age or number of messages.
     pub(super) fn give_back(self: &Arc<Self>, session: Session) {
         let now = Instant::now();
-        let until = (now + self.keep).min(session.began + self.age);
+        let until = (now + self.idle_timeout).min(session.started + self.max_age);
         let mut idle_sessions = self.idle_sessions.lock();
-        if !session.is_in_sync() || session.messages >= self.messages || until <= now || self.retired.is_cancelled() {
+        let is_used_up = session.messages >= self.max_messages || until <= now;
+        if !session.is_in_sync() || is_used_up || self.retired.is_cancelled() {
             return session.close();
         }
         idle_sessions.idle.push(Idle { session, until });
-        if !idle_sessions.is_cleaned_up {
-            idle_sessions.is_cleaned_up = true;
+        if !idle_sessions.has_cleanup_task {
+            idle_sessions.has_cleanup_task = true;
             tokio::spawn(self.retired.clone().run_until_cancelled_owned(clean_up(Arc::downgrade(self))));
         }
     }
@@ -167,9 +171,11 @@ impl Pool {
     fn close_expired(&self) -> Option<Instant> {
         let mut idle_sessions = self.idle_sessions.lock();
         let now = Instant::now();
-        idle_sessions.idle.extract_if(.., |idle| idle.until <= now).for_each(|idle| idle.session.close());
+        for idle in idle_sessions.idle.extract_if(.., |idle| idle.until <= now) {
+            idle.session.close();
+        }
         let next = idle_sessions.idle.iter().map(|idle| idle.until).min();
-        idle_sessions.is_cleaned_up = next.is_some();
+        idle_sessions.has_cleanup_task = next.is_some();
         next
     }
 }
@@ -191,53 +197,56 @@ mod tests {
     async fn waiting_for_quit_ends_with_its_timeout_or_the_deadline() {
         let pool = Pool::new(SECOND, SECOND, 1);
         let started = Instant::now();
-        assert!(!pool.wait_for_leaving(started + 60 * SECOND).await, "no connection");
+        assert!(!pool.wait_for_quitting(started + 60 * SECOND).await, "no connection");
         assert_eq!(started.elapsed(), Duration::ZERO);
 
-        let mut leaving = pool.count();
-        leaving.leave();
-        assert!(!pool.wait_for_leaving(started + SECOND).await, "the deadline has passed");
+        let mut quitting = pool.count_connection();
+        quitting.mark_quitting();
+        assert!(!pool.wait_for_quitting(started + SECOND).await, "the deadline has passed");
         assert_eq!(started.elapsed().as_secs(), 1);
 
-        assert!(pool.wait_for_leaving(started + 60 * SECOND).await, "QUIT has timed out");
+        assert!(pool.wait_for_quitting(started + 60 * SECOND).await, "QUIT has timed out");
         assert!(started.elapsed() < SECOND + 2 * QUIT_TIMEOUT, "{:?}", started.elapsed());
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_server_works_on_other_connections_if_it_completes_a_command() {
         let pool = Pool::new(SECOND, SECOND, 1);
-        let began = Instant::now();
-        let other = pool.count();
-        other.record_done();
-        let done = pool.done();
-        assert!(!pool.other_connections_work(done, began + SECOND).await, "an earlier command proves nothing");
-        assert_eq!(began.elapsed(), SECOND);
+        let started = Instant::now();
+        let other = pool.count_connection();
+        other.record_completed_command();
+        let completed_commands = pool.completed_commands();
+        assert!(
+            !pool.other_connections_work(completed_commands, started + SECOND).await,
+            "an earlier command proves nothing"
+        );
+        assert_eq!(started.elapsed(), SECOND);
 
         let later = async {
-            sleep_until(began + 3 * SECOND).await;
-            other.record_done();
+            sleep_until(started + 3 * SECOND).await;
+            other.record_completed_command();
         };
-        let (works, ()) = tokio::join!(pool.other_connections_work(done, began + 60 * SECOND), later);
+        let (works, ()) = tokio::join!(pool.other_connections_work(completed_commands, started + 60 * SECOND), later);
         assert!(works);
-        assert_eq!(began.elapsed(), 3 * SECOND);
+        assert_eq!(started.elapsed(), 3 * SECOND);
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_server_is_down_once_its_other_connections_are_closed() {
         let pool = Pool::new(SECOND, SECOND, 1);
-        let began = Instant::now();
-        assert!(!pool.other_connections_work(0, began + 60 * SECOND).await);
-        assert_eq!(began.elapsed(), Duration::ZERO, "no connection");
+        let started = Instant::now();
+        assert!(!pool.other_connections_work(0, started + 60 * SECOND).await);
+        assert_eq!(started.elapsed(), Duration::ZERO, "no connection");
 
-        let present = pool.count();
+        let present = pool.count_connection();
         let end = async {
-            sleep_until(began + SECOND).await;
-            let later = pool.count();
+            sleep_until(started + SECOND).await;
+            let later = pool.count_connection();
             drop(present);
             later
         };
-        let (works, _later) = tokio::join!(pool.other_connections_work(0, began + 60 * SECOND), end);
+        let (works, _later) = tokio::join!(pool.other_connections_work(0, started + 60 * SECOND), end);
         assert!(!works);
-        assert_eq!(began.elapsed(), SECOND);
+        assert_eq!(started.elapsed(), SECOND);
     }
 }

@@ -3,7 +3,7 @@
 use lettre::transport::smtp::commands::Rcpt;
 
 use super::{
-    classify::{ClassifiedReply, classify, is_envelope_full, weight},
+    classify::{ClassifiedReply, classify, is_envelope_full, priority},
     failure::{Cause, LocalRefusal, SmtpFailure, Stage},
     message_data::MessageData,
     reply::Reply,
@@ -15,14 +15,14 @@ use crate::{
 };
 
 /// The most recipients of one envelope. Every server must accept as many (RFC 5321, section 4.5.3.1.8).
-const LIMIT: usize = 100;
+const MAX_RECIPIENTS: usize = 100;
 
 /// The result of an envelope.
 pub(super) struct TransactionResult {
     /// The outcome for the recipients that got a verdict.
     pub(super) outcome: Outcome,
     /// The recipients that need another envelope.
-    pub(super) left: Vec<RecipientIndex>,
+    pub(super) remaining: Vec<RecipientIndex>,
 }
 
 /// The recipients of an envelope, with the results so far.
@@ -35,25 +35,29 @@ enum State {
     Refused(ClassifiedReply),
     /// Refused by us, without a command to the server.
     RefusedLocally(ClassifiedReply),
-    /// Refused because the envelope is full. The meaning is used only if the server accepted no recipient at all.
+    /// Refused because the envelope is full. The reply is used only if the server accepted no recipient at all.
     EnvelopeFull(ClassifiedReply),
-    /// Needs another envelope, since this one has [`LIMIT`] recipients.
-    Beyond,
+    /// Needs another envelope, since this one has [`MAX_RECIPIENTS`] recipients.
+    OverLimit,
 }
 
 impl Envelope {
     /// Selects the recipients for the next envelope. Refuses those whose address cannot be written for this server.
     pub(super) fn new(message: &MessageData, recipients: &[RecipientIndex], extensions: &Extensions) -> Self {
         let mut offered = 0;
-        let state = |&recipient: &RecipientIndex| match command(message, recipient, extensions) {
-            Err(refusal) => (recipient, State::RefusedLocally(classify(&SmtpFailure::local(Stage::Rcpt, refusal)))),
-            Ok(_) if offered == LIMIT => (recipient, State::Beyond),
-            Ok(command) => {
-                offered += 1;
-                (recipient, State::Offered(command))
-            }
-        };
-        Self(recipients.iter().map(state).collect())
+        let mut states = Vec::with_capacity(recipients.len());
+        for &recipient in recipients {
+            let state = match command(message, recipient, extensions) {
+                Err(refusal) => State::RefusedLocally(classify(&SmtpFailure::local(Stage::Rcpt, refusal))),
+                Ok(_) if offered == MAX_RECIPIENTS => State::OverLimit,
+                Ok(command) => {
+                    offered += 1;
+                    State::Offered(command)
+                }
+            };
+            states.push((recipient, state));
+        }
+        Self(states)
     }
 
     /// The RCPT commands without a reply, in order.
@@ -72,10 +76,9 @@ impl Envelope {
     pub(super) fn record_reply(&mut self, reply: Result<Reply, SmtpFailure>) {
         let next = self.0.iter_mut().map(|(_, state)| state).find(|state| matches!(state, State::Offered(_)));
         let Some(state) = next else { return };
-        let is_full = |failure: &SmtpFailure| matches!(&failure.cause, Cause::Reply(reply) if is_envelope_full(reply));
         *state = match reply {
             Ok(_) => State::Accepted,
-            Err(failure) if is_full(&failure) => State::EnvelopeFull(classify(&failure)),
+            Err(failure) if reports_full_envelope(&failure) => State::EnvelopeFull(classify(&failure)),
             Err(failure) => State::Refused(classify(&failure)),
         };
     }
@@ -93,65 +96,73 @@ impl Envelope {
 
     /// The result if the server accepted no recipient. An "envelope full" reply is not retried here: if the first
     /// recipient did not fit, it would not fit into another envelope either.
-    pub(super) fn settle_refused(self) -> TransactionResult {
-        self.settle(None)
+    pub(super) fn finish_refused(self) -> TransactionResult {
+        self.finish(None)
     }
 
-    /// The result after the content: `meaning` is for all accepted recipients. Those refused by a full envelope get
+    /// The result after the content: `classified` is for all accepted recipients. Those refused by a full envelope get
     /// another one.
     ///
     /// A server that refuses a recipient only after the content does not say which one, so the message goes to the next
     /// provider, which may name it.
-    pub(super) fn settle_sent(self, mut meaning: ClassifiedReply, message_id: Option<String>) -> TransactionResult {
+    pub(super) fn finish_sent(self, mut classified: ClassifiedReply, message_id: Option<String>) -> TransactionResult {
         let accepted = self.0.iter().filter(|(_, state)| matches!(state, State::Accepted)).count();
-        if meaning.verdict.class == OutcomeClass::RecipientRejected && accepted > 1 {
-            meaning.verdict.class = OutcomeClass::Declined;
-            meaning.verdict.scope = OutcomeScope::MessageAtProvider;
+        if classified.verdict.class == OutcomeClass::RecipientRejected && accepted > 1 {
+            classified.verdict.class = OutcomeClass::Declined;
+            classified.verdict.scope = OutcomeScope::MessageAtProvider;
         }
-        let mut transaction = self.settle(Some(&meaning));
+        let mut transaction = self.finish(Some(&classified));
         transaction.outcome.provider_message_id = message_id;
         transaction
     }
 
     /// The session failed before the content: all recipients that were not refused get the same verdict.
-    pub(super) fn settle_failed(self, failure: &SmtpFailure) -> TransactionResult {
-        self.settle_except(|state| matches!(state, State::Refused(_) | State::RefusedLocally(_)), failure)
+    pub(super) fn finish_failed(self, failure: &SmtpFailure) -> TransactionResult {
+        self.finish_except(|state| matches!(state, State::Refused(_) | State::RefusedLocally(_)), failure)
     }
 
     /// The replies do not match our commands, so it is unknown which recipients they were about. All get the same
     /// verdict, and none of them has the content.
-    pub(super) fn settle_mismatched(self, failure: &SmtpFailure) -> TransactionResult {
-        self.settle_except(|state| matches!(state, State::RefusedLocally(_)), failure)
+    pub(super) fn finish_mismatched(self, failure: &SmtpFailure) -> TransactionResult {
+        self.finish_except(|state| matches!(state, State::RefusedLocally(_)), failure)
     }
 
-    fn settle_except(mut self, keeps_its_own: fn(&State) -> bool, failure: &SmtpFailure) -> TransactionResult {
-        let others = self.0.iter_mut().map(|(_, state)| state).filter(|state| !keeps_its_own(state));
-        others.for_each(|state| *state = State::Accepted);
-        self.settle(Some(&classify(failure)))
-    }
-
-    /// The result with this meaning for the accepted recipients, if there are any.
-    fn settle(self, meaning: Option<&ClassifiedReply>) -> TransactionResult {
-        let (mut refused, mut accepted, mut left) = (Vec::new(), Vec::new(), Vec::new());
-        for (recipient, state) in self.0 {
-            match (state, meaning) {
-                (State::Refused(own) | State::RefusedLocally(own), _) | (State::EnvelopeFull(own), None) => {
-                    refused.push((recipient, own));
-                }
-                (State::Accepted, Some(meaning)) => accepted.push((recipient, meaning.verdict.clone())),
-                _ => left.push(recipient),
+    fn finish_except(mut self, keeps_verdict: fn(&State) -> bool, failure: &SmtpFailure) -> TransactionResult {
+        // Marking them as accepted gives them the verdict of the failure.
+        for (_, state) in &mut self.0 {
+            if !keeps_verdict(state) {
+                *state = State::Accepted;
             }
         }
+        self.finish(Some(&classify(failure)))
+    }
+
+    /// The result with this reply for the accepted recipients, if there are any.
+    fn finish(self, classified: Option<&ClassifiedReply>) -> TransactionResult {
+        let (mut refused, mut accepted, mut remaining) = (Vec::new(), Vec::new(), Vec::new());
+        for (recipient, state) in self.0 {
+            match (state, classified) {
+                (State::Refused(refusal) | State::RefusedLocally(refusal), _)
+                | (State::EnvelopeFull(refusal), None) => {
+                    refused.push((recipient, refusal));
+                }
+                (State::Accepted, Some(classified)) => accepted.push((recipient, classified.verdict.clone())),
+                _ => remaining.push(recipient),
+            }
+        }
+
         // If the server accepted other recipients, a refusal's signal counts only if it asks us to back off.
-        let counts = |refusal: &&ClassifiedReply| meaning.is_none() || asks_to_back_off(refusal);
-        let signals = refused.iter().map(|(_, refusal)| refusal).filter(counts).chain(meaning);
-        let worst = signals.max_by_key(|meaning| weight(meaning.signal));
-        let (signal, cause) =
-            worst.map_or((ProviderSignal::Neutral, None), |worst| (worst.signal, worst.cause.clone()));
+        let refusals = refused.iter().map(|(_, refusal)| refusal);
+        let relevant = refusals.filter(|refusal| classified.is_none() || asks_to_back_off(refusal));
+        let (signal, cause) = match relevant.chain(classified).max_by_key(|reply| priority(reply.signal)) {
+            Some(worst) => (worst.signal, worst.cause.clone()),
+            None => (ProviderSignal::Neutral, None),
+        };
+
         let verdicts = refused.into_iter().map(|(recipient, refusal)| (recipient, refusal.verdict)).chain(accepted);
         TransactionResult {
             outcome: Outcome { verdicts: verdicts.collect(), provider_message_id: None, signal, cause },
-            left,
+            remaining,
         }
     }
 }
@@ -164,6 +175,10 @@ fn command(message: &MessageData, recipient: RecipientIndex, extensions: &Extens
     Ok(Rcpt::new(path, Vec::new()).to_string())
 }
 
-fn asks_to_back_off(meaning: &ClassifiedReply) -> bool {
-    matches!(meaning.signal, ProviderSignal::ConnectionLimit { .. } | ProviderSignal::Cooldown { .. })
+fn reports_full_envelope(failure: &SmtpFailure) -> bool {
+    matches!(&failure.cause, Cause::Reply(reply) if is_envelope_full(reply))
+}
+
+fn asks_to_back_off(classified: &ClassifiedReply) -> bool {
+    matches!(classified.signal, ProviderSignal::ConnectionLimit { .. } | ProviderSignal::Cooldown { .. })
 }

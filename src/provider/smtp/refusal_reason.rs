@@ -46,22 +46,22 @@ pub(in crate::provider) enum RefusalReason {
 
 impl RefusalReason {
     /// Finds the reason, if the reply has a known one.
-    pub(in crate::provider) fn of(reply: &Reply) -> Option<Self> {
-        let text = own_words(reply);
-        let named = RESTRICTION_LISTS.iter().find_map(|(list, kind)| Some((text.split_once(list)?, *kind)));
-        let Some(((before, reason), named)) = named else { return Self::by_rules(reply, &text) };
-        let found = Self::by_rules(reply, &format!("{before}{reason}"));
-        Some(found.filter(|found| found.outweighs(named, reply)).unwrap_or(named))
+    pub(in crate::provider) fn find(reply: &Reply) -> Option<Self> {
+        let text = normalized_text(reply);
+        // Postfix's prefix names a reason, which the rest of the text may overrule.
+        for (prefix, prefix_reason) in RESTRICTION_LISTS {
+            if let Some((before, after)) = text.split_once(prefix) {
+                return match Self::by_rules(reply, &format!("{before}{after}")) {
+                    Some(reason) if reason.outweighs(prefix_reason, reply) => Some(reason),
+                    _ => Some(prefix_reason),
+                };
+            }
+        }
+        Self::by_rules(reply, &text)
     }
 
     fn by_rules(reply: &Reply, text: &str) -> Option<Self> {
-        let fits = |rule: &&Rule| {
-            let has_code = |(subject, detail)| {
-                rule.codes.iter().any(|(meant, details)| *meant == subject && details.contains(&detail))
-            };
-            reply.enhanced.is_some_and(has_code) || rule.phrases.iter().any(|phrase| has(text, phrase))
-        };
-        RULES.iter().find(fits).map(|rule| rule.reason)
+        RULES.iter().find(|rule| rule.matches(reply, text)).map(|rule| rule.reason)
     }
 
     /// The reason for operators.
@@ -83,8 +83,8 @@ impl RefusalReason {
         })
     }
 
-    /// Whether this reason takes precedence over `named`, the reason in Postfix's prefix.
-    fn outweighs(self, named: Self, reply: &Reply) -> bool {
+    /// Whether this reason takes precedence over `prefix_reason`, the reason in Postfix's prefix.
+    fn outweighs(self, prefix_reason: Self, reply: &Reply) -> bool {
         match self {
             RefusalReason::Greylisting
             | RefusalReason::Connections
@@ -97,7 +97,7 @@ impl RefusalReason {
             | RefusalReason::ClientAddress
             | RefusalReason::BlockList
             | RefusalReason::Sender
-            | RefusalReason::Content => named == RefusalReason::Recipient,
+            | RefusalReason::Content => prefix_reason == RefusalReason::Recipient,
             // A policy service that does not respond (4.3.5), but not a recipient's domain (5.4.1).
             RefusalReason::Outage => reply.is_about(3),
             // These are about the named address.
@@ -106,16 +106,32 @@ impl RefusalReason {
     }
 }
 
-/// Whether the text contains the parts of the phrase, in order.
-pub(in crate::provider) fn has(text: &str, phrase: &str) -> bool {
-    if let Some((before, after)) = phrase.split_once(" _ ") {
-        let after_next_word = |rest: &str| rest.split_once(' ').is_some_and(|(_, rest)| rest.starts_with(after));
-        let follows = |rest: &str| rest.starts_with(after) || after_next_word(rest);
-        return text.match_indices(before).any(|(at, _)| follows(text[at + before.len()..].trim_start()));
+impl Rule {
+    fn matches(&self, reply: &Reply, text: &str) -> bool {
+        if let Some((subject, detail)) = reply.enhanced
+            && self.codes.iter().any(|(rule_subject, details)| *rule_subject == subject && details.contains(&detail))
+        {
+            return true;
+        }
+        self.phrases.iter().any(|phrase| contains_phrase(text, phrase))
     }
-    let after = |text: &str, part: &str| text.find(part).map(|at| at + part.len());
-    let mut from = 0;
-    phrase.split('*').all(|part| after(&text[from..], part).inspect(|end| from += end).is_some())
+}
+
+/// Whether the text contains the phrase. In a phrase, `*` matches any text, and `_` one optional word.
+pub(in crate::provider) fn contains_phrase(text: &str, phrase: &str) -> bool {
+    if let Some((before, after)) = phrase.split_once(" _ ") {
+        return text.match_indices(before).any(|(at, _)| {
+            let rest = text[at + before.len()..].trim_start();
+            rest.starts_with(after) || rest.split_once(' ').is_some_and(|(_, rest)| rest.starts_with(after))
+        });
+    }
+
+    let mut rest = text;
+    for part in phrase.split('*') {
+        let Some((_, after)) = rest.split_once(part) else { return false };
+        rest = after;
+    }
+    true
 }
 
 /// The text that RFC 5321 (section 4.2.3) gives for 550. Some servers write it before the reason of every refusal.
@@ -123,20 +139,23 @@ const TEXT_OF_550: &str = "requested action not taken: mailbox unavailable";
 
 /// The text in lowercase, without addresses and links, which may contain any words, and without a general sentence
 /// before the reason.
-pub(in crate::provider) fn own_words(reply: &Reply) -> String {
+pub(in crate::provider) fn normalized_text(reply: &Reply) -> String {
     let text = reply.text().to_ascii_lowercase();
-    let mut own = String::with_capacity(text.len());
+    let mut plain = String::with_capacity(text.len());
     let mut rest = text.as_str();
     while let Some((before, after)) = rest.split_once('<') {
-        own.push_str(before);
+        plain.push_str(before);
         rest = after.split_once('>').map_or("", |(_, after)| after);
     }
-    own.push_str(rest);
-    let own: Vec<&str> = own.split_whitespace().filter(|word| !word.contains('@') && !word.contains("://")).collect();
-    let own = own.join(" ");
+    plain.push_str(rest);
+
+    let words: Vec<&str> =
+        plain.split_whitespace().filter(|word| !word.contains('@') && !word.contains("://")).collect();
+    let plain = words.join(" ");
+
     // Up to three more words, such as "(state 14)" or "for explanation visit", do not count as a reason.
-    match own.strip_prefix(TEXT_OF_550) {
+    match plain.strip_prefix(TEXT_OF_550) {
         Some(reason) if reason.split_whitespace().count() > 3 => reason.trim_start().to_owned(),
-        _ => own,
+        _ => plain,
     }
 }

@@ -13,23 +13,23 @@ pub(in crate::provider) struct Reply {
 
 /// The received bytes are not a reply, and more bytes cannot make them one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct NoReply;
+pub(super) struct InvalidReply;
 
 impl Reply {
     /// Parses the first reply and returns it with its length; `None` if it is incomplete.
     ///
     /// Accepts a code without text, a line end without CR, bytes that are not UTF-8, and lines of more than 1,000
     /// bytes.
-    pub(super) fn parse(received: &[u8]) -> Result<Option<(Self, usize)>, NoReply> {
+    pub(super) fn parse(received: &[u8]) -> Result<Option<(Self, usize)>, InvalidReply> {
         let mut rest = received;
         let mut code = None;
         let mut texts = Vec::new();
         while let Some(end) = memchr::memchr(b'\n', rest) {
             let line = String::from_utf8_lossy(&rest[..end]);
             rest = &rest[end + 1..];
-            let (line_code, is_last, text) = split(line.trim_end_matches('\r')).ok_or(NoReply)?;
+            let (line_code, is_last, text) = split(line.trim_end_matches('\r')).ok_or(InvalidReply)?;
             if *code.get_or_insert(line_code) != line_code {
-                return Err(NoReply);
+                return Err(InvalidReply);
             }
             texts.push(text.to_owned());
             if is_last {
@@ -43,8 +43,11 @@ impl Reply {
     pub(super) fn new(code: u16, texts: &[String]) -> Self {
         let class = code / 100;
         let enhanced = texts.first().and_then(|text| split_enhanced(text, class)).map(|(enhanced, _)| enhanced);
-        let without = |text: &String| split_enhanced(text, class).map_or(&**text, |(_, rest)| rest).to_owned();
-        Self { code, enhanced, lines: texts.iter().map(without).collect() }
+        let lines = texts.iter().map(|text| match split_enhanced(text, class) {
+            Some((_, rest)) => rest.to_owned(),
+            None => text.clone(),
+        });
+        Self { code, enhanced, lines: lines.collect() }
     }
 
     pub(super) fn text(&self) -> String {
@@ -60,7 +63,7 @@ impl Reply {
     }
 
     /// Whether the command succeeded (2yz).
-    pub(super) fn is_done(&self) -> bool {
+    pub(super) fn is_success(&self) -> bool {
         self.code / 100 == 2
     }
 
@@ -75,7 +78,7 @@ impl Reply {
     }
 
     pub(super) fn is_about(&self, subject: u16) -> bool {
-        self.enhanced.is_some_and(|(own, _)| own == subject)
+        self.enhanced.is_some_and(|(reply_subject, _)| reply_subject == subject)
     }
 
     /// The server's id of an accepted message, if the text has a known form.
@@ -85,19 +88,25 @@ impl Reply {
     pub(super) fn queue_id(&self) -> Option<String> {
         let text = self.text();
         let words: Vec<&str> = text.split_ascii_whitespace().collect();
-        let is = str::eq_ignore_ascii_case;
-        let queued_as = words.windows(3).find(|w| is(w[0], "queued") && is(w[1], "as")).map(|w| w[2]);
-        let before_accepted = words.windows(3).find(|w| is(w[1], "message") && is(w[2], "accepted")).map(|w| w[0]);
-        let assigned = words.iter().find_map(|word| word.strip_prefix("id="));
-        let alone = match words.as_slice() {
+        let after_queued_as = words.windows(3).find(|window| starts_with_words(window, "queued", "as"));
+        let before_accepted = words.windows(3).find(|window| starts_with_words(&window[1..], "message", "accepted"));
+        let after_id = words.iter().find_map(|word| word.strip_prefix("id="));
+        let after_ok = match words.as_slice() {
             [ok, id] if ok.eq_ignore_ascii_case("ok") && id.len() >= 16 => Some(*id),
             _ => None,
         };
-        let id = queued_as.or(assigned).or(before_accepted).or(alone)?;
+
+        let after_queued_as = after_queued_as.map(|window| window[2]);
+        let before_accepted = before_accepted.map(|window| window[0]);
+        let id = after_queued_as.or(after_id).or(before_accepted).or(after_ok)?;
         let id = id.trim_matches(|c: char| !c.is_ascii_alphanumeric());
         let is_id = (4..=255).contains(&id.len()) && id.bytes().any(|byte| byte.is_ascii_digit());
         is_id.then(|| id.to_owned())
     }
+}
+
+fn starts_with_words(words: &[&str], first: &str, second: &str) -> bool {
+    words[0].eq_ignore_ascii_case(first) && words[1].eq_ignore_ascii_case(second)
 }
 
 /// The enhanced code at the start of a text, if it has this class, and the rest of the text.
@@ -128,7 +137,7 @@ mod tests {
     use super::*;
 
     /// The code and the text of the first reply, and how many bytes follow it.
-    fn parsed(received: &str) -> Result<Option<(String, String, usize)>, NoReply> {
+    fn parsed(received: &str) -> Result<Option<(String, String, usize)>, InvalidReply> {
         let reply = Reply::parse(received.as_bytes())?;
         Ok(reply.map(|(reply, length)| (reply.code_text(), reply.text(), received.len() - length)))
     }
@@ -153,12 +162,12 @@ mod tests {
     }
 
     #[test]
-    fn incomplete_and_invalid_replies_are_told_apart() {
+    fn incomplete_and_invalid_replies_are_distinguished() {
         for unfinished in ["", "25", "250 not ended", "250-not the last\r\n"] {
             assert_eq!(parsed(unfinished), Ok(None), "{unfinished:?}");
         }
-        for strange in ["250-two\r\n550 codes\r\n", "HTTP/1.1 400 Bad Request\r\n", "OK\r\n", "\r\n", "2500 a\r\n"] {
-            assert_eq!(parsed(strange), Err(NoReply), "{strange:?}");
+        for invalid in ["250-two\r\n550 codes\r\n", "HTTP/1.1 400 Bad Request\r\n", "OK\r\n", "\r\n", "2500 a\r\n"] {
+            assert_eq!(parsed(invalid), Err(InvalidReply), "{invalid:?}");
         }
     }
 

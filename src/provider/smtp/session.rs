@@ -25,7 +25,7 @@ pub(super) const QUIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// A session on one connection.
 pub(super) struct Session {
     pub(super) stream: ClientStream,
-    pub(super) began: Instant,
+    pub(super) started: Instant,
     /// The extensions in the last reply to EHLO.
     pub(super) extensions: Extensions,
     /// Whether MAIL was accepted and its transaction has not ended.
@@ -40,7 +40,7 @@ pub(super) struct Session {
     /// Whether the server did not reply to pipelined commands.
     pub(super) pipelining_failed: bool,
     /// Counts this connection in the pool.
-    pub(super) counted: Option<ConnectionGuard>,
+    pub(super) connection_guard: Option<ConnectionGuard>,
 }
 
 impl Session {
@@ -48,22 +48,22 @@ impl Session {
     pub(super) async fn greet(
         stream: ClientStream,
         name: &ClientId,
-        limits: &StageTimeouts,
+        timeouts: &StageTimeouts,
     ) -> Result<Self, SmtpFailure> {
         let mut session = Self {
             stream,
-            began: Instant::now(),
+            started: Instant::now(),
             extensions: Extensions::default(),
             transaction_open: false,
             messages: 0,
             pending_replies: 1,
             is_unusable: false,
             pipelining_failed: false,
-            counted: None,
+            connection_guard: None,
         };
-        let banner = session.read_reply(Stage::Banner, limits).await?;
+        let banner = session.read_reply(Stage::Banner, timeouts).await?;
         session.require_success(Stage::Banner, banner)?;
-        session.hello(name, limits).await?;
+        session.hello(name, timeouts).await?;
         Ok(session)
     }
 
@@ -71,11 +71,11 @@ impl Session {
     /// 3207, section 4.2).
     ///
     /// Sends HELO to a server that does not know EHLO, and uses no extensions then (RFC 5321, section 3.2).
-    pub(super) async fn hello(&mut self, name: &ClientId, limits: &StageTimeouts) -> Result<(), SmtpFailure> {
+    pub(super) async fn hello(&mut self, name: &ClientId, timeouts: &StageTimeouts) -> Result<(), SmtpFailure> {
         self.extensions = Extensions::default();
-        let hello = self.send(Stage::Hello, Ehlo::new(name.clone()), limits).await?;
+        let hello = self.send(Stage::Hello, Ehlo::new(name.clone()), timeouts).await?;
         if matches!(hello.code, 500 | 502) {
-            self.execute(Stage::Hello, format!("HELO {name}\r\n"), limits).await?;
+            self.execute(Stage::Hello, format!("HELO {name}\r\n"), timeouts).await?;
             return Ok(());
         }
         self.extensions = Extensions::read(&self.require_success(Stage::Hello, hello)?);
@@ -83,11 +83,11 @@ impl Session {
     }
 
     /// Sends STARTTLS. The caller then does the handshake and calls [`Session::hello`].
-    pub(super) async fn ask_for_tls(&mut self, limits: &StageTimeouts) -> Result<(), SmtpFailure> {
+    pub(super) async fn ask_for_tls(&mut self, timeouts: &StageTimeouts) -> Result<(), SmtpFailure> {
         if !self.extensions.starttls {
             return Err(SmtpFailure::local(Stage::Tls, LocalRefusal::NoStartTls));
         }
-        self.execute(Stage::Tls, Starttls, limits).await?;
+        self.execute(Stage::Tls, Starttls, timeouts).await?;
         // Clear text after the reply would be taken for a reply under TLS.
         if self.is_in_sync() {
             Ok(())
@@ -101,9 +101,9 @@ impl Session {
         &mut self,
         stage: Stage,
         command: impl Display,
-        limits: &StageTimeouts,
+        timeouts: &StageTimeouts,
     ) -> Result<Reply, SmtpFailure> {
-        let reply = self.send(stage, command, limits).await?;
+        let reply = self.send(stage, command, timeouts).await?;
         self.require_success(stage, reply)
     }
 
@@ -111,9 +111,9 @@ impl Session {
     /// and commands are out of sync, which ends the session.
     pub(super) fn require_success(&mut self, stage: Stage, reply: Reply) -> Result<Reply, SmtpFailure> {
         match reply {
-            reply if reply.is_done() => Ok(reply),
+            reply if reply.is_success() => Ok(reply),
             reply if reply.is_refusal() => Err(SmtpFailure::reply(stage, reply)),
-            _ => Err(self.lose(stage, ConnectionLoss::InvalidReply)),
+            _ => Err(self.abort(stage, ConnectionLoss::InvalidReply)),
         }
     }
 
@@ -122,13 +122,13 @@ impl Session {
         &mut self,
         stage: Stage,
         command: impl Display,
-        limits: &StageTimeouts,
+        timeouts: &StageTimeouts,
     ) -> Result<Reply, SmtpFailure> {
         if !self.is_in_sync() {
-            return Err(self.lose(stage, ConnectionLoss::InvalidReply));
+            return Err(self.abort(stage, ConnectionLoss::InvalidReply));
         }
-        self.write(stage, command.to_string().as_bytes(), 1, limits).await?;
-        self.read_reply(stage, limits).await
+        self.write(stage, command.to_string().as_bytes(), 1, timeouts).await?;
+        self.read_reply(stage, timeouts).await
     }
 
     /// Writes bytes, and adds `replies` to the number of outstanding replies.
@@ -137,39 +137,41 @@ impl Session {
         stage: Stage,
         bytes: impl Buf,
         replies: usize,
-        limits: &StageTimeouts,
+        timeouts: &StageTimeouts,
     ) -> Result<(), SmtpFailure> {
         self.pending_replies += replies;
-        match timeout_at(limits.until(stage), self.stream.write(bytes)).await {
+        match timeout_at(timeouts.until(stage), self.stream.write(bytes)).await {
             Ok(Ok(())) => Ok(()),
-            Ok(Err(loss)) => Err(self.lose(stage, loss)),
-            Err(_) => Err(self.lose(stage, ConnectionLoss::Timeout)),
+            Ok(Err(loss)) => Err(self.abort(stage, loss)),
+            Err(_) => Err(self.abort(stage, ConnectionLoss::Timeout)),
         }
     }
 
     /// Reads the next outstanding reply.
-    pub(super) async fn read_reply(&mut self, stage: Stage, limits: &StageTimeouts) -> Result<Reply, SmtpFailure> {
-        match timeout_at(limits.until(stage), self.stream.reply()).await {
+    pub(super) async fn read_reply(&mut self, stage: Stage, timeouts: &StageTimeouts) -> Result<Reply, SmtpFailure> {
+        match timeout_at(timeouts.until(stage), self.stream.reply()).await {
             Ok(Ok(reply)) => {
                 telemetry::record_stage(stage.names().0, reply.code);
                 self.pending_replies = self.pending_replies.saturating_sub(1);
                 self.is_unusable |= reply.code == 421;
-                if !reply.is_refusal() {
-                    self.counted.iter().for_each(ConnectionGuard::record_done);
+                if !reply.is_refusal()
+                    && let Some(guard) = &self.connection_guard
+                {
+                    guard.record_completed_command();
                 }
                 Ok(reply)
             }
-            Ok(Err(loss)) => Err(self.lose(stage, loss)),
+            Ok(Err(loss)) => Err(self.abort(stage, loss)),
             Err(_) => {
                 let is_pipelined = matches!(stage, Stage::Mail | Stage::Rcpt | Stage::Data);
                 self.pipelining_failed |= is_pipelined && self.extensions.pipelining;
-                Err(self.lose(stage, ConnectionLoss::Timeout))
+                Err(self.abort(stage, ConnectionLoss::Timeout))
             }
         }
     }
 
     /// Marks the session as unusable and returns the error.
-    pub(super) fn lose(&mut self, stage: Stage, loss: ConnectionLoss) -> SmtpFailure {
+    pub(super) fn abort(&mut self, stage: Stage, loss: ConnectionLoss) -> SmtpFailure {
         self.is_unusable = true;
         SmtpFailure::lost(stage, loss)
     }
@@ -184,7 +186,9 @@ impl Session {
     /// then.
     pub(super) fn close(mut self) {
         if self.is_in_sync() {
-            self.counted.iter_mut().for_each(ConnectionGuard::leave);
+            if let Some(guard) = &mut self.connection_guard {
+                guard.mark_quitting();
+            }
             tokio::spawn(async move { timeout(QUIT_TIMEOUT, self.send_quit()).await });
         }
     }
@@ -252,20 +256,21 @@ impl Extensions {
 
     /// The highest requirement of an original MIME email that this server meets.
     pub(super) fn originals(&self) -> Requirement {
-        match (self.eight_bit, self.smtputf8) {
-            (true, true) => Requirement::Utf8Headers,
-            (true, false) => Requirement::EightBitBody,
+        if !self.eight_bit {
             // SMTPUTF8 is valid only together with 8BITMIME (RFC 6531, section 3.1).
-            (false, _) => Requirement::SevenBit,
+            Requirement::SevenBit
+        } else if self.smtputf8 {
+            Requirement::Utf8Headers
+        } else {
+            Requirement::EightBitBody
         }
     }
 
-    /// The `configured` mechanism, or else the first of the `usual` ones; `None` if it is not offered.
-    pub(super) fn mechanism(&self, configured: Option<SmtpAuth>, usual: [SmtpAuth; 2]) -> Option<SmtpAuth> {
-        let offered = |mechanism: &SmtpAuth| self.mechanisms.contains(mechanism);
+    /// The `configured` mechanism, or else the first of the `supported` ones; `None` if it is not offered.
+    pub(super) fn mechanism(&self, configured: Option<SmtpAuth>, supported: [SmtpAuth; 2]) -> Option<SmtpAuth> {
         match configured {
-            Some(mechanism) => Some(mechanism).filter(offered),
-            None => usual.into_iter().find(offered),
+            Some(mechanism) => self.mechanisms.contains(&mechanism).then_some(mechanism),
+            None => supported.into_iter().find(|mechanism| self.mechanisms.contains(mechanism)),
         }
     }
 
@@ -309,12 +314,12 @@ mod tests {
         let socket = TcpStream::connect(address).await.expect("a connection");
         let stream = ClientStream::with_fake_peer(([192, 0, 2, 1], 587).into(), socket).expect("a stream");
         let long = Duration::from_secs(10);
-        let limits = StageTimeouts { connect: long, command: long, data: long, deadline: Instant::now() + long };
+        let timeouts = StageTimeouts { connect: long, command: long, data: long, deadline: Instant::now() + long };
         let name = ClientId::Domain("client.example".to_owned());
-        let Ok(mut session) = Session::greet(stream, &name, &limits).await else { panic!("no greeting") };
+        let Ok(mut session) = Session::greet(stream, &name, &timeouts).await else { panic!("no greeting") };
 
         let login = Login { username: "user", secret: LoginSecret::Password(&"secret".into()), mechanism: None };
-        let refused = session.authenticate(&login, &limits).await;
+        let refused = session.authenticate(&login, &timeouts).await;
         assert!(matches!(refused, Err(SmtpFailure { cause: Cause::Local(LocalRefusal::ClearText), .. })));
         drop(session);
         let (received, more) = server.await.expect("the server's end");
@@ -364,13 +369,13 @@ mod tests {
             (&bearer, Some(SmtpAuth::Xoauth2), token, None),
             (&both, None, token, None),
         ];
-        for (extensions, configured, usual, expected) in table {
-            assert_eq!(extensions.mechanism(configured, usual), expected, "{extensions:?} {configured:?}");
+        for (extensions, configured, supported, expected) in table {
+            assert_eq!(extensions.mechanism(configured, supported), expected, "{extensions:?} {configured:?}");
         }
     }
 
     #[test]
-    fn size_limits_only_if_it_names_a_limit() {
+    fn size_without_a_number_sets_no_limit() {
         let table = [(Some(1000), 1001, true), (Some(1000), 1000, false), (Some(0), 1001, false), (None, 1001, false)];
         for (size, bytes, expected) in table {
             assert_eq!(Extensions { size, ..Extensions::default() }.is_too_large(bytes), expected, "{size:?} {bytes}");

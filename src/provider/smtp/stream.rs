@@ -35,22 +35,21 @@ impl StageTimeouts {
     /// commands, 2 for DATA, 3 for each block of the content and 10 after the final dot. The timeouts for DATA and the
     /// content keep that proportion to `command`.
     pub(super) fn until(&self, stage: Stage) -> Instant {
-        let longest = match stage {
+        let timeout = match stage {
             Stage::Connect | Stage::Tls => self.connect,
             Stage::Banner | Stage::Hello | Stage::Auth | Stage::Mail | Stage::Rcpt => self.command,
             Stage::Data => self.command * 2 / 5,
             Stage::Body => self.command * 3 / 5,
             Stage::FinalDot => self.data,
         };
-        Instant::now().checked_add(longest).map_or(self.deadline, |end| end.min(self.deadline))
+        Instant::now().checked_add(timeout).map_or(self.deadline, |end| end.min(self.deadline))
     }
 }
 
 /// The longest reply, in bytes, so that a server that never ends a line cannot use up memory.
-const REPLY_LIMIT: usize = 64 * 1024;
+const MAX_REPLY_BYTES: usize = 64 * 1024;
 
-/// How many bytes are read at a time.
-const CHUNK: usize = 4 * 1024;
+const READ_BYTES: usize = 4 * 1024;
 
 trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
@@ -90,13 +89,13 @@ impl ClientStream {
 
     /// Reads one byte, and nothing after it. For use before the first reply.
     pub(super) async fn read_byte(&mut self) -> Result<u8, ConnectionLoss> {
-        self.stream.read_u8().await.map_err(|error| ConnectionLoss::of_io(&error))
+        self.stream.read_u8().await.map_err(|error| ConnectionLoss::from_io(&error))
     }
 
     /// Writes all bytes. After an error the last byte was not sent, so the server cannot have it.
     pub(super) async fn write(&mut self, mut bytes: impl Buf) -> Result<(), ConnectionLoss> {
-        self.stream.write_all_buf(&mut bytes).await.map_err(|error| ConnectionLoss::of_io(&error))?;
-        self.stream.flush().await.map_err(|error| ConnectionLoss::of_io(&error))
+        self.stream.write_all_buf(&mut bytes).await.map_err(|error| ConnectionLoss::from_io(&error))?;
+        self.stream.flush().await.map_err(|error| ConnectionLoss::from_io(&error))
     }
 
     /// Reads the next reply. Cancel-safe: received bytes are kept.
@@ -110,17 +109,17 @@ impl ClientStream {
                 return Ok(reply);
             }
             let before = self.received.len();
-            if before > REPLY_LIMIT {
+            if before > MAX_REPLY_BYTES {
                 return Err(ConnectionLoss::InvalidReply);
             }
             if let Some(end) = self.end {
                 return Err(end);
             }
-            self.received.reserve(CHUNK);
+            self.received.reserve(READ_BYTES);
             match self.stream.read_buf(&mut self.received).await {
                 Ok(0) => return Err(ConnectionLoss::Eof),
                 Ok(_) => is_line_ended = self.received[before..].contains(&b'\n'),
-                Err(error) => return Err(ConnectionLoss::of_io(&error)),
+                Err(error) => return Err(ConnectionLoss::from_io(&error)),
             }
         }
     }
@@ -140,13 +139,13 @@ impl ClientStream {
         if self.has_unread() || self.end.is_some() {
             return false;
         }
-        self.received.reserve(CHUNK);
+        self.received.reserve(READ_BYTES);
         match self.stream.read_buf(&mut self.received).now_or_never() {
             None => return true,
             Some(Ok(0)) => self.end = Some(ConnectionLoss::Eof),
             Some(Ok(_)) => {}
             // Keep the error for `reply`, since a socket reports it only once.
-            Some(Err(error)) => self.end = Some(ConnectionLoss::of_io(&error)),
+            Some(Err(error)) => self.end = Some(ConnectionLoss::from_io(&error)),
         }
         false
     }
@@ -164,7 +163,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn stages_have_the_timeouts_of_rfc_5321_but_end_by_the_deadline() {
         let (minute, now) = (Duration::from_secs(60), Instant::now());
-        let limits = StageTimeouts {
+        let timeouts = StageTimeouts {
             connect: Duration::from_secs(10),
             command: 5 * minute,
             data: 10 * minute,
@@ -181,9 +180,9 @@ mod tests {
             (Stage::FinalDot, 8 * minute),
         ];
         for (stage, expected) in table {
-            assert_eq!(limits.until(stage) - now, expected, "{stage:?}");
+            assert_eq!(timeouts.until(stage) - now, expected, "{stage:?}");
         }
-        let unbounded = StageTimeouts { deadline: now + 60 * minute, ..limits };
+        let unbounded = StageTimeouts { deadline: now + 60 * minute, ..timeouts };
         assert_eq!(unbounded.until(Stage::FinalDot) - now, 10 * minute);
     }
 
@@ -197,22 +196,22 @@ mod tests {
 
     #[tokio::test]
     async fn a_stream_is_quiet_until_the_server_writes_or_closes_it() {
-        for says in [&b"250 stray\r\n"[..], b""] {
+        for sent in [&b"250 stray\r\n"[..], b""] {
             let (mut stream, mut server) = connected().await;
             assert!(stream.is_quiet());
-            server.write_all(says).await.expect("an open connection");
+            server.write_all(sent).await.expect("an open connection");
             drop(server);
             let received = async {
                 while stream.is_quiet() {
                     yield_now().await;
                 }
             };
-            assert!(timeout(Duration::from_secs(10), received).await.is_ok(), "{says:?}");
+            assert!(timeout(Duration::from_secs(10), received).await.is_ok(), "{sent:?}");
             // The received bytes are not lost.
             assert_eq!(
                 stream.reply().await.ok().map(|reply| reply.code),
-                (!says.is_empty()).then_some(250),
-                "{says:?}"
+                (!sent.is_empty()).then_some(250),
+                "{sent:?}"
             );
         }
     }

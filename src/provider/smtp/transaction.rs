@@ -26,7 +26,7 @@ use super::{
 use crate::message::RecipientIndex;
 
 /// How many bytes of the content are written at a time, each time with the timeout for a block.
-const BLOCK: usize = 64 * 1024;
+const BLOCK_BYTES: usize = 64 * 1024;
 
 /// How long to wait for the reason when a server closes the connection during the content.
 const REASON_TIMEOUT: Duration = Duration::from_millis(100);
@@ -40,51 +40,55 @@ impl Session {
         &mut self,
         message: &MessageData,
         recipients: &[RecipientIndex],
-        limits: &StageTimeouts,
+        timeouts: &StageTimeouts,
     ) -> Result<TransactionResult, SmtpFailure> {
         let mail = self.mail_command(message, recipients)?;
         let mut envelope = Envelope::new(message, recipients, &self.extensions);
         let rcpt: Vec<&str> = envelope.commands().collect();
         if rcpt.is_empty() {
-            return Ok(envelope.settle_refused());
+            return Ok(envelope.finish_refused());
         }
+
         if self.transaction_open {
-            self.execute(Stage::Mail, Rset, limits).await?;
+            self.execute(Stage::Mail, Rset, timeouts).await?;
             self.transaction_open = false;
         }
         if self.extensions.pipelining {
             let commands = format!("{mail}{}{Data}", rcpt.concat());
-            self.write(Stage::Mail, commands.as_bytes(), rcpt.len() + 2, limits).await?;
+            self.write(Stage::Mail, commands.as_bytes(), rcpt.len() + 2, timeouts).await?;
         }
-        let reply = self.reply_to(Stage::Mail, &mail, limits).await?;
+
+        let reply = self.reply_to(Stage::Mail, &mail, timeouts).await?;
         if let Err(failure) = self.require_success(Stage::Mail, reply) {
             // A 354 after the refusal means that the server has a transaction open after all. Do not reuse the session.
-            self.is_unusable |=
-                self.read_pending_replies(Stage::Mail, limits).await?.is_some_and(|last| last.code == 354);
+            let last = self.read_pending_replies(Stage::Mail, timeouts).await?;
+            self.is_unusable |= last.is_some_and(|last| last.code == 354);
             return Err(failure);
         }
         self.transaction_open = true;
-        if let Err(failure) = self.offer_recipients(&mut envelope, limits).await {
-            return Ok(match self.mismatches_replies(&failure) {
-                true => envelope.settle_mismatched(&failure),
-                false => envelope.settle_failed(&failure),
-            });
+
+        if let Err(failure) = self.offer_recipients(&mut envelope, timeouts).await {
+            if self.mismatches_replies(&failure) {
+                return Ok(envelope.finish_mismatched(&failure));
+            }
+            return Ok(envelope.finish_failed(&failure));
         }
         if !envelope.has_accepted() {
-            return Ok(match self.end_without_recipient(limits).await {
-                Ok(()) => envelope.settle_refused(),
-                Err(mismatch) => envelope.settle_mismatched(&mismatch),
+            return Ok(match self.end_without_recipient(timeouts).await {
+                Ok(()) => envelope.finish_refused(),
+                Err(mismatch) => envelope.finish_mismatched(&mismatch),
             });
         }
-        Ok(match self.send_content(message, limits).await {
-            Ok(reply) => envelope.settle_sent(accepted(&reply), reply.queue_id()),
+
+        Ok(match self.send_content(message, timeouts).await {
+            Ok(reply) => envelope.finish_sent(accepted(&reply), reply.queue_id()),
             Err(failure) if failure.stage != Stage::Data => {
-                envelope.settle_sent(classify_content(message, &failure), None)
+                envelope.finish_sent(classify_content(message, &failure), None)
             }
-            Err(failure) if self.mismatches_replies(&failure) => envelope.settle_mismatched(&failure),
-            Err(failure) => match self.reset(limits).await {
-                Ok(()) => envelope.settle_sent(classify(&failure), None),
-                Err(mismatch) => envelope.settle_mismatched(&mismatch),
+            Err(failure) if self.mismatches_replies(&failure) => envelope.finish_mismatched(&failure),
+            Err(failure) => match self.reset(timeouts).await {
+                Ok(()) => envelope.finish_sent(classify(&failure), None),
+                Err(mismatch) => envelope.finish_mismatched(&mismatch),
             },
         })
     }
@@ -112,18 +116,18 @@ impl Session {
     }
 
     /// Reads the reply to a command. Sends the command first, unless it was already pipelined.
-    async fn reply_to(&mut self, stage: Stage, command: &str, limits: &StageTimeouts) -> Result<Reply, SmtpFailure> {
+    async fn reply_to(&mut self, stage: Stage, command: &str, timeouts: &StageTimeouts) -> Result<Reply, SmtpFailure> {
         if self.extensions.pipelining {
-            self.read_reply(stage, limits).await
+            self.read_reply(stage, timeouts).await
         } else {
-            self.send(stage, command, limits).await
+            self.send(stage, command, timeouts).await
         }
     }
 
     /// Offers each recipient. An error means that the session has failed, not that a recipient was refused.
-    async fn offer_recipients(&mut self, envelope: &mut Envelope, limits: &StageTimeouts) -> Result<(), SmtpFailure> {
+    async fn offer_recipients(&mut self, envelope: &mut Envelope, timeouts: &StageTimeouts) -> Result<(), SmtpFailure> {
         while let Some(command) = envelope.next_command() {
-            let reply = self.reply_to(Stage::Rcpt, &command, limits).await?;
+            let reply = self.reply_to(Stage::Rcpt, &command, timeouts).await?;
             let reply = self.require_success(Stage::Rcpt, reply);
             if self.is_unusable && reply.is_err() {
                 return reply.map(drop);
@@ -138,27 +142,27 @@ impl Session {
     }
 
     /// Sends DATA, the content and the final dot, and reads the reply.
-    async fn send_content(&mut self, message: &MessageData, limits: &StageTimeouts) -> Result<Reply, SmtpFailure> {
-        self.ask_for_content(limits).await?;
+    async fn send_content(&mut self, message: &MessageData, timeouts: &StageTimeouts) -> Result<Reply, SmtpFailure> {
+        self.ask_for_content(timeouts).await?;
         self.messages += 1;
         self.pending_replies += 1;
         let mut content = message.wire_form();
         while content.has_remaining() {
             if !self.stream.is_quiet() {
-                return Err(self.interrupted(limits).await);
+                return Err(self.fail_on_early_reply(timeouts).await);
             }
-            if let Err(failure) = self.write(Stage::Body, (&mut content).take(BLOCK), 0, limits).await {
-                return Err(self.reason_for(failure).await);
+            if let Err(failure) = self.write(Stage::Body, (&mut content).take(BLOCK_BYTES), 0, timeouts).await {
+                return Err(self.refusal_after_write_error(failure).await);
             }
         }
-        let reply = self.read_reply(Stage::FinalDot, limits).await?;
+        let reply = self.read_reply(Stage::FinalDot, timeouts).await?;
         self.transaction_open = false;
         self.require_success(Stage::FinalDot, reply)
     }
 
     /// Sends DATA and waits for the permission to send the content.
-    async fn ask_for_content(&mut self, limits: &StageTimeouts) -> Result<(), SmtpFailure> {
-        let go_ahead = self.reply_to(Stage::Data, &Data.to_string(), limits).await?;
+    async fn ask_for_content(&mut self, timeouts: &StageTimeouts) -> Result<(), SmtpFailure> {
+        let go_ahead = self.reply_to(Stage::Data, &Data.to_string(), timeouts).await?;
         if go_ahead.is_refusal() {
             return Err(SmtpFailure::reply(Stage::Data, go_ahead));
         }
@@ -166,16 +170,16 @@ impl Session {
             return Ok(());
         }
         if go_ahead.code == 354 && self.stream.has_unread() {
-            return Err(self.interrupted(limits).await);
+            return Err(self.fail_on_early_reply(timeouts).await);
         }
         // The replies do not match our commands. The reply after the final dot might not either.
-        Err(self.lose(Stage::Data, ConnectionLoss::InvalidReply))
+        Err(self.abort(Stage::Data, ConnectionLoss::InvalidReply))
     }
 
     /// Handles a reply that arrives before the final dot. It is never an acceptance, and later replies would be out of
     /// sync, so the session ends. If it is a refusal, it becomes the reason of the failure.
-    async fn interrupted(&mut self, limits: &StageTimeouts) -> SmtpFailure {
-        let reply = self.read_reply(Stage::Body, limits).await;
+    async fn fail_on_early_reply(&mut self, timeouts: &StageTimeouts) -> SmtpFailure {
+        let reply = self.read_reply(Stage::Body, timeouts).await;
         self.is_unusable = true;
         match reply {
             Ok(reply) if reply.is_refusal() => SmtpFailure::reply(Stage::Body, reply),
@@ -185,7 +189,7 @@ impl Session {
     }
 
     /// After a failed write of the content, returns the server's refusal if it sent one, or else `failure`.
-    async fn reason_for(&mut self, failure: SmtpFailure) -> SmtpFailure {
+    async fn refusal_after_write_error(&mut self, failure: SmtpFailure) -> SmtpFailure {
         match timeout(REASON_TIMEOUT, self.stream.reply()).await {
             Ok(Ok(reply)) if reply.is_refusal() => SmtpFailure::reply(Stage::Body, reply),
             _ => failure,
@@ -195,17 +199,17 @@ impl Session {
     /// Aborts the transaction with RSET. Pipelined replies are matched to commands by order alone. So if RSET gets
     /// another command's reply, the earlier replies were mismatched too, and this returns an error. A connection that
     /// closes here says nothing about earlier replies.
-    async fn reset(&mut self, limits: &StageTimeouts) -> Result<(), SmtpFailure> {
+    async fn reset(&mut self, timeouts: &StageTimeouts) -> Result<(), SmtpFailure> {
         self.is_unusable |= self.pending_replies > 0;
         if self.is_unusable || !self.transaction_open {
             return Ok(());
         }
-        let reply = timeout(RESET_TIMEOUT, self.send(Stage::Data, Rset, limits)).await;
-        self.is_unusable |= !matches!(&reply, Ok(Ok(reply)) if reply.is_done());
+        let reply = timeout(RESET_TIMEOUT, self.send(Stage::Data, Rset, timeouts)).await;
+        self.is_unusable |= !matches!(&reply, Ok(Ok(reply)) if reply.is_success());
         self.transaction_open = self.is_unusable;
         let is_mismatched = match &reply {
             // A server that does not know RSET uses these codes.
-            Ok(Ok(reply)) => !reply.is_done() && !matches!(reply.code, 421 | 500 | 502),
+            Ok(Ok(reply)) => !reply.is_success() && !matches!(reply.code, 421 | 500 | 502),
             Ok(Err(failure)) => matches!(failure.cause, Cause::Lost(ConnectionLoss::InvalidReply)),
             Err(_) => false,
         };
@@ -231,11 +235,11 @@ impl Session {
     async fn read_pending_replies(
         &mut self,
         stage: Stage,
-        limits: &StageTimeouts,
+        timeouts: &StageTimeouts,
     ) -> Result<Option<Reply>, SmtpFailure> {
         let mut last = None;
         while self.pending_replies > 0 && !self.is_unusable {
-            last = match self.read_reply(stage, limits).await {
+            last = match self.read_reply(stage, timeouts).await {
                 Ok(reply) => Some(reply),
                 Err(failure) if self.mismatches_replies(&failure) => return Err(failure),
                 Err(_) => None,
@@ -246,28 +250,28 @@ impl Session {
 
     /// Ends a transaction without an accepted recipient. If the server asks for the content anyway, it gets an empty
     /// one (RFC 2920, section 3.1), which is delivered to nobody.
-    async fn end_without_recipient(&mut self, limits: &StageTimeouts) -> Result<(), SmtpFailure> {
-        let last = self.read_pending_replies(Stage::Data, limits).await?;
+    async fn end_without_recipient(&mut self, timeouts: &StageTimeouts) -> Result<(), SmtpFailure> {
+        let last = self.read_pending_replies(Stage::Data, timeouts).await?;
         if last.is_some_and(|last| last.code == 354) && self.is_in_sync() {
-            let ended = timeout(RESET_TIMEOUT, self.send(Stage::Data, ".\r\n", limits)).await;
+            let ended = timeout(RESET_TIMEOUT, self.send(Stage::Data, ".\r\n", timeouts)).await;
             self.transaction_open = !matches!(ended, Ok(Ok(_)));
         }
-        self.reset(limits).await
+        self.reset(timeouts).await
     }
 }
 
 /// Classifies a refusal of the content. Amazon SES reports a refused identity only at this stage.
 fn classify_content(message: &MessageData, failure: &SmtpFailure) -> ClassifiedReply {
-    let meaning = classify(failure);
-    match message.refused_identity(&meaning.verdict.detail) {
-        Some(identity) => meaning.about(identity),
-        None => meaning,
+    let classified = classify(failure);
+    match message.refused_identity(&classified.verdict.detail) {
+        Some(identity) => classified.about(identity),
+        None => classified,
     }
 }
 
 /// How long to send commands one by one after the server did not reply to pipelined ones. The server may only have been
 /// slow, and each command costs a round trip.
-const ONE_BY_ONE: Duration = Duration::from_secs(15 * 60);
+const PIPELINING_COOLDOWN: Duration = Duration::from_secs(15 * 60);
 
 /// Remembers whether pipelining failed at a server.
 ///
@@ -277,14 +281,13 @@ const ONE_BY_ONE: Duration = Duration::from_secs(15 * 60);
 pub(super) struct PipeliningSupport(Mutex<Option<Instant>>);
 
 impl PipeliningSupport {
-    /// Turns pipelining off if it failed recently.
-    pub(super) fn prepare(&self, session: &mut Session) {
-        let lost_at = *self.0.lock();
-        session.extensions.pipelining &= lost_at.is_none_or(|lost_at| lost_at.elapsed() >= ONE_BY_ONE);
+    pub(super) fn disable_if_failed_recently(&self, session: &mut Session) {
+        let failed_at = *self.0.lock();
+        session.extensions.pipelining &= failed_at.is_none_or(|failed_at| failed_at.elapsed() >= PIPELINING_COOLDOWN);
     }
 
-    /// Remembers whether pipelining failed in this session.
-    pub(super) fn learn(&self, session: &Session) {
+    /// Remembers the time if pipelining failed in this session.
+    pub(super) fn record_failure_of(&self, session: &Session) {
         if session.pipelining_failed {
             *self.0.lock() = Some(Instant::now());
         }

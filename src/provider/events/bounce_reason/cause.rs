@@ -4,7 +4,7 @@
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-use super::{Evidence, has_any, is_among, phrases::UNKNOWN_MAILBOX};
+use super::{Evidence, contains_any_phrase, is_among, phrases::UNKNOWN_MAILBOX};
 use crate::{
     delivery::{BounceReason, EventCause},
     message::EmailAddress,
@@ -81,7 +81,7 @@ pub(in crate::provider::events) fn cause_of_reply(
     }
     let evidence = Evidence::new(status, reply, recipient);
     let text = evidence.reply.as_str();
-    if has_any(text, BLAMES_IP) {
+    if contains_any_phrase(text, BLAMES_IP) {
         return Some(EventCause::Ip);
     }
     let has_other_reason = matches!(
@@ -89,16 +89,16 @@ pub(in crate::provider::events) fn cause_of_reply(
         Some(BounceReason::NoSuchAddress | BounceReason::MailboxFull | BounceReason::Content)
     );
     // `reason` lets any sign of a block outrank an unknown mailbox. Here a reply with both counts as ambiguous.
-    if has_other_reason || evidence.states(UNKNOWN_MAILBOX) || has_any(text, NOT_THE_PROVIDER) {
+    if has_other_reason || evidence.states(UNKNOWN_MAILBOX) || contains_any_phrase(text, NOT_THE_PROVIDER) {
         return None;
     }
     if has_word(text, AUTHENTICATION_WORDS) {
         return Some(EventCause::Authentication);
     }
-    let lacks_reverse_dns = has_word(text, REVERSE_DNS_WORDS) || has_any(text, REVERSE_DNS);
+    let lacks_reverse_dns = has_word(text, REVERSE_DNS_WORDS) || contains_any_phrase(text, REVERSE_DNS);
     // An address before the status code is that of the receiving server.
     let names_server = has_word(text, SERVER_WORDS) || text.contains("client host") || has_ip(quoted_reply(reply));
-    let names_block = has_word(text, BLOCK_WORDS) || has_any(text, BLOCK_PHRASES);
+    let names_block = has_word(text, BLOCK_WORDS) || contains_any_phrase(text, BLOCK_PHRASES);
     let blames_ip = lacks_reverse_dns || (names_server && names_block);
     blames_ip.then_some(EventCause::Ip)
 }

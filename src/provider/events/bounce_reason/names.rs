@@ -3,7 +3,7 @@
 use std::net::Ipv4Addr;
 
 use super::{
-    has_any, is_among, is_in_any,
+    contains_any_phrase, is_among, is_in_any,
     phrases::{ABSENT_WORDS, DOMAIN_WORDS, FILLERS, GENERAL_WORDS, NAMES_WITH_A_REASON, NEXT_TO_A_NAME},
 };
 use crate::{
@@ -25,7 +25,7 @@ pub(super) enum NamedAddress {
 
 impl NamedAddress {
     /// Decides by the first address in the reply. A mailbox name without a domain can only prove `Other`.
-    pub(super) fn of(reply: &str, recipient: Option<&EmailAddress>) -> Self {
+    pub(super) fn find(reply: &str, recipient: Option<&EmailAddress>) -> Self {
         let Some(recipient) = recipient.map(EmailAddress::key) else { return Self::Unknown };
         let (mailbox, domain) = mailbox_and_domain(&recipient);
         let Some(named) = addresses(reply).next() else {
@@ -119,7 +119,7 @@ fn is_ordinary_word(word: &str) -> bool {
     is_short
         || !word.contains(char::is_alphabetic)
         || word.contains('@')
-        || has_any(word, NAMES_WITH_A_REASON)
+        || contains_any_phrase(word, NAMES_WITH_A_REASON)
         || is_in_any(word, &[NEXT_TO_A_NAME, DOMAIN_WORDS, GENERAL_WORDS, "does"])
 }
 
@@ -135,7 +135,9 @@ pub(super) fn is_host(word: &str) -> bool {
 fn has_form_of_host(word: &str) -> bool {
     let Some((name, tld)) = word.rsplit_once('.') else { return false };
     let is_tld = (tld.len() > 1 && tld.chars().all(char::is_alphabetic)) || tld.starts_with("xn--");
-    is_tld && name.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c)) && !has_any(word, NAMES_WITH_A_REASON)
+    is_tld
+        && name.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c))
+        && !contains_any_phrase(word, NAMES_WITH_A_REASON)
 }
 
 /// The local part without a "+tag", and the domain.

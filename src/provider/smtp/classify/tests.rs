@@ -297,9 +297,9 @@ fn local_refusals_are_classified() {
         (LocalRefusal::UnsafeContent, neutral(DECLINED), "content"),
         (LocalRefusal::TooLate, neutral(UNAVAILABLE), "timeout"),
     ];
-    for (refusal, meaning, code) in table {
+    for (refusal, classified, code) in table {
         let got = classify(&SmtpFailure::local(Mail, refusal.clone()));
-        assert_eq!((meaning_of(&got), got.verdict.code.as_str()), (meaning, code), "{refusal:?}");
+        assert_eq!((meaning_of(&got), got.verdict.code.as_str()), (classified, code), "{refusal:?}");
     }
 }
 
@@ -406,7 +406,7 @@ fn reasons_that_concern_us_are_recognized_at_every_command() {
     }
     for stage in [Banner, Hello, Auth] {
         for (line, expected) in
-            at_every_command.iter().filter(|(_, meaning)| [CONNECTION_LIMIT, THROTTLED, QUOTA].contains(meaning))
+            at_every_command.iter().filter(|(_, classified)| [CONNECTION_LIMIT, THROTTLED, QUOTA].contains(classified))
         {
             assert_eq!(of_reply(stage, line), *expected, "{stage:?}: {line}");
         }
@@ -509,9 +509,9 @@ fn a_spam_refusal_is_marked_as_about_the_content() {
         (Rcpt, "550 5.7.1 policy", RECIPIENT_DECLINED, false),
         (Rcpt, "554 5.7.1 blocked as a source of spam", REFUSING, false),
     ];
-    for (stage, line, meaning, is_about_content) in table {
+    for (stage, line, classified, is_about_content) in table {
         let got = classify(&SmtpFailure::reply(stage, reply(line)));
-        assert_eq!((meaning_of(&got), got.verdict.is_about_content()), (meaning, is_about_content), "{line}");
+        assert_eq!((meaning_of(&got), got.verdict.is_about_content()), (classified, is_about_content), "{line}");
     }
 }
 
