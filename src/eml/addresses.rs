@@ -9,7 +9,7 @@ use std::iter;
 use super::{headers::Decoder, on_one_line};
 use crate::{
     message::{AddressError, EmailAddress},
-    policy::MAX_DISPLAY_NAME,
+    policy::{MAX_DISPLAY_NAME, non_empty},
 };
 
 /// The maximum number of bytes of a display name that are decoded.
@@ -34,25 +34,30 @@ pub(super) struct Entry {
 
 /// The entries of a list. The names of groups and empty entries are left out.
 pub(super) fn entries(mut list: &[u8]) -> impl Iterator<Item = Entry> {
-    let all = iter::from_fn(move || (!list.is_empty()).then(|| Entry::read(&mut list, b"")));
-    all.filter(|entry| entry.is_malformed || entry.bracketed.is_some() || !entry.outside.trim_ascii().is_empty())
+    let all = iter::from_fn(move || if list.is_empty() { None } else { Some(Entry::read(&mut list, b"")) });
+    all.filter(|entry| !entry.is_empty())
 }
 
 impl Entry {
+    fn is_empty(&self) -> bool {
+        !self.is_malformed && self.bracketed.is_none() && self.outside.trim_ascii().is_empty()
+    }
     /// Reads a header that names one mailbox, whose name may lack its quotation marks: `Shop, Inc. <a@b>`.
     pub(super) fn single(mut value: &[u8]) -> Self {
         Self::read(&mut value, b",;:")
     }
 
-    /// Its address, if it has a valid one.
     pub(super) fn address(&self) -> Option<EmailAddress> {
         self.parsed()?.ok()
     }
 
     /// Its address, or why that is invalid; `None` if the entry is malformed.
     pub(super) fn parsed(&self) -> Option<Result<EmailAddress, AddressError>> {
-        let written = self.bracketed.as_ref().unwrap_or(&self.outside);
-        Some(EmailAddress::parse(str::from_utf8(written).ok().filter(|_| !self.is_malformed)?))
+        if self.is_malformed {
+            return None;
+        }
+        let raw = self.bracketed.as_ref().unwrap_or(&self.outside);
+        Some(EmailAddress::parse(str::from_utf8(raw).ok()?))
     }
 
     pub(super) fn is_bracketed(&self) -> bool {
@@ -77,28 +82,29 @@ impl Entry {
 
     /// Its display name, else its comment, cut to the length that the policy allows.
     pub(super) fn name(&self, decoder: &Decoder<'_>) -> Option<String> {
-        let phrase = Some(self.phrase.trim_ascii()).filter(|phrase| self.bracketed.is_some() && !phrase.is_empty());
-        let written = phrase.unwrap_or(&self.comment);
-        let name = on_one_line(&decoder.text(written.get(..MAX_NAME_BYTES).unwrap_or(written)));
-        Some(name.trim().chars().take(MAX_DISPLAY_NAME).collect::<String>()).filter(|name| !name.is_empty())
+        let phrase = self.phrase.trim_ascii();
+        let raw = if self.is_bracketed() && !phrase.is_empty() { phrase } else { self.comment.as_slice() };
+        let decoded = on_one_line(&decoder.text(raw.get(..MAX_NAME_BYTES).unwrap_or(raw)));
+        non_empty(decoded.trim().chars().take(MAX_DISPLAY_NAME).collect())
     }
 
-    /// Reads the first entry and advances `list` past it. The bytes in `in_name` do not end a display name.
-    fn read(list: &mut &[u8], in_name: &[u8]) -> Self {
+    /// Reads the first entry and advances `list` past it. The bytes in `allowed_in_name` do not end a display name.
+    fn read(list: &mut &[u8], allowed_in_name: &[u8]) -> Self {
         let (mut entry, mut is_in_brackets) = (Self::default(), false);
-        while let Some((&byte, after)) = list.split_first() {
+        while let Some(&byte) = list.first() {
             let is_closed = entry.bracketed.is_some() && !is_in_brackets;
             let length = match byte {
                 b'"' | b'(' => enclosed_length(list),
                 _ => Some(1),
             };
-            let (token, after) = length.map_or((*list, &after[after.len()..]), |length| list.split_at(length));
+            // An unclosed quote or comment takes the rest of the list.
+            let (token, after) = list.split_at(length.unwrap_or(list.len()));
             *list = after;
             match byte {
                 _ if length.is_none() => entry.add_malformed(token),
                 b'\r' | b'\n' => {}
                 b'(' => entry.comment.extend(unescaped(token)),
-                _ if entry.bracketed.is_none() && in_name.contains(&byte) => entry.add(token),
+                _ if entry.bracketed.is_none() && allowed_in_name.contains(&byte) => entry.add(token),
                 b',' | b';' if !is_in_brackets => break,
                 b':' if entry.bracketed.is_none() && !entry.has_at => entry = Self::default(),
                 b'>' if is_in_brackets => is_in_brackets = false,
@@ -138,10 +144,11 @@ fn enclosed_length(text: &[u8]) -> Option<usize> {
     let (is_comment, mut depth) = (text.starts_with(b"("), 1);
     let mut bytes = text.iter().enumerate().skip(1);
     while let Some((at, byte)) = bytes.next() {
-        match (byte, is_comment) {
-            (b'\\', _) => _ = bytes.next(),
-            (b'(', true) => depth += 1,
-            (b')', true) | (b'"', false) => depth -= 1,
+        match byte {
+            b'\\' => _ = bytes.next(),
+            b'(' if is_comment => depth += 1,
+            b')' if is_comment => depth -= 1,
+            b'"' if !is_comment => depth -= 1,
             _ => {}
         }
         if depth == 0 {
@@ -162,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_clear_addresses_are_read() {
+    fn only_unambiguous_addresses_are_read() {
         for (list, expected) in [
             (" a@b.example\r\n", "=a@b.example"),
             (" Ada  L. <a@B.example>,\r\n c@b.example (Cy (2))\r\n", "Ada  L.=a@b.example|Cy (2)=c@b.example"),

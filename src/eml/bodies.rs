@@ -28,14 +28,18 @@ impl Body {
         let (Self::Text(text) | Self::Html(text)) = &mut self;
         // An email must give the same request whatever line ends it was saved with.
         *text = text.replace("\r\n", "\n");
-        let parameter = |name: &str| part.content_type().and_then(|declared| declared.attribute(name));
-        let is = |name: &str, value: &str| parameter(name).is_some_and(|given| given.eq_ignore_ascii_case(value));
-        if is("format", "flowed") {
-            *text = flowed::unwrap(text, is("delsp", "yes"));
+        if has_parameter(part, "format", "flowed") {
+            *text = flowed::unwrap(text, has_parameter(part, "delsp", "yes"));
         }
         let is_blank = text.trim().is_empty();
         (!is_blank).then_some(self)
     }
+}
+
+/// Whether the part's Content-Type has this parameter with this value.
+fn has_parameter(part: &MessagePart<'_>, name: &str, value: &str) -> bool {
+    let actual = part.content_type().and_then(|declared| declared.attribute(name));
+    actual.is_some_and(|actual| actual.eq_ignore_ascii_case(value))
 }
 
 /// The text body of an .eml file.
@@ -50,8 +54,10 @@ pub(super) fn html(source: &Source, message: &Message<'_>) -> Result<String, Str
 
 /// The bodies as one text, with each HTML body converted. It is empty if the sender wrote no text.
 pub(super) fn as_text(bodies: &[&Body]) -> String {
-    let is_written = bodies.iter().any(|body| !body.is_html());
-    let texts = bodies.iter().filter(|_| is_written).map(|body| match body {
+    if bodies.iter().all(|body| body.is_html()) {
+        return String::new();
+    }
+    let texts = bodies.iter().map(|body| match body {
         Body::Text(text) => Cow::Borrowed(text.as_str()),
         Body::Html(html) => Cow::Owned(to_text(html)),
     });
@@ -60,8 +66,10 @@ pub(super) fn as_text(bodies: &[&Body]) -> String {
 
 /// The bodies as HTML, with each text converted. It is empty if the sender wrote no HTML.
 pub(super) fn as_html(bodies: &[&Body]) -> String {
-    let is_written = bodies.iter().any(|body| body.is_html());
-    let pages = bodies.iter().filter(|_| is_written).map(|body| match body {
+    if !bodies.iter().any(|body| body.is_html()) {
+        return String::new();
+    }
+    let pages = bodies.iter().map(|body| match body {
         Body::Text(text) => Cow::Owned(to_html(text)),
         Body::Html(html) => Cow::Borrowed(html.as_str()),
     });
@@ -78,8 +86,11 @@ fn read(source: &Source, message: &Message<'_>, parts: &[MessagePartId]) -> Resu
     let mut bodies = Vec::new();
     for part in parts.iter().filter_map(|id| message.part(*id)).filter(|part| part.is_text()) {
         let content = decoded_content(message, part);
-        let of_page = || charset::of_page(&content).filter(|_| part.is_text_html());
-        let charset = declared_charset(source, part).map(str::to_owned).or_else(of_page);
+        let charset = match declared_charset(source, part) {
+            Some(declared) => Some(declared.to_owned()),
+            None if part.is_text_html() => charset::from_meta_tag(&content),
+            None => None,
+        };
         let text = charset::decode(&content, charset.as_deref())?;
         let body = if part.is_text_html() { Body::Html(text) } else { Body::Text(text) };
         bodies.extend(body.normalized(part));
@@ -97,20 +108,30 @@ const BLOCKS: [&str; 12] = ["blockquote", "div", "h1", "h2", "h3", "h4", "li", "
 
 /// The text that HTML shows, with the URL of each link after it.
 fn to_text(html: &str) -> String {
-    let (mut text, mut link, mut rest) = (String::new(), String::new(), html);
+    let mut text = String::new();
+    let mut link = String::new();
+    let mut rest = html;
     // A closing quote or end tag that was not found once is not searched for again: that would take quadratic time.
-    let (mut has_open_quote, mut hidden) = (false, vec!["head", "style", "script"]);
+    let mut has_open_quote = false;
+    let mut hidden_elements = vec!["head", "style", "script"];
+
     while !rest.is_empty() {
-        let (shown, tag) = rest.split_at(tag_start(rest));
-        let end = (!has_open_quote || tag.starts_with("<!--")).then(|| tag_end(tag)).flatten();
+        let (shown, markup) = rest.split_at(tag_start(rest));
+        text.push_str(&unescaped(shown));
+
+        let end = if !has_open_quote || markup.starts_with("<!--") { tag_end(markup) } else { None };
         has_open_quote |= end.is_none();
-        let (tag, after) = tag.split_at(end.or_else(|| tag.find('>').map(|at| at + 1)).unwrap_or(tag.len()));
+        let end = end.unwrap_or_else(|| markup.find('>').map_or(markup.len(), |at| at + 1));
+        let (tag, after) = markup.split_at(end);
         let name = tag.trim_matches(['<', '>']).split_whitespace().next().unwrap_or_default();
         let name = name.trim_end_matches('/').to_ascii_lowercase();
-        text.push_str(&unescaped(shown));
-        let behind = hidden.contains(&&*name).then(|| behind_content(after, &name)).flatten();
-        hidden.retain(|element| behind.is_some() || *element != name);
-        rest = behind.unwrap_or(after);
+        rest = after;
+        if hidden_elements.contains(&name.as_str()) {
+            match skip_content(after, &name) {
+                Some(from_end_tag) => rest = from_end_tag,
+                None => hidden_elements.retain(|element| *element != name),
+            }
+        }
         let is_block = BLOCKS.contains(&name.trim_start_matches('/'));
         match &*name {
             "a" => {
@@ -119,38 +140,49 @@ fn to_text(html: &str) -> String {
             }
             "/a" => {
                 let link = std::mem::take(&mut link);
-                text.extend((!text.ends_with(link.trim_start_matches("mailto:"))).then(|| format!(" <{link}>")));
+                if !text.ends_with(link.trim_start_matches("mailto:")) {
+                    text.extend([" <", link.as_str(), ">"]);
+                }
             }
             "td" | "th" => text.push(' '),
             "br" | "p" => text.push('\n'),
             _ if is_block => {
                 text.truncate(text.trim_end_matches(' ').len());
-                text.extend((!text.ends_with('\n')).then_some('\n'));
+                if !text.ends_with('\n') {
+                    text.push('\n');
+                }
             }
             _ => {}
         }
     }
-    tidied(&text)
+    collapse_whitespace(&text)
 }
 
 /// The text with single spaces between its words, and at most one empty line in a row.
-fn tidied(text: &str) -> String {
-    let mut tidied = String::with_capacity(text.len());
+fn collapse_whitespace(text: &str) -> String {
+    let mut output = String::with_capacity(text.len());
     for line in text.lines() {
         for (index, word) in line.split_whitespace().enumerate() {
-            tidied.extend([if index == 0 { "" } else { " " }, word]);
+            if index > 0 {
+                output.push(' ');
+            }
+            output.push_str(word);
         }
-        tidied.extend((!tidied.ends_with("\n\n")).then_some('\n'));
+        if !output.ends_with("\n\n") {
+            output.push('\n');
+        }
     }
-    tidied.trim().to_owned()
+    output.trim().to_owned()
 }
 
 /// Where the next tag or comment begins: `<` before anything else is text.
 fn tag_start(html: &str) -> usize {
-    let begins = |&(at, _): &(usize, &str)| {
-        html[at + 1..].starts_with(|next: char| next.is_ascii_alphabetic() || "/!?".contains(next))
-    };
-    html.match_indices('<').find(begins).map_or(html.len(), |(at, _)| at)
+    for (at, _) in html.match_indices('<') {
+        if html[at + 1..].starts_with(|next: char| next.is_ascii_alphabetic() || "/!?".contains(next)) {
+            return at;
+        }
+    }
+    html.len()
 }
 
 /// Where the tag or comment at the beginning ends. A `>` in a quoted value does not end it. `None` if a quote or
@@ -174,7 +206,7 @@ fn tag_end(html: &str) -> Option<usize> {
 }
 
 /// Skips the content of the element `name`: returns the HTML from its end tag on, or `None` if there is no end tag.
-fn behind_content<'a>(html: &'a str, name: &str) -> Option<&'a str> {
+fn skip_content<'a>(html: &'a str, name: &str) -> Option<&'a str> {
     let tag = format!("</{name}");
     let found = html.as_bytes().windows(tag.len()).position(|word| word.eq_ignore_ascii_case(tag.as_bytes()));
     found.map(|at| &html[at..])

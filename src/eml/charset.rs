@@ -8,17 +8,19 @@ use mail_parser::decoders::charsets::map::charset_decoder;
 /// Decodes text in this charset. Without a charset, the text is read as UTF-8, or as ISO-2022-JP if it has the escape
 /// sequences by which old Japanese programs switch to that (RFC 1468).
 pub(super) fn decode(bytes: &[u8], charset: Option<&str>) -> Result<String, String> {
-    let named = charset.map(str::trim).filter(|name| !name.is_empty());
-    let is_japanese = || bytes.windows(2).any(|pair| matches!(pair, b"\x1b$" | b"\x1b("));
-    let charset = named.filter(|name| !is_unknown(name));
+    let declared = charset.map(str::trim).filter(|name| !name.is_empty());
+    let charset = declared.filter(|name| !is_unknown(name));
     // Coloured terminal output has one of these escape sequences too, so a failure here falls through to UTF-8.
-    if let Some(text) = (charset.is_none() && is_japanese()).then(|| read(bytes, "iso-2022-jp")).flatten() {
+    if charset.is_none()
+        && has_iso_2022_escape(bytes)
+        && let Some(text) = read(bytes, "iso-2022-jp")
+    {
         return Ok(text);
     }
     let (text, name) = match charset.filter(|name| !is_utf8(name)) {
         Some(name) => (read(bytes, name), Some(name)),
         // Programs that name no charset, or ASCII, mostly write UTF-8. Any other charset would be a guess.
-        None => (String::from_utf8(bytes.to_vec()).ok(), named),
+        None => (String::from_utf8(bytes.to_vec()).ok(), declared),
     };
     text.ok_or_else(|| match name {
         Some(name) => format!("a text cannot be read as {name:?}, the charset that it names"),
@@ -26,14 +28,18 @@ pub(super) fn decode(bytes: &[u8], charset: Option<&str>) -> Result<String, Stri
     })
 }
 
+fn has_iso_2022_escape(bytes: &[u8]) -> bool {
+    bytes.windows(2).any(|pair| matches!(pair, b"\x1b$" | b"\x1b("))
+}
+
 /// Decodes text that [`decode`] refuses. If it is damaged UTF-8, or declares another known charset, each invalid
 /// sequence becomes U+FFFD. Any other text is read as windows-1252.
 pub(super) fn decode_lossy(bytes: &[u8], charset: Option<&str>) -> String {
-    let named = charset.map(str::trim).filter(|name| !name.is_empty() && !is_unknown(name) && !is_utf8(name));
-    match named.and_then(|name| read_lossy(bytes, name)) {
+    let declared = charset.map(str::trim).filter(|name| !name.is_empty() && !is_unknown(name) && !is_utf8(name));
+    match declared.and_then(|name| read_lossy(bytes, name)) {
         Some(text) if str::from_utf8(bytes).is_err() || bytes.is_ascii() => text,
         _ if is_damaged_utf8(bytes) => String::from_utf8_lossy(bytes).into_owned(),
-        _ => western(bytes),
+        _ => decode_windows_1252(bytes),
     }
 }
 
@@ -41,32 +47,32 @@ pub(super) fn decode_lossy(bytes: &[u8], charset: Option<&str>) -> String {
 /// only invalid sequence is a truncated character at the end.
 fn is_damaged_utf8(bytes: &[u8]) -> bool {
     let bytes = bytes.trim_ascii_end();
-    let right: usize = bytes.utf8_chunks().map(|chunk| chunk.valid().chars().filter(|c| !c.is_ascii()).count()).sum();
-    let wrong = bytes.utf8_chunks().filter(|chunk| !chunk.invalid().is_empty()).count();
+    let valid: usize = bytes.utf8_chunks().map(|chunk| chunk.valid().chars().filter(|c| !c.is_ascii()).count()).sum();
+    let invalid = bytes.utf8_chunks().filter(|chunk| !chunk.invalid().is_empty()).count();
     // A single last byte is more likely a letter of windows-1252, except C3, which begins the accented letters.
-    let is_cut = matches!(bytes.utf8_chunks().last().map(|chunk| chunk.invalid()), Some([0xc3] | [_, _, ..]));
-    wrong <= right.max(usize::from(is_cut))
+    let is_truncated = matches!(bytes.utf8_chunks().last().map(|chunk| chunk.invalid()), Some([0xc3] | [_, _, ..]));
+    invalid <= valid.max(usize::from(is_truncated))
 }
 
 /// Reads windows-1252, in which every byte is a character.
-fn western(bytes: &[u8]) -> String {
+fn decode_windows_1252(bytes: &[u8]) -> String {
     encoding_rs::WINDOWS_1252.decode_without_bom_handling(bytes).0.into_owned()
 }
 
 /// The charset in the `<meta>` element of an HTML page, which is near its beginning.
-pub(super) fn of_page(html: &[u8]) -> Option<String> {
+pub(super) fn from_meta_tag(html: &[u8]) -> Option<String> {
     let beginning = html.get(..1024).unwrap_or(html);
     let meta = beginning.windows(5).position(|word| word.eq_ignore_ascii_case(b"<meta"))?;
-    named(&beginning[meta..]).next()
+    declared_in(&beginning[meta..]).next()
 }
 
 /// The charsets that follow `charset=` in an email or an HTML page. UTF-16 is skipped: in text that really is UTF-16,
 /// these ASCII bytes would not occur.
-pub(super) fn named(text: &[u8]) -> impl Iterator<Item = String> {
-    const MARK: &[u8] = b"charset=";
-    let marks = text.windows(MARK.len()).enumerate().filter(|(_, word)| word.eq_ignore_ascii_case(MARK));
-    let names = marks.map(move |(at, _)| {
-        let name = text[at + MARK.len()..].iter().map(|byte| char::from(*byte)).skip_while(|c| "\"' ".contains(*c));
+pub(super) fn declared_in(text: &[u8]) -> impl Iterator<Item = String> {
+    const PREFIX: &[u8] = b"charset=";
+    let matches = text.windows(PREFIX.len()).enumerate().filter(|(_, word)| word.eq_ignore_ascii_case(PREFIX));
+    let names = matches.map(move |(at, _)| {
+        let name = text[at + PREFIX.len()..].iter().map(|byte| char::from(*byte)).skip_while(|c| "\"' ".contains(*c));
         name.take_while(|c| c.is_ascii_alphanumeric() || "-_:.".contains(*c)).take(64).collect::<String>()
     });
     names.filter(|name| !name.is_empty() && !name.to_ascii_lowercase().starts_with("utf-16"))
@@ -74,8 +80,8 @@ pub(super) fn named(text: &[u8]) -> impl Iterator<Item = String> {
 
 /// Whether the name is that of ASCII, or one that programs use for an unknown charset.
 fn is_unknown(charset: &str) -> bool {
-    let nothing = ["us-ascii", "ascii", "ansi_x3.4-1968", "unknown-8bit", "x-unknown", "unknown"];
-    nothing.iter().any(|known| charset.eq_ignore_ascii_case(known))
+    let names = ["us-ascii", "ascii", "ansi_x3.4-1968", "unknown-8bit", "x-unknown", "unknown"];
+    names.iter().any(|known| charset.eq_ignore_ascii_case(known))
 }
 
 fn is_utf8(charset: &str) -> bool {

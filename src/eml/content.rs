@@ -34,39 +34,53 @@ pub(super) struct Content {
 }
 
 /// A body, with the index of its part.
-type Numbered = (usize, Body);
+type IndexedBody = (usize, Body);
 
 /// Reads the parts as a mail client shows them. Returns `None` if a file cannot be decoded.
 pub(super) fn read(parts: &[Part], repairs: &mut Repairs) -> Option<Content> {
-    let mut bodies = read_bodies(parts, |part| !part.is_other_form(), repairs)?;
+    let mut bodies = read_bodies(parts, |part| !part.is_alternative_format(), repairs)?;
     if bodies.is_empty() {
-        bodies = read_bodies(parts, Part::is_other_form, repairs)?;
+        bodies = read_bodies(parts, Part::is_alternative_format, repairs)?;
     }
     if keep_last_alternatives(parts, &mut bodies) {
         repairs.insert(Repair::Alternatives);
     }
-    // A body without an alternative of the other kind belongs to the text and to the HTML.
+
+    // A body without an alternative of the other kind goes into both the text and the HTML. `forms` has the index of
+    // each `multipart/alternative`, paired with `true` if it has HTML and with `false` if it has text.
     let forms: HashSet<(usize, bool)> =
         bodies.iter().filter_map(|(index, body)| Some((parts[*index].alternative?, body.is_html()))).collect();
-    let is_alone = |(index, body): &Numbered| {
-        parts[*index].alternative.is_none_or(|around| !forms.contains(&(around, !body.is_html())))
+    let lacks_alternative = |(index, body): &IndexedBody| {
+        parts[*index].alternative.is_none_or(|multipart| !forms.contains(&(multipart, !body.is_html())))
     };
-    let attached_texts = take_large_texts(&mut bodies, is_alone);
-    repairs.extend((!attached_texts.is_empty()).then_some(Repair::TextAttached));
-    let of_kind = |is_html: bool| bodies.iter().filter(move |it| it.1.is_html() == is_html || is_alone(it));
-    let text = bodies::as_text(&of_kind(false).map(|(_, body)| body).collect::<Vec<_>>());
-    let mut html = bodies::as_html(&of_kind(true).map(|(_, body)| body).collect::<Vec<_>>());
-    let in_html = of_kind(true).filter_map(|(index, _)| u32::try_from(*index).ok()).collect();
+    let attached_texts = take_large_texts(&mut bodies, lacks_alternative);
+    if !attached_texts.is_empty() {
+        repairs.insert(Repair::TextAttached);
+    }
+
+    let (mut text_bodies, mut html_bodies, mut html_parts) = (Vec::new(), Vec::new(), Vec::new());
+    for indexed in &bodies {
+        let (index, body) = indexed;
+        if !body.is_html() || lacks_alternative(indexed) {
+            text_bodies.push(body);
+        }
+        if body.is_html() || lacks_alternative(indexed) {
+            html_bodies.push(body);
+            html_parts.extend(u32::try_from(*index).ok());
+        }
+    }
+    let text = bodies::as_text(&text_bodies);
+    let mut html = bodies::as_html(&html_bodies);
     drop(bodies);
 
-    let files = read_files(parts, in_html, &mut html)?;
+    let files = read_files(parts, html_parts, &mut html)?;
     let mut content_ids = HashSet::new();
     let attachments = files.into_iter().chain(attached_texts).map(|file| attachment(file, &mut content_ids, repairs));
     Some(Content { attachments: attachments.collect(), text: non_empty(text), html: non_empty(html) })
 }
 
 /// Decodes the body parts that pass `is_wanted`, and drops the blank ones.
-fn read_bodies(parts: &[Part], is_wanted: impl Fn(&Part) -> bool, repairs: &mut Repairs) -> Option<Vec<Numbered>> {
+fn read_bodies(parts: &[Part], is_wanted: impl Fn(&Part) -> bool, repairs: &mut Repairs) -> Option<Vec<IndexedBody>> {
     let mut bodies = Vec::new();
     for (index, part) in parts.iter().enumerate() {
         if part.role != Some(PartRole::Body) || !is_wanted(part) {
@@ -75,7 +89,11 @@ fn read_bodies(parts: &[Part], is_wanted: impl Fn(&Part) -> bool, repairs: &mut 
         let (parsed, content) = (part.parsed(), part.content().ok()?);
         let is_html = part.description.essence.ends_with("html");
         let declared = parsed.content_type().and_then(|declared| declared.attribute("charset"));
-        let charset = declared.map(str::to_owned).or_else(|| charset::of_page(&content).filter(|_| is_html));
+        let charset = match declared {
+            Some(declared) => Some(declared.to_owned()),
+            None if is_html => charset::from_meta_tag(&content),
+            None => None,
+        };
         let text = charset::decode(&content, charset.as_deref()).unwrap_or_else(|_| {
             repairs.insert(Repair::Charset);
             charset::decode_lossy(&content, charset.as_deref())
@@ -89,20 +107,20 @@ fn read_bodies(parts: &[Part], is_wanted: impl Fn(&Part) -> bool, repairs: &mut 
 
 /// Keeps the last alternative with HTML and the last one without (RFC 2046, section 5.1.4). An alternative may be a
 /// multipart with several bodies. Returns whether a body was removed.
-fn keep_last_alternatives(parts: &[Part], bodies: &mut Vec<Numbered>) -> bool {
+fn keep_last_alternatives(parts: &[Part], bodies: &mut Vec<IndexedBody>) -> bool {
     let count = bodies.len();
-    for (start, around) in parts.iter().enumerate() {
-        if around.description.essence != "multipart/alternative" {
+    for (start, multipart) in parts.iter().enumerate() {
+        if multipart.description.essence != "multipart/alternative" {
             continue;
         }
         // For each part inside, the index of the alternative that it belongs to.
-        let inside = parts.iter().enumerate().skip(start + 1).take_while(|(_, part)| part.depth > around.depth);
+        let inside = parts.iter().enumerate().skip(start + 1).take_while(|(_, part)| part.depth > multipart.depth);
         let mut alternatives: Vec<usize> = Vec::new();
         for (index, part) in inside {
-            let before = alternatives.last().filter(|_| part.depth > around.depth + 1);
+            let before = alternatives.last().filter(|_| part.depth > multipart.depth + 1);
             alternatives.push(before.copied().unwrap_or(index));
         }
-        let alternative = |(index, _): &Numbered| alternatives.get(index.checked_sub(start + 1)?).copied();
+        let alternative = |(index, _): &IndexedBody| alternatives.get(index.checked_sub(start + 1)?).copied();
         let with_html: BTreeSet<usize> = bodies.iter().filter(|it| it.1.is_html()).filter_map(alternative).collect();
         let last_text = bodies.iter().filter_map(alternative).rfind(|it| !with_html.contains(it));
         bodies.retain(|body| [None, last_text, with_html.last().copied()].contains(&alternative(body)));
@@ -111,51 +129,71 @@ fn keep_last_alternatives(parts: &[Part], bodies: &mut Vec<Numbered>) -> bool {
 }
 
 /// Turns the plain text parts that would be copied into the HTML into attachments, if they would add too much to it.
-fn take_large_texts(bodies: &mut Vec<Numbered>, is_alone: impl Fn(&Numbered) -> bool) -> Vec<DraftAttachment> {
+fn take_large_texts(
+    bodies: &mut Vec<IndexedBody>,
+    lacks_alternative: impl Fn(&IndexedBody) -> bool,
+) -> Vec<DraftAttachment> {
     if !bodies.iter().any(|(_, body)| body.is_html()) {
         return Vec::new();
     }
-    let is_escaped = |body: &Numbered| !body.1.is_html() && is_alone(body);
+    let is_escaped = |body: &IndexedBody| !body.1.is_html() && lacks_alternative(body);
     let texts = bodies.iter().filter(|body| is_escaped(body)).map(|(_, body)| body.as_str());
     if texts.map(bodies::escaped_length).sum::<usize>() <= MAX_ESCAPED_BYTES {
         return Vec::new();
     }
-    let file = |(_, Body::Text(text) | Body::Html(text)): Numbered| DraftAttachment {
+    bodies.extract_if(.., |body| is_escaped(body)).map(|(_, body)| text_attachment(body)).collect()
+}
+
+fn text_attachment(body: Body) -> DraftAttachment {
+    let (Body::Text(text) | Body::Html(text)) = body;
+    DraftAttachment {
         filename: "text.txt".to_owned(),
         content_type: "text/plain; charset=utf-8".to_owned(),
         content: text.into(),
         content_id: String::new(),
-    };
-    bodies.extract_if(.., |body| is_escaped(body)).map(file).collect()
+    }
 }
 
-/// Builds the attachments with the code for .eml files. `in_html` has the indexes of the parts that the HTML was made
+/// Builds the attachments with the code for .eml files. `html_parts` has the indexes of the parts that the HTML was made
 /// of.
-fn read_files(parts: &[Part], in_html: Vec<u32>, html: &mut String) -> Option<Vec<DraftAttachment>> {
-    let is_file = |part: &Part| part.role.is_some_and(|role| role != PartRole::Body);
-    let contents = parts.iter().map(|part| if is_file(part) { part.content().ok() } else { Some(Bytes::new()) });
-    let contents: Vec<Bytes> = contents.collect::<Option<_>>()?;
-    let mut message = Message { html_body: in_html, ..Message::default() };
+fn read_files(parts: &[Part], html_parts: Vec<u32>, html: &mut String) -> Option<Vec<DraftAttachment>> {
+    let mut contents = Vec::with_capacity(parts.len());
+    for part in parts {
+        contents.push(if is_file(part) { part.content().ok()? } else { Bytes::new() });
+    }
+    let mut message = Message { html_body: html_parts, ..Message::default() };
     for ((part, content), id) in parts.iter().zip(&contents).zip(0..) {
-        message.attachments.extend(is_file(part).then_some(id));
+        if is_file(part) {
+            message.attachments.push(id);
+        }
         message.parts.push(MessagePart { body: PartType::Binary(Cow::Borrowed(content)), ..part.parsed() });
     }
     Some(attachments::read(&Source { bytes: Vec::new(), is_utf8_throughout: false }, &message, html))
+}
+
+fn is_file(part: &Part) -> bool {
+    part.role.is_some_and(|role| role != PartRole::Body)
 }
 
 /// The file with a name, a type and a Content-ID that `SendEmail` would accept.
 fn attachment(mut file: DraftAttachment, content_ids: &mut HashSet<String>, repairs: &mut Repairs) -> Attachment {
     let essence = file.content_type.split(';').next().unwrap_or_default();
     // The parts of a report are text, but their media types are not allowed for attachments.
-    let of_report = essence.strip_prefix("message/").or((essence == "text/rfc822-headers").then_some("headers"));
-    if let Some(kind) = of_report.filter(|_| essence != EMAIL_TYPE) {
-        if file.filename == attachments::NO_NAME {
+    let report_kind = match essence {
+        EMAIL_TYPE => None,
+        "text/rfc822-headers" => Some("headers"),
+        _ => essence.strip_prefix("message/"),
+    };
+    if let Some(kind) = report_kind {
+        if file.filename == attachments::FALLBACK_NAME {
             file.filename = format!("{kind}.txt");
         }
         file.content_type = "text/plain".to_owned();
     }
     let filename = valid_name(&file.filename);
-    repairs.extend((filename != file.filename).then_some(Repair::FileRenamed));
+    if filename != file.filename {
+        repairs.insert(Repair::FileRenamed);
+    }
     let mut content_id = non_empty(file.content_id.clone());
     if content_id.take_if(|id| !is_content_id(id) || !content_ids.insert(id.clone())).is_some() {
         repairs.insert(Repair::ImageAttached);
@@ -168,7 +206,7 @@ fn attachment(mut file: DraftAttachment, content_ids: &mut HashSet<String>, repa
 
 fn valid_name(name: &str) -> String {
     if matches!(name.trim(), "" | "." | "..") {
-        return attachments::NO_NAME.to_owned();
+        return attachments::FALLBACK_NAME.to_owned();
     }
     if name.len() <= MAX_FILENAME {
         return name.to_owned();

@@ -8,7 +8,7 @@ use super::{
     content::{self, Content},
     fields::{Field, HeaderSection, OtherLine},
     headers::Decoder,
-    mime_email::{MAX_SUBJECT_BYTES, REPAIRED, reply_to, subject},
+    mime_email::{MAX_SUBJECT_BYTES, REPAIR_HEADER, reply_to, subject},
     on_one_line,
     structure::{Part, Reader, SMIME},
 };
@@ -29,7 +29,7 @@ const MAX_ENCODED_BYTES: usize = 40 * 1024;
 /// Fails if the email is signed or encrypted. An email that was not submitted as MIME is returned unchanged.
 pub fn convert(email: &Email) -> Result<Email, ConversionError> {
     let Some(original) = email.original() else { return Ok(email.clone()) };
-    let mut converted = read(email, original, protection)?;
+    let mut converted = read(email, original, protection_error)?;
     if converted.text.is_none() && converted.html.is_none() {
         // Emails from scanners contain only attachments, but most providers require a text.
         converted.text = Some("\n".to_owned());
@@ -51,42 +51,54 @@ fn read(
     original: &Original,
     check: fn(&Part) -> Option<ConversionError>,
 ) -> Result<Email, ConversionError> {
-    let read = || {
+    let result = catch_unwind(AssertUnwindSafe(|| {
         let decoder = Decoder::new(&original.mime);
         let parts = Reader::new(&decoder).read(&original.mime).map_err(|_| ConversionError::Unreadable)?;
-        match parts.iter().find_map(check) {
-            Some(error) => Err(error),
-            None => as_fields(email, original, &parts, &decoder).ok_or(ConversionError::Unreadable),
+        if let Some(error) = parts.iter().find_map(check) {
+            return Err(error);
         }
-    };
-    catch_unwind(AssertUnwindSafe(read)).unwrap_or(Err(ConversionError::Unreadable))
+        as_fields(email, original, &parts, &decoder).ok_or(ConversionError::Unreadable)
+    }));
+    result.unwrap_or(Err(ConversionError::Unreadable))
 }
 
 fn as_fields(email: &Email, original: &Original, parts: &[Part], decoder: &Decoder<'_>) -> Option<Email> {
-    let head = HeaderSection::read(&original.mime, OtherLine::BeginsBody)?;
+    let section = HeaderSection::read(&original.mime, OtherLine::BeginsBody)?;
     let mut repairs = Repairs::new();
     let Content { text, html, attachments } = content::read(parts, &mut repairs)?;
-    let headers = headers(&head, decoder, &mut repairs);
+    let headers = headers(&section, decoder, &mut repairs);
     // The subject and the mailboxes were read when the email was accepted.
-    let is_subject_cut = head.first("Subject").is_some_and(|value| value.len() > MAX_SUBJECT_BYTES)
-        || subject(&head, decoder).chars().count() > MAX_SUBJECT;
+    let is_subject_cut = section.first("Subject").is_some_and(|value| value.len() > MAX_SUBJECT_BYTES)
+        || subject(&section, decoder).chars().count() > MAX_SUBJECT;
     let mailboxes = email.recipients().map(|(_, mailbox)| mailbox).chain(&email.reply_to).chain([&email.from]);
     let names = mailboxes.filter_map(|mailbox| mailbox.name.as_ref());
     let texts = names.chain([&email.subject]).chain(headers.iter().map(|header| &header.value));
     let has_replacement = texts.flat_map(|text| text.chars()).any(|c| c == char::REPLACEMENT_CHARACTER);
-    let found = [
+
+    let candidates = [
         (Repair::Charset, has_replacement),
         (Repair::SubjectCut, is_subject_cut),
-        (Repair::ReplyTo, reply_to(&head, decoder).nth(email.reply_to.len()).is_some()),
-        (Repair::RepeatedHeader, ["Subject", "Content-Type"].iter().any(|name| head.all(name).count() > 1)),
+        (Repair::ReplyTo, reply_to(&section, decoder).nth(email.reply_to.len()).is_some()),
+        (Repair::RepeatedHeader, ["Subject", "Content-Type"].iter().any(|name| section.all(name).count() > 1)),
         (Repair::Report, parts.iter().any(|part| part.description.essence == "multipart/report")),
     ];
-    repairs.extend(found.into_iter().filter_map(|(repair, is_made)| is_made.then_some(repair)));
-    Some(Email { text, html, attachments, headers, origin: origin(&head, original, decoder, repairs), ..email.clone() })
+    for (repair, was_made) in candidates {
+        if was_made {
+            repairs.insert(repair);
+        }
+    }
+    Some(Email {
+        text,
+        html,
+        attachments,
+        headers,
+        origin: origin(&section, original, decoder, repairs),
+        ..email.clone()
+    })
 }
 
 /// Why an email with this part cannot be converted.
-fn protection(part: &Part) -> Option<ConversionError> {
+fn protection_error(part: &Part) -> Option<ConversionError> {
     match part.description.essence.as_str() {
         "multipart/signed" => Some(ConversionError::Signed),
         "multipart/encrypted" => Some(ConversionError::Encrypted),
@@ -101,8 +113,8 @@ fn protection(part: &Part) -> Option<ConversionError> {
 }
 
 /// The custom headers that `SendEmail` would accept, decoded.
-fn headers(head: &HeaderSection<'_>, decoder: &Decoder<'_>, repairs: &mut Repairs) -> Vec<EmailHeader> {
-    let custom = head.fields.iter().filter(|field| policy::is_custom_header(field.name) && !field.is(REPAIRED));
+fn headers(section: &HeaderSection<'_>, decoder: &Decoder<'_>, repairs: &mut Repairs) -> Vec<EmailHeader> {
+    let custom = section.fields.iter().filter(|field| policy::is_custom_header(field.name) && !field.is(REPAIR_HEADER));
     let custom: Vec<&Field<'_>> = custom.filter(|field| !field.value.trim_ascii().is_empty()).collect();
     let headers = within_limits(custom.iter().filter_map(|field| header(field, decoder)).collect());
     if headers.len() < custom.len() {
@@ -115,9 +127,9 @@ fn header(field: &Field<'_>, decoder: &Decoder<'_>) -> Option<EmailHeader> {
     if field.value.len() > MAX_ENCODED_BYTES {
         return None;
     }
-    let written = decoder.utf8(field.value);
-    let is_text = HeaderKind::of(field.name) == HeaderKind::Text || written.contains("=?");
-    let value = if is_text { on_one_line(&decoder.text(field.value)) } else { unfold(written.trim()) };
+    let raw = decoder.utf8(field.value);
+    let is_text = HeaderKind::of(field.name) == HeaderKind::Text || raw.contains("=?");
+    let value = if is_text { on_one_line(&decoder.text(field.value)) } else { unfold(raw.trim()) };
     policy::accepted_header(field.name, &value)
 }
 
@@ -125,29 +137,49 @@ fn header(field: &Field<'_>, decoder: &Decoder<'_>) -> Option<EmailHeader> {
 fn within_limits(headers: Vec<EmailHeader>) -> Vec<EmailHeader> {
     let mut headers: Vec<(usize, EmailHeader)> = headers.into_iter().enumerate().collect();
     headers.sort_by_key(|(_, header)| header.name.starts_with("X-") || header.name.starts_with("x-"));
-    let mut free_bytes = MAX_HEADER_BYTES;
+    let mut remaining_bytes = MAX_HEADER_BYTES;
     headers.retain(|(_, EmailHeader { name, value })| {
-        let left = free_bytes.checked_sub(name.len() + value.len());
-        free_bytes = left.unwrap_or(free_bytes);
-        left.is_some()
+        let size = name.len() + value.len();
+        let fits = size <= remaining_bytes;
+        if fits {
+            remaining_bytes -= size;
+        }
+        fits
     });
     headers.truncate(MAX_HEADERS);
     headers.sort_by_key(|(index, _)| *index);
     headers.into_iter().map(|(_, header)| header).collect()
 }
 
-fn origin(head: &HeaderSection<'_>, original: &Original, decoder: &Decoder<'_>, repairs: Repairs) -> Origin {
-    let printable = |name: &str| {
-        let value = decoder.text(head.first(name).filter(|value| value.len() <= 4 * MAX_TOKEN)?);
-        (value.len() <= MAX_TOKEN && value.bytes().all(|byte| matches!(byte, b' '..=b'~'))).then_some(value)
-    };
-    let message_id = printable("Message-ID").and_then(|value| {
-        let bracketed = value.strip_prefix('<').and_then(|rest| rest.split_once('>')).map(|(id, _)| id);
-        let id = bracketed.or(value.contains('@').then_some(&value))?;
-        (!id.is_empty() && !id.contains([' ', '<', '>'])).then(|| format!("<{id}>"))
-    });
-    let date = printable("Date").filter(|date| DateTime::parse_rfc822(date).is_some_and(|date| date.is_valid()));
+fn origin(section: &HeaderSection<'_>, original: &Original, decoder: &Decoder<'_>, repairs: Repairs) -> Origin {
+    let message_id = printable_value(section, "Message-ID", decoder).and_then(|value| normalize_message_id(&value));
+    let date = printable_value(section, "Date", decoder).filter(|date| is_valid_date(date));
     Origin::Converted(Box::new(Converted { message_id, date, mail_from: original.mail_from.clone(), repairs }))
+}
+
+/// The decoded value of a header, if it is short and in printable ASCII.
+fn printable_value(section: &HeaderSection<'_>, name: &str, decoder: &Decoder<'_>) -> Option<String> {
+    let raw = section.first(name).filter(|raw| raw.len() <= 4 * MAX_TOKEN)?;
+    let value = decoder.text(raw);
+    let is_printable = value.bytes().all(|byte| matches!(byte, b' '..=b'~'));
+    (value.len() <= MAX_TOKEN && is_printable).then_some(value)
+}
+
+/// The ID in a Message-ID header, in angle brackets. An ID without brackets is accepted if it has an `@`.
+fn normalize_message_id(value: &str) -> Option<String> {
+    let id = match value.strip_prefix('<').and_then(|rest| rest.split_once('>')) {
+        Some((id, _)) => id,
+        None if value.contains('@') => value,
+        None => return None,
+    };
+    if id.is_empty() || id.contains([' ', '<', '>']) {
+        return None;
+    }
+    Some(format!("<{id}>"))
+}
+
+fn is_valid_date(date: &str) -> bool {
+    DateTime::parse_rfc822(date).is_some_and(|date| date.is_valid())
 }
 
 #[cfg(test)]

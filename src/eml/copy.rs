@@ -10,38 +10,45 @@ use crate::{message::Mailbox, policy::own_headers};
 
 /// The headers that a copy gets afresh, because mailboxes drop an email with a known Message-ID as a duplicate. The
 /// repairs at intake add both again.
-const RENEWED: [&str; 2] = ["Message-ID", "Date"];
+const REGENERATED_HEADERS: [&str; 2] = ["Message-ID", "Date"];
 
 /// The headers that name the recipients of the email that is copied.
-const RECIPIENTS: [&str; 7] = ["To", "Cc", "Resent-To", "Resent-Cc", "Apparently-To", "Delivered-To", "X-Original-To"];
+const RECIPIENT_HEADERS: [&str; 7] =
+    ["To", "Cc", "Resent-To", "Resent-Cc", "Apparently-To", "Delivered-To", "X-Original-To"];
 
 /// Copies an original without its Message-ID and Date, and without the DKIM and ARC signatures that this breaks. If
 /// `to` is given, it replaces all recipients in the headers. Returns `None` if the email has too many headers to be
 /// read.
 pub fn copy_of_original(mime: &[u8], to: Option<&Mailbox>) -> Option<Vec<u8>> {
-    let head = HeaderSection::read(mime, OtherLine::BeginsBody)?;
-    let changed: Vec<&str> = RENEWED.into_iter().chain(RECIPIENTS.into_iter().filter(|_| to.is_some())).collect();
-    let is_removed = |field: &Field<'_>| changed.iter().any(|name| field.is(name)) || is_broken(field, &changed);
+    let section = HeaderSection::read(mime, OtherLine::BeginsBody)?;
+    let mut changed: Vec<&str> = REGENERATED_HEADERS.to_vec();
+    if to.is_some() {
+        changed.extend(RECIPIENT_HEADERS);
+    }
     let mut copy = Vec::with_capacity(mime.len());
     if let Some(to) = to {
         copy.extend_from_slice(format!("To: {}\r\n", format_mailbox(to)).as_bytes());
     }
-    head.fields.iter().filter(|field| !is_removed(field)).for_each(|field| copy.extend_from_slice(field.bytes));
-    copy.extend_from_slice(head.rest);
+    for field in &section.fields {
+        let is_changed = changed.iter().any(|name| field.is(name));
+        if !is_changed && !is_invalidated_signature(field, &changed) {
+            copy.extend_from_slice(field.bytes);
+        }
+    }
+    copy.extend_from_slice(section.rest);
     Some(copy)
 }
 
 /// Whether the header is a signature that the change invalidates. The ARC headers (RFC 8617) always count: they are
 /// valid only together, and describe the route of the email that is copied.
-fn is_broken(field: &Field<'_>, changed: &[&str]) -> bool {
-    let is_changed = |name: &[u8]| {
-        // The header with Postrider's own ID changes too.
-        changed.iter().chain(&[own_headers::ID]).any(|it| it.as_bytes().eq_ignore_ascii_case(name))
-    };
-    match field.is("DKIM-Signature") {
-        true => signed_headers(field.value).any(is_changed),
-        false => ["ARC-Seal", "ARC-Message-Signature", "ARC-Authentication-Results"].iter().any(|name| field.is(name)),
+fn is_invalidated_signature(field: &Field<'_>, changed: &[&str]) -> bool {
+    if !field.is("DKIM-Signature") {
+        return ["ARC-Seal", "ARC-Message-Signature", "ARC-Authentication-Results"].iter().any(|name| field.is(name));
     }
+    signed_headers(field.value).any(|signed| {
+        // The header with Postrider's own ID changes too.
+        changed.iter().chain(&[own_headers::ID]).any(|name| name.as_bytes().eq_ignore_ascii_case(signed))
+    })
 }
 
 /// The names in the tag `h` of a DKIM signature (RFC 6376, sections 3.2 and 3.5).
@@ -56,26 +63,27 @@ mod tests {
     use super::*;
     use crate::message::EmailAddress;
 
-    const OF_DATE: &str = "DKIM-Signature: v=1; bh=AA==;\r\n h = from :\r\n\tDATE; b=AA==\r\n";
-    const OF_TO: &str = "DKIM-Signature: v=1; h=from:to; b=AA==\r\n";
-    const OF_FROM: &str = "DKIM-Signature: v=1; h=from:subject; bh=date; b=AA==\r\n";
-    const NAMED: &str = "To: ada@example.org,\r\n bob@example.org\r\nCC: eve@example.org\r\n";
+    const SIGNS_DATE: &str = "DKIM-Signature: v=1; bh=AA==;\r\n h = from :\r\n\tDATE; b=AA==\r\n";
+    const SIGNS_TO: &str = "DKIM-Signature: v=1; h=from:to; b=AA==\r\n";
+    const SIGNS_FROM: &str = "DKIM-Signature: v=1; h=from:subject; bh=date; b=AA==\r\n";
+    const TO_AND_CC: &str = "To: ada@example.org,\r\n bob@example.org\r\nCC: eve@example.org\r\n";
     const REST: &str = "From: shop@example.com\r\n\r\nDate: in the body\r\nTo: too\r\n";
 
     fn copy(to: Option<&Mailbox>) -> String {
-        let first =
-            format!("Message-Id: <1@a>\r\n{OF_DATE}{OF_TO}{OF_FROM}ARC-Seal: i=1\r\nDate: today\r\n{NAMED}{REST}");
+        let first = format!(
+            "Message-Id: <1@a>\r\n{SIGNS_DATE}{SIGNS_TO}{SIGNS_FROM}ARC-Seal: i=1\r\nDate: today\r\n{TO_AND_CC}{REST}"
+        );
         String::from_utf8(copy_of_original(first.as_bytes(), to).expect("it can be read")).expect("text")
     }
 
     #[test]
     fn a_copy_loses_its_id_its_date_and_their_signatures() {
-        assert_eq!(copy(None), format!("{OF_TO}{OF_FROM}{NAMED}{REST}"));
+        assert_eq!(copy(None), format!("{SIGNS_TO}{SIGNS_FROM}{TO_AND_CC}{REST}"));
     }
 
     #[test]
     fn a_copy_for_one_recipient_names_no_other() {
         let to = Mailbox { name: Some("Bob".into()), address: EmailAddress::parse("bob@example.org").expect("valid") };
-        assert_eq!(copy(Some(&to)), format!("To: \"Bob\" <bob@example.org>\r\n{OF_FROM}{REST}"));
+        assert_eq!(copy(Some(&to)), format!("To: \"Bob\" <bob@example.org>\r\n{SIGNS_FROM}{REST}"));
     }
 }

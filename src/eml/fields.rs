@@ -89,8 +89,9 @@ pub(super) fn name(text: &[u8]) -> Option<(&str, usize)> {
 
 /// The text with CRLF in place of each bare LF or CR. It is borrowed if it has none.
 pub(super) fn with_crlf(text: &[u8]) -> Cow<'_, [u8]> {
-    let count = |byte| memchr::memchr_iter(byte, text).count();
-    if count(b'\r') == count(b'\n') && memchr::memchr_iter(b'\n', text).all(|at| text[..at].ends_with(b"\r")) {
+    let cr_count = memchr::memchr_iter(b'\r', text).count();
+    let lf_count = memchr::memchr_iter(b'\n', text).count();
+    if cr_count == lf_count && memchr::memchr_iter(b'\n', text).all(|at| text[..at].ends_with(b"\r")) {
         return Cow::Borrowed(text);
     }
     let (mut repaired, mut rest) = (Vec::with_capacity(text.len() + text.len() / 32), text);

@@ -2,7 +2,9 @@
 
 /// Puts each paragraph on one line. With `delsp`, the space at the end of a line is removed.
 pub(super) fn unwrap(text: &str, delsp: bool) -> String {
-    let (mut unwrapped, mut open) = (String::with_capacity(text.len()), None);
+    let mut unwrapped = String::with_capacity(text.len());
+    // The quote depth of the previous line, if that line continues on this one.
+    let mut continued_depth = None;
     for line in text.split_terminator('\n') {
         let line = line.strip_suffix('\r').unwrap_or(line);
         let unquoted = line.trim_start_matches('>');
@@ -10,17 +12,17 @@ pub(super) fn unwrap(text: &str, delsp: bool) -> String {
         // A leading space protects a line that begins with `>` or `From ` (RFC 3676, section 4.4).
         let content = unquoted.strip_prefix(' ').unwrap_or(unquoted);
         let is_signature = content == "-- ";
-        if open != Some(depth) || is_signature {
-            if open.is_some() {
+        if continued_depth != Some(depth) || is_signature {
+            if continued_depth.is_some() {
                 unwrapped.push('\n');
             }
             unwrapped.push_str(&line[..depth]);
             unwrapped.push_str(if depth > 0 { " " } else { "" });
         }
-        let is_open = content.ends_with(' ') && !is_signature;
-        unwrapped.push_str(if is_open && delsp { &content[..content.len() - 1] } else { content });
-        open = is_open.then_some(depth);
-        if !is_open {
+        let continues = content.ends_with(' ') && !is_signature;
+        unwrapped.push_str(if continues && delsp { &content[..content.len() - 1] } else { content });
+        continued_depth = continues.then_some(depth);
+        if !continues {
             unwrapped.push('\n');
         }
     }

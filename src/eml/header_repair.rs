@@ -22,27 +22,27 @@ const NOT_ENCODABLE: [&str; 5] =
     ["Content-Type", "Content-Disposition", "Content-Transfer-Encoding", "Date", "Message-ID"];
 
 /// Rewrites the headers of a MIME email's original so that it requires no more than `supported`, and returns it
-/// with the repairs made. `may_repeat` gets a header name in lowercase and says whether the provider allows duplicates
+/// with the repairs made. `allows_duplicates` gets a header name in lowercase and says whether the provider allows duplicates
 /// of it. Returns `None` if rewriting the headers is not enough.
 pub fn repair_headers(
     email: &Email,
     supported: Requirement,
-    may_repeat: impl Fn(&str) -> bool,
+    allows_duplicates: impl Fn(&str) -> bool,
 ) -> Option<(Original, Repairs)> {
     let original = email.original()?;
-    let head = HeaderSection::read(&original.mime, OtherLine::BeginsBody)?;
-    let is_carried = original.requirement <= supported;
-    if !is_carried && requirement(head.rest, 0) > supported {
+    let section = HeaderSection::read(&original.mime, OtherLine::BeginsBody)?;
+    let is_supported = original.requirement <= supported;
+    if !is_supported && requirement(section.rest, 0) > supported {
         return None;
     }
     let decoder = Decoder::new(&original.mime);
     let mut writer = HeaderWriter { email, decoder, supported, headers: Vec::new(), repairs: Repairs::new() };
-    writer.write_all(&head, may_repeat)?;
+    writer.write_all(&section, allows_duplicates)?;
     let HeaderWriter { headers, repairs, .. } = writer;
     if repairs.is_empty() {
-        return is_carried.then(|| (original.clone(), repairs));
+        return is_supported.then(|| (original.clone(), repairs));
     }
-    let mime = [&headers, head.rest].concat();
+    let mime = [&headers, section.rest].concat();
     let requirement = requirement(&mime, headers.len());
     (requirement <= supported).then(|| (Original { mime: mime.into(), requirement, ..original.clone() }, repairs))
 }
@@ -64,43 +64,47 @@ struct HeaderWriter<'a> {
 }
 
 impl HeaderWriter<'_> {
-    fn write_all(&mut self, head: &HeaderSection<'_>, may_repeat: impl Fn(&str) -> bool) -> Option<()> {
-        let is_repeated = |name: &str| head.all(name).count() > 1 && !may_repeat(&name.to_ascii_lowercase());
-        let rewritten: Vec<&str> =
-            ADDRESS_LISTS.into_iter().filter(|name| is_repeated(name) || !self.carries_list(head, name)).collect();
+    fn write_all(&mut self, section: &HeaderSection<'_>, allows_duplicates: impl Fn(&str) -> bool) -> Option<()> {
+        let mut lists_to_rewrite = Vec::new();
+        for name in ADDRESS_LISTS {
+            let has_refused_duplicate = section.all(name).count() > 1 && !allows_duplicates(&name.to_ascii_lowercase());
+            if has_refused_duplicate || !self.supports_list(section, name) {
+                lists_to_rewrite.push(name);
+            }
+        }
         let mut seen = HashSet::new();
-        for field in &head.fields {
+        for field in &section.fields {
             let name = field.name.to_ascii_lowercase();
             let is_first = seen.insert(name.clone());
-            match rewritten.iter().find(|list| field.is(list)) {
-                Some(list) if is_first => self.write_list(head, list)?,
-                None if is_first || may_repeat(&name) => self.write(field)?,
+            match lists_to_rewrite.iter().find(|list| field.is(list)) {
+                Some(list) if is_first => self.write_list(section, list)?,
+                None if is_first || allows_duplicates(&name) => self.write(field)?,
                 _ => _ = self.repairs.insert(Repair::RepeatedHeader),
             }
         }
         Some(())
     }
 
-    fn carries(&self, header: &[u8]) -> bool {
+    fn supports(&self, header: &[u8]) -> bool {
         requirement(header, header.len()) <= self.supported
     }
 
     /// Whether the provider can send the address headers of this name without any repair other than folding.
-    fn carries_list(&self, head: &HeaderSection<'_>, name: &str) -> bool {
+    fn supports_list(&self, section: &HeaderSection<'_>, name: &str) -> bool {
         let names_recipients = matches!(name, "To" | "Cc");
-        head.fields.iter().filter(|field| field.is(name)).all(|field| {
+        section.fields.iter().filter(|field| field.is(name)).all(|field| {
             let has_only_addresses = !names_recipients || entries(field.value).all(|entry| entry.address().is_some());
-            has_only_addresses && self.carries(&folded(field.bytes))
+            has_only_addresses && self.supports(&folded(field.bytes))
         })
     }
 
     fn write(&mut self, field: &Field<'_>) -> Option<()> {
-        if self.carries(field.bytes) {
+        if self.supports(field.bytes) {
             self.headers.extend_from_slice(field.bytes);
             return Some(());
         }
         let folded = folded(field.bytes);
-        if self.carries(&folded) {
+        if self.supports(&folded) {
             self.headers.extend(folded);
             self.repairs.insert(Repair::FoldedHeader);
             return Some(());
@@ -115,15 +119,15 @@ impl HeaderWriter<'_> {
     }
 
     /// Merges all headers of this name into one, with only the addresses that the provider supports.
-    fn write_list(&mut self, head: &HeaderSection<'_>, name: &str) -> Option<()> {
-        let named = head.all(name).flat_map(entries);
-        let named =
-            named.filter_map(|entry| Some(Mailbox { address: entry.address()?, name: entry.name(&self.decoder) }));
+    fn write_list(&mut self, section: &HeaderSection<'_>, name: &str) -> Option<()> {
+        let header_mailboxes = section.all(name).flat_map(entries);
+        let header_mailboxes = header_mailboxes
+            .filter_map(|entry| Some(Mailbox { address: entry.address()?, name: entry.name(&self.decoder) }));
         // An entry that is no address, such as `root`, probably meant a recipient of the envelope.
-        let of_envelope = self.email.to.iter().filter(|_| name == "To").cloned();
+        let envelope_mailboxes = self.email.to.iter().filter(|_| name == "To").cloned();
         let mut seen = HashSet::new();
-        let mut mailboxes: Vec<Mailbox> = named
-            .chain(of_envelope)
+        let mut mailboxes: Vec<Mailbox> = header_mailboxes
+            .chain(envelope_mailboxes)
             .filter(|mailbox| mailbox.address.is_ascii() || self.supported == Requirement::Utf8Headers)
             .filter(|mailbox| seen.insert(mailbox.address.key()))
             .collect();
@@ -139,9 +143,12 @@ impl HeaderWriter<'_> {
     }
 }
 
+fn is_blank(byte: u8) -> bool {
+    matches!(byte, b' ' | b'\t')
+}
+
 /// Folds a header: inserts a line end before a blank wherever a line would be too long (RFC 5322, section 2.2.3).
 fn folded(header: &[u8]) -> Vec<u8> {
-    let is_blank = |byte: u8| matches!(byte, b' ' | b'\t');
     let mut folded = Vec::with_capacity(header.len());
     for mut line in header.split_inclusive(|byte| *byte == b'\n') {
         while line.len() > MAX_LINE + "\r\n".len()
@@ -163,15 +170,17 @@ mod tests {
         eml::mime_email::tests::{checked, request},
     };
 
-    const TOP: &str = "Date: Mon, 5 Jan 2026 10:00:00 +0100\r\nMessage-ID: <1@shop>\r\nFrom: a@shop.example\r\n";
+    const FIRST_HEADERS: &str =
+        "Date: Mon, 5 Jan 2026 10:00:00 +0100\r\nMessage-ID: <1@shop>\r\nFrom: a@shop.example\r\n";
 
     /// The headers after the usual ones, for a provider that takes only ASCII and no header twice.
     fn repaired(headers: &[u8], body: &str) -> Option<(String, Vec<Repair>)> {
-        let data = [TOP.as_bytes(), headers, b"\r\n\r\n", body.as_bytes()].concat();
+        let data = [FIRST_HEADERS.as_bytes(), headers, b"\r\n\r\n", body.as_bytes()].concat();
         let draft = checked(&config::Policy::default(), &request(&["ada@example.com"], data)).expect("it is accepted");
         let (original, repairs) = repair_headers(&draft.email, Requirement::SevenBit, |_| false)?;
         let mime = str::from_utf8(&original.mime).expect("ASCII");
-        let headers = mime.split_once(TOP)?.1.strip_suffix(&format!("\r\n\r\n{body}\r\n")).expect("the same body");
+        let headers =
+            mime.split_once(FIRST_HEADERS)?.1.strip_suffix(&format!("\r\n\r\n{body}\r\n")).expect("the same body");
         Some((headers.to_owned(), repairs.into_iter().collect()))
     }
 

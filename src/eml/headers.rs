@@ -12,21 +12,22 @@ use mail_parser::{
 };
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-use super::{FURTHER_HEADERS, charset};
+use super::{PRESERVED_HEADERS, charset};
 use crate::message::header_section;
 
-const ADDRESSES: [&str; 5] = ["From", "To", "Cc", "Bcc", "Reply-To"];
-const WITH_PARAMETERS: [&str; 2] = ["Content-Type", "Content-Disposition"];
-const TEXTS: [&str; 2] = ["Subject", "Content-Transfer-Encoding"];
+const ADDRESS_HEADERS: [&str; 5] = ["From", "To", "Cc", "Bcc", "Reply-To"];
+const PARAMETER_HEADERS: [&str; 2] = ["Content-Type", "Content-Disposition"];
+const TEXT_HEADERS: [&str; 2] = ["Subject", "Content-Transfer-Encoding"];
+const URL_HEADERS: [&str; 2] = ["Content-ID", "Content-Location"];
+
 /// How far to look for further headers after a line of blanks.
-const MAX_LINES: usize = 200;
-const URLS: [&str; 2] = ["Content-ID", "Content-Location"];
+const MAX_LOOKAHEAD_LINES: usize = 200;
 
 /// How many of an email's declared charsets are tried for a header that declares none.
 const MAX_CHARSETS: usize = 8;
 
 /// A function that decodes bytes in the charset that a header declares. Its error is the name of that charset.
-type Read = fn(&[u8], &str) -> Result<String, String>;
+type DecodeFn = fn(&[u8], &str) -> Result<String, String>;
 
 /// Decodes the headers of a MIME email. It never fails: see [`charset::decode_lossy`].
 pub(super) struct Decoder<'a> {
@@ -46,7 +47,7 @@ impl<'a> Decoder<'a> {
         if let Some(text) = str::from_utf8(bytes).ok().filter(|text| !text.contains('\x1b')) {
             return Cow::Borrowed(text);
         }
-        let named = self.charsets.get_or_init(|| charset::named(self.email).take(MAX_CHARSETS).collect());
+        let named = self.charsets.get_or_init(|| charset::declared_in(self.email).take(MAX_CHARSETS).collect());
         let mut charsets = iter::once(None).chain(named.iter().map(|name| Some(name.as_str())));
         let text = charsets.find_map(|charset| charset::decode(bytes, charset).ok());
         Cow::Owned(text.unwrap_or_else(|| charset::decode_lossy(bytes, None)))
@@ -64,7 +65,7 @@ impl<'a> Decoder<'a> {
 
     /// A value with parameters, prepared for the parser.
     pub(super) fn parameters(&self, value: &[u8]) -> String {
-        join_sections(&as_parser_reads(&self.utf8(&with_escaped_words(value))), read_lossy).unwrap_or_default()
+        join_sections(&prepare_for_parser(&self.utf8(&with_escaped_words(value))), read_lossy).unwrap_or_default()
     }
 
     fn joined(&self, value: &[u8], separator: &str) -> String {
@@ -84,16 +85,29 @@ pub(super) fn name(line: &[u8]) -> Option<&str> {
 /// the next empty one are headers, at least one of them is registered or an extension (`X-…`), and none duplicates
 /// the From or Subject in `before`, as a quoted email would.
 pub(super) fn header_section_continues<'a>(before: &[u8], lines: impl Iterator<Item = &'a [u8]>) -> bool {
-    let is_blank = |line: &&[u8]| (line.starts_with(b" ") || line.starts_with(b"\t")) && line.trim_ascii().is_empty();
-    let block = lines.take(MAX_LINES).skip_while(is_blank).take_while(|line| !line.trim_ascii().is_empty());
-    let block: Vec<&[u8]> = block.filter(|line| !line.starts_with(b" ") && !line.starts_with(b"\t")).collect();
-    let has = |line: &[u8], wanted: &str| name(line).is_some_and(|name| name.eq_ignore_ascii_case(wanted));
-    let is_repeated = |wanted: &str| {
-        before.split(|byte| *byte == b'\n').any(|line| has(line, wanted)) && block.iter().any(|line| has(line, wanted))
-    };
-    block.iter().all(|line| name(line).is_some())
-        && block.iter().any(|line| is_known(line))
-        && !["From", "Subject"].into_iter().any(is_repeated)
+    let block: Vec<&[u8]> = lines
+        .take(MAX_LOOKAHEAD_LINES)
+        .skip_while(|line| is_continuation(line) && line.trim_ascii().is_empty())
+        .take_while(|line| !line.trim_ascii().is_empty())
+        .filter(|line| !is_continuation(line))
+        .collect();
+    if !block.iter().all(|line| name(line).is_some()) || !block.iter().any(|line| is_known(line)) {
+        return false;
+    }
+
+    let has_duplicate = ["From", "Subject"].into_iter().any(|wanted| {
+        let is_in_before = before.split(|byte| *byte == b'\n').any(|line| is_header(line, wanted));
+        is_in_before && block.iter().any(|line| is_header(line, wanted))
+    });
+    !has_duplicate
+}
+
+fn is_continuation(line: &[u8]) -> bool {
+    line.starts_with(b" ") || line.starts_with(b"\t")
+}
+
+fn is_header(line: &[u8], wanted: &str) -> bool {
+    name(line).is_some_and(|name| name.eq_ignore_ascii_case(wanted))
 }
 
 /// Whether a line begins a registered header or an extension (`X-…`), which is rare in ordinary text.
@@ -120,19 +134,19 @@ pub(super) fn in_utf8(headers: &[u8], email: &[u8]) -> Result<Vec<u8>, String> {
 fn rewrite(name: &str, value: &[u8], email: &[u8]) -> Result<Vec<u8>, String> {
     let is_one_of = |names: &[&str]| names.iter().any(|known| known.eq_ignore_ascii_case(name));
     let rewrite: fn(&str) -> Result<String, String> = match name {
-        _ if is_one_of(&ADDRESSES) => |value| join_words(value, in_address, read),
-        _ if is_one_of(&WITH_PARAMETERS) => |value| join_sections(&as_parser_reads(value), read),
-        _ if is_one_of(&TEXTS) || is_one_of(&FURTHER_HEADERS) => as_one_word,
+        _ if is_one_of(&ADDRESS_HEADERS) => |value| join_words(value, encode_for_address, read),
+        _ if is_one_of(&PARAMETER_HEADERS) => |value| join_sections(&prepare_for_parser(value), read),
+        _ if is_one_of(&TEXT_HEADERS) || is_one_of(&PRESERVED_HEADERS) => as_one_word,
         // The lines of a long URL are joined without a space.
-        _ if is_one_of(&URLS) => |value| {
+        _ if is_one_of(&URL_HEADERS) => |value| {
             let url: String = value.lines().map(str::trim).collect();
             Ok(format!(" {}\r\n", join_words(&url, str::to_owned, read)?))
         },
         _ => return Ok(value.to_vec()),
     };
     // Besides UTF-8, programs write headers in the charset of the body, and file names in windows-1252.
-    let of_files = is_one_of(&WITH_PARAMETERS).then(|| "windows-1252".to_owned());
-    let mut charsets = iter::once(None).chain(charset::named(email).chain(of_files).map(Some));
+    let file_name_charset = is_one_of(&PARAMETER_HEADERS).then(|| "windows-1252".to_owned());
+    let mut charsets = iter::once(None).chain(charset::declared_in(email).chain(file_name_charset).map(Some));
     let value = with_escaped_words(value);
     let value = charsets
         .find_map(|charset| charset::decode(&value, charset.as_deref()).ok())
@@ -148,7 +162,6 @@ fn with_escaped_words(value: &[u8]) -> Cow<'_, [u8]> {
     if value.is_ascii() {
         return Cow::Borrowed(value);
     }
-    let find = |text: &[u8], mark: &[u8]| text.windows(mark.len()).position(|it| it.eq_ignore_ascii_case(mark));
     let (mut escaped, mut rest) = (Vec::with_capacity(value.len()), value);
     while let Some(word) = find(rest, b"=?")
         && let Some(start) = find(&rest[word..], b"?Q?").map(|mark| word + mark + "?Q?".len())
@@ -168,8 +181,13 @@ fn with_escaped_words(value: &[u8]) -> Cow<'_, [u8]> {
     Cow::Owned(escaped)
 }
 
+/// The position of `needle` in `text`. Case is ignored.
+fn find(text: &[u8], needle: &[u8]) -> Option<usize> {
+    text.windows(needle.len()).position(|window| window.eq_ignore_ascii_case(needle))
+}
+
 /// The decoded bytes of an encoded word, and their charset.
-struct Word<'a> {
+struct EncodedWord<'a> {
     charset: &'a str,
     bytes: Vec<u8>,
 }
@@ -182,7 +200,7 @@ fn as_one_word(value: &str) -> Result<String, String> {
 }
 
 /// Writes text in an address header, encoded only if necessary: the parser decodes an encoded word only after a space.
-fn in_address(text: &str) -> String {
+fn encode_for_address(text: &str) -> String {
     if text.contains(|c: char| c.is_control() || "\"(),:;<>@[\\]=?".contains(c)) {
         encoded(text)
     } else {
@@ -196,7 +214,7 @@ fn encoded(text: &str) -> String {
 
 /// Joins adjacent encoded words and inserts their text as `write` returns it. The error is the charset that cannot be
 /// decoded.
-fn join_words(text: &str, write: impl Fn(&str) -> String, read_whole: Read) -> Result<String, String> {
+fn join_words(text: &str, write: impl Fn(&str) -> String, read_whole: DecodeFn) -> Result<String, String> {
     let (mut joined, mut rest) = (String::with_capacity(text.len()), text);
     while let Some((before, first, after)) = next_word(rest) {
         let mut words = vec![first];
@@ -205,15 +223,10 @@ fn join_words(text: &str, write: impl Fn(&str) -> String, read_whole: Read) -> R
             words.push(word);
             rest = after;
         }
-        let of_one_charset = words.chunk_by(|word, next| word.charset.eq_ignore_ascii_case(next.charset));
-        let texts = of_one_charset.map(|words| {
-            let each = words.iter().map(|word| read(&word.bytes, word.charset)).collect::<Result<String, _>>();
-            // A word that cannot be decoded alone was split inside a character.
-            each.or_else(|_| {
-                read_whole(&words.iter().flat_map(|word| &word.bytes).copied().collect::<Vec<_>>(), words[0].charset)
-            })
-        });
-        let text = texts.collect::<Result<String, _>>()?;
+        let mut text = String::new();
+        for run in words.chunk_by(|word, next| word.charset.eq_ignore_ascii_case(next.charset)) {
+            text += &decode_words(run, read_whole)?;
+        }
         joined.push_str(before);
         joined.push_str(&write(&text));
     }
@@ -221,8 +234,18 @@ fn join_words(text: &str, write: impl Fn(&str) -> String, read_whole: Read) -> R
     Ok(joined)
 }
 
+/// Decodes adjacent words of one charset. If a word cannot be decoded alone, it was split inside a character, and
+/// `read_whole` decodes the bytes of all words together.
+fn decode_words(words: &[EncodedWord<'_>], read_whole: DecodeFn) -> Result<String, String> {
+    let word_by_word: Result<String, String> = words.iter().map(|word| read(&word.bytes, word.charset)).collect();
+    word_by_word.or_else(|_| {
+        let bytes: Vec<u8> = words.iter().flat_map(|word| &word.bytes).copied().collect();
+        read_whole(&bytes, words[0].charset)
+    })
+}
+
 /// The first encoded word (`=?charset*language?encoding?text?=`), with the text before and after it.
-fn next_word(text: &str) -> Option<(&str, Word<'_>, &str)> {
+fn next_word(text: &str) -> Option<(&str, EncodedWord<'_>, &str)> {
     text.match_indices("=?").find_map(|(start, mark)| {
         let (charset, rest) = text[start + mark.len()..].split_once('?')?;
         let (encoding, rest) = rest.split_once('?')?;
@@ -235,7 +258,7 @@ fn next_word(text: &str) -> Option<(&str, Word<'_>, &str)> {
         let (end, _) = rest.match_indices('?').take(16).find(|(at, _)| rest[*at..].starts_with("?="))?;
         let (encoded, after) = (&rest[..end], &rest[end + "?=".len()..]);
         let charset = charset.split('*').next().filter(|charset| !charset.contains(char::is_whitespace))?;
-        Some((&text[..start], Word { charset, bytes: decode(encoded)? }, after))
+        Some((&text[..start], EncodedWord { charset, bytes: decode(encoded)? }, after))
     })
 }
 
@@ -246,20 +269,22 @@ pub(super) const TEXT_TYPES: [(&str, &str); 4] =
 /// Prepares a header with parameters for the parser: replaces unregistered text types by the registered ones, and
 /// escapes the backslashes of paths. A `multipart/related` with a `start` parameter becomes `multipart/mixed`, because
 /// its text may be a later part, and the parser would take only the first.
-fn as_parser_reads(value: &str) -> String {
+fn prepare_for_parser(value: &str) -> String {
     let essence = value.split(';').next().unwrap_or_default().trim();
     let has_start = split_parameters(value).any(|part| part.trim().to_ascii_lowercase().starts_with("start="));
     let related = has_start.then_some(("multipart/related", "multipart/mixed"));
     let known = TEXT_TYPES.into_iter().chain(related).find(|(name, _)| essence.eq_ignore_ascii_case(name));
     let value = known.map_or_else(|| value.to_owned(), |(_, known)| value.replacen(essence, known, 1));
-    let (mut read, mut characters) = (String::with_capacity(value.len()), value.chars().peekable());
+
+    let mut escaped = String::with_capacity(value.len());
+    let mut characters = value.chars().peekable();
     while let Some(character) = characters.next() {
-        read.push(character);
+        escaped.push(character);
         if character == '\\' {
-            read.push(characters.next_if(|next| matches!(next, '"' | '\\')).unwrap_or('\\'));
+            escaped.push(characters.next_if(|next| matches!(next, '"' | '\\')).unwrap_or('\\'));
         }
     }
-    read
+    escaped
 }
 
 /// A section of a parameter. `is_encoded` means percent-encoded.
@@ -271,7 +296,7 @@ struct Section {
 /// Joins the sections of each parameter, decodes its encoded words and charset, and writes it in UTF-8. A plain
 /// parameter of the same name is a fallback for older programs and is left out. The error is the charset that cannot be
 /// decoded.
-fn join_sections(value: &str, read: Read) -> Result<String, String> {
+fn join_sections(value: &str, read: DecodeFn) -> Result<String, String> {
     let content = value.trim_end();
     let (mut plain, mut extended) = (Vec::new(), BTreeMap::<String, BTreeMap<u32, Section>>::new());
     for part in split_parameters(content) {
@@ -284,6 +309,8 @@ fn join_sections(value: &str, read: Read) -> Result<String, String> {
         let name = part.split_once('=').map(|(name, _)| name.trim().to_ascii_lowercase());
         name.is_none_or(|name| !extended.contains_key(&name))
     });
+
+    // A plain parameter with encoded words is decoded, and then treated as a parameter with one section.
     let mut joined = Vec::new();
     for part in plain {
         let decoded = join_words(part, str::to_owned, read)?;
@@ -301,20 +328,24 @@ fn join_sections(value: &str, read: Read) -> Result<String, String> {
 }
 
 /// Joins and decodes sections. The first one names the charset.
-fn join(mut sections: BTreeMap<u32, Section>, read: Read) -> Result<String, String> {
+fn join(mut sections: BTreeMap<u32, Section>, read: DecodeFn) -> Result<String, String> {
     let mut charset = String::new();
     if let Some(mut first) = sections.first_entry().filter(|first| first.get().is_encoded) {
-        let mut steps = first.get().text.splitn(3, '\'');
-        if let (Some(name), Some(_language), Some(text)) = (steps.next(), steps.next(), steps.next()) {
+        let mut fields = first.get().text.splitn(3, '\'');
+        if let (Some(name), Some(_language), Some(text)) = (fields.next(), fields.next(), fields.next()) {
             charset = name.to_owned();
             first.get_mut().text = text.to_owned();
         }
     }
-    let bytes = sections.into_values().flat_map(|section| match section.is_encoded {
-        true => percent_decode_str(&section.text).collect(),
-        false => section.text.into_bytes(),
-    });
-    read(&bytes.collect::<Vec<u8>>(), &charset)
+    let mut bytes: Vec<u8> = Vec::new();
+    for section in sections.into_values() {
+        if section.is_encoded {
+            bytes.extend(percent_decode_str(&section.text));
+        } else {
+            bytes.extend_from_slice(section.text.as_bytes());
+        }
+    }
+    read(&bytes, &charset)
 }
 
 fn read(bytes: &[u8], charset: &str) -> Result<String, String> {
@@ -327,7 +358,7 @@ fn read_lossy(bytes: &[u8], charset: &str) -> Result<String, String> {
 
 /// Whether the RFC 2231 sections of each parameter are numbered without a gap or a duplicate. Otherwise mail clients
 /// differ in which of them they join.
-pub(super) fn has_clear_sections(value: &str) -> bool {
+pub(super) fn has_unambiguous_sections(value: &str) -> bool {
     let mut sections: Vec<_> =
         split_parameters(value).filter_map(section).map(|(name, index, _)| (name, index)).collect();
     sections.sort();

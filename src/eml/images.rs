@@ -14,36 +14,47 @@ use crate::message::is_content_id;
 const MAX_REFERENCES: usize = 10_000;
 
 /// The maximum number of bytes of a `cid:` URL that are read. The longest Content-ID fits, even fully percent-encoded.
-const LONGEST_REFERENCE: usize = 512;
+const MAX_REFERENCE_BYTES: usize = 512;
 
 /// Rewrites the image URLs in the HTML as valid `cid:` URLs, and returns the Content-IDs of the parts concerned. It
 /// replaces a URL that is the Content-Location of a part, as in saved web pages, and a Content-ID that the service
 /// refuses.
 pub(super) fn refer_by_id(html: &mut String, message: &Message<'_>) -> HashMap<MessagePartId, String> {
     let base = base(message);
-    // Programs differ in which characters they encode.
-    let resolved = |url: &str| Some(percent_decode_str(base.join(url).ok()?.as_str()).decode_utf8_lossy().into_owned());
-    let mut located = Vec::new();
+    let mut locations = Vec::new();
     for (&id, part) in message.attachments.iter().filter_map(|id| Some((id, message.part(*id)?))) {
         let refused_id = part.content_id().filter(|id| !is_content_id(id)).map(|id| format!("cid:{id}"));
         let urls = part.content_location().map(str::to_owned).into_iter().chain(refused_id);
-        located.extend(urls.filter_map(|url| Some((resolved(&url)?, id))));
+        locations.extend(urls.filter_map(|url| Some((resolve(&base, &url)?, id))));
     }
     let mut ids = HashMap::new();
-    if located.is_empty() {
+    if locations.is_empty() {
         return ids;
     }
-    let (mut referring, mut copied) = (String::with_capacity(html.len()), 0);
-    for place in urls(html, &["src", "background", "url("]).into_iter().take(MAX_REFERENCES) {
-        let Some(url) = resolved(&unescaped(&html[place.clone()])) else { continue };
-        let Some((_, part)) = located.iter().find(|(location, _)| *location == url) else { continue };
-        let own_id = || message.part(*part)?.content_id().filter(|id| is_content_id(id)).map(str::to_owned);
-        let id = ids.entry(*part).or_insert_with(|| own_id().unwrap_or_else(|| format!("part{part}@postrider")));
-        referring.extend([&html[copied..place.start], "cid:", id.as_str()]);
-        copied = place.end;
+    let (mut rewritten, mut copied) = (String::with_capacity(html.len()), 0);
+    for range in urls(html, &["src", "background", "url("]).into_iter().take(MAX_REFERENCES) {
+        let Some(url) = resolve(&base, &unescaped(&html[range.clone()])) else { continue };
+        let Some((_, part)) = locations.iter().find(|(location, _)| *location == url) else { continue };
+        let id = ids.entry(*part).or_insert_with(|| valid_content_id(message, *part));
+        rewritten.extend([&html[copied..range.start], "cid:", id.as_str()]);
+        copied = range.end;
     }
-    *html = referring + &html[copied..];
+    *html = rewritten + &html[copied..];
     ids
+}
+
+/// The absolute URL. It is percent-decoded, since programs differ in which characters they encode.
+fn resolve(base: &Url, url: &str) -> Option<String> {
+    let absolute = base.join(url).ok()?;
+    Some(percent_decode_str(absolute.as_str()).decode_utf8_lossy().into_owned())
+}
+
+/// The Content-ID of a part if it is valid, else a generated one.
+fn valid_content_id(message: &Message<'_>, part: MessagePartId) -> String {
+    match message.part(part).and_then(|part| part.content_id()) {
+        Some(id) if is_content_id(id) => id.to_owned(),
+        _ => format!("part{part}@postrider"),
+    }
 }
 
 /// The base for relative URLs: the Content-Location of the HTML or of the whole email, else `thismessage:/`.
@@ -53,28 +64,42 @@ fn base(message: &Message<'_>) -> Url {
     locations.next().unwrap_or_else(|| Url::parse("thismessage:/").expect("it is a URL"))
 }
 
-/// The byte ranges of the URLs in HTML. `marks` has attribute names, and `url(` for CSS. The ranges do not overlap.
-pub(super) fn urls(html: &str, marks: &[&str]) -> Vec<Range<usize>> {
+/// The byte ranges of the URLs in HTML. `markers` has attribute names, and `url(` for CSS. The ranges do not overlap.
+pub(super) fn urls(html: &str, markers: &[&str]) -> Vec<Range<usize>> {
     // ASCII lowercasing keeps all byte offsets valid for `html`.
     let lower = html.to_ascii_lowercase();
-    let mut marks: Vec<(usize, &str)> = marks.iter().flat_map(|mark| lower.match_indices(*mark)).collect();
-    marks.sort_unstable();
-    let mut read = 0;
-    let place = |(at, mark): (usize, &str)| {
-        let rest = (at >= read).then(|| &html[at + mark.len()..])?;
-        let is_css = mark == "url(";
-        let rest = if is_css { rest } else { rest.trim_start().strip_prefix('=')? }.trim_start();
-        let quote = ["\"", "'", "&quot;", "&#34;", "&apos;", "&#39;"].into_iter().find(|quote| rest.starts_with(quote));
-        let url = &rest[quote.map_or(0, str::len)..];
-        let end = match quote {
-            Some(quote) => url.find(quote)?,
-            None => url.find(|c: char| c.is_whitespace() || c == '>' || (is_css && c == ')')).unwrap_or(url.len()),
-        };
-        let start = html.len() - url.len();
-        read = start + end;
-        Some(start..read)
+    let mut markers: Vec<(usize, &str)> = markers.iter().flat_map(|marker| lower.match_indices(*marker)).collect();
+    markers.sort_unstable();
+
+    let mut ranges = Vec::new();
+    let mut previous_end = 0;
+    for (at, marker) in markers {
+        if at >= previous_end
+            && let Some(range) = url_after(html, at, marker)
+        {
+            previous_end = range.end;
+            ranges.push(range);
+        }
+    }
+    ranges
+}
+
+/// The byte range of the URL that follows the attribute name or `url(` at the offset `at`.
+fn url_after(html: &str, at: usize, marker: &str) -> Option<Range<usize>> {
+    let is_css = marker == "url(";
+    let mut rest = html[at + marker.len()..].trim_start();
+    if !is_css {
+        rest = rest.strip_prefix('=')?.trim_start();
+    }
+
+    let quote = ["\"", "'", "&quot;", "&#34;", "&apos;", "&#39;"].into_iter().find(|quote| rest.starts_with(quote));
+    let url = &rest[quote.map_or(0, str::len)..];
+    let length = match quote {
+        Some(quote) => url.find(quote)?,
+        None => url.find(|c: char| c.is_whitespace() || c == '>' || (is_css && c == ')')).unwrap_or(url.len()),
     };
-    marks.into_iter().filter_map(place).collect()
+    let start = html.len() - url.len();
+    Some(start..start + length)
 }
 
 /// The Content-IDs that HTML refers to by `cid:` URLs, as written and percent-decoded.
@@ -83,7 +108,7 @@ pub(super) fn shown_ids(html: &str) -> Vec<String> {
     let starts = html.as_bytes().windows(4).enumerate().filter(|(_, word)| word.eq_ignore_ascii_case(b"cid:"));
     let ids = starts.take(MAX_REFERENCES).filter_map(|(at, _)| {
         let rest = html.get(at + 4..)?;
-        let rest = &rest[..rest.floor_char_boundary(LONGEST_REFERENCE)];
+        let rest = &rest[..rest.floor_char_boundary(MAX_REFERENCE_BYTES)];
         let id = &rest[..rest.find(|c: char| c.is_whitespace() || "\"'<>".contains(c)).unwrap_or(rest.len())];
         Some([percent_decode_str(id).decode_utf8_lossy().into_owned(), id.to_owned()])
     });
@@ -112,7 +137,7 @@ mod tests {
     use super::*;
 
     /// The HTML and the Content-IDs after the images of an email were found.
-    fn referred(page: &str, html: &str, images: &[&str]) -> (String, Vec<String>) {
+    fn rewrite_images(page: &str, html: &str, images: &[&str]) -> (String, Vec<String>) {
         let images = images.iter().map(|headers| format!("--x\r\nContent-Type: image/png\r\n{headers}\r\n\r\npng\r\n"));
         let email = format!(
             "From: a@b.example\r\nContent-Type: multipart/related; boundary=x\r\n\r\n\
@@ -138,10 +163,10 @@ mod tests {
             (page, "<img src=\"URL\">", "files/a.png", "file:///C:/files/a.png"),
             (page, "<img src=\"URL\">", "file:///C:/a.png", "a.png"),
         ] {
-            let found = referred(page, &html.replace("URL", url), &[&format!("Content-Location: {location}")]);
+            let found = rewrite_images(page, &html.replace("URL", url), &[&format!("Content-Location: {location}")]);
             assert_eq!(found, (html.replace("URL", "cid:part2@postrider"), vec!["part2@postrider".to_owned()]));
         }
-        let (html, ids) = referred(
+        let (html, ids) = rewrite_images(
             "",
             "<img src=a.png><img src=b.png><img src=a.png>",
             &["Content-Location: a.png\r\nContent-ID: <a@b>", "Content-Location: b.png"],
@@ -155,7 +180,7 @@ mod tests {
         for html in
             ["<a href=\"a.png\">a.png</a>", "<img src=\"b.png\">", "<img src=\"cid:a.png\">", "<img src=\"a.png"]
         {
-            let (found, ids) = referred("", html, &["Content-Location: a.png"]);
+            let (found, ids) = rewrite_images("", html, &["Content-Location: a.png"]);
             assert_eq!((found.as_str(), ids.len()), (html, 0));
         }
     }

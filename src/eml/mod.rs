@@ -9,12 +9,12 @@ mod attachments;
 mod bodies;
 mod charset;
 mod content;
+mod content_headers;
 mod conversion;
 mod copy;
-mod description;
 mod fields;
 mod flowed;
-mod head_end;
+mod header_end;
 mod header_repair;
 mod headers;
 mod images;
@@ -48,7 +48,7 @@ use crate::{
 
 /// The headers that are kept besides the addresses and the subject. The others mostly record the delivery of the
 /// original email.
-const FURTHER_HEADERS: [&str; 6] =
+const PRESERVED_HEADERS: [&str; 6] =
     ["In-Reply-To", "References", "List-Unsubscribe", "List-Unsubscribe-Post", "List-Id", "Auto-Submitted"];
 
 /// Why a file cannot be converted. The text may quote the file, so it is not for logs.
@@ -67,18 +67,19 @@ pub fn read(file: Vec<u8>) -> Result<Draft, EmlError> {
 
 /// Whether an .eml file has the header that marks a sensitive email. A match in the body counts too.
 pub fn is_sensitive(file: Vec<u8>) -> bool {
-    Source::new(file).is_ok_and(|source| head_end::has_sensitive_mark(&source.bytes))
+    Source::new(file).is_ok_and(|source| header_end::has_sensitive_mark(&source.bytes))
 }
 
 fn parse(source: &Source) -> Result<Draft, String> {
-    let wanted =
-        FURTHER_HEADERS.into_iter().fold(MessageParser::new().with_minimal_headers(), MessageParser::header_text);
+    let message_parser =
+        PRESERVED_HEADERS.into_iter().fold(MessageParser::new().with_minimal_headers(), MessageParser::header_text);
     let email = parts::repaired(&source.bytes)?;
-    let message = parser::parse(&wanted, &email).map_err(|error| error.to_string())?.ok_or("is not an email")?;
+    let message =
+        parser::parse(&message_parser, &email).map_err(|error| error.to_string())?.ok_or("is not an email")?;
     check_encodings(&message)?;
     let mut html = bodies::html(source, &message)?;
     let text = bodies::text(source, &message)?;
-    let headers = FURTHER_HEADERS.iter().filter_map(|&name| {
+    let headers = PRESERVED_HEADERS.iter().filter_map(|&name| {
         let value = match message.header_raw(name)? {
             encoded if encoded.contains("=?") => message.header(name)?.as_text()?.to_owned(),
             folded => unfold(folded.trim()),
@@ -132,10 +133,10 @@ fn mailboxes<'a>(addresses: impl IntoIterator<Item = &'a Address<'a>>) -> Vec<Dr
         .filter_map(|addr| {
             let (name, address) = (addr.name.as_deref().unwrap_or_default(), addr.address.as_deref()?);
             // The parser mistakes a quoted local part for a display name.
-            Some(match address.starts_with('@') && !name.is_empty() {
-                true => DraftMailbox { address: format!("{}{address}", quoted(name)), name: String::new() },
-                false => DraftMailbox { address: address.to_owned(), name: on_one_line(name) },
-            })
+            if address.starts_with('@') && !name.is_empty() {
+                return Some(DraftMailbox { address: format!("{}{address}", quoted(name)), name: String::new() });
+            }
+            Some(DraftMailbox { address: address.to_owned(), name: on_one_line(name) })
         })
         .collect()
 }

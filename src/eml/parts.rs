@@ -21,71 +21,71 @@ struct Part {
 }
 
 /// The state of the repair: the output so far, and what the next line belongs to.
-struct Repair<'a> {
+struct Repairer<'a> {
     original: &'a [u8],
     email: Vec<u8>,
-    around: Vec<Multipart>,
+    open_multiparts: Vec<Multipart>,
     /// Where the current headers begin; `None` in a body.
     headers: Option<usize>,
     /// Inside an attached email, the number of multiparts around it. Its headers are left unchanged.
-    attached: Option<usize>,
+    attached_depth: Option<usize>,
     is_quoted_printable: bool,
 }
 
 /// Rewrites the headers in UTF-8, closes each multipart at the next delimiter of an outer one, or at the end of the
 /// email, and encodes each literal `=` in quoted-printable text. The error quotes a line that is not a header.
 pub(super) fn repaired(email: &[u8]) -> Result<Vec<u8>, String> {
-    let mut repair = Repair {
+    let mut repairer = Repairer {
         original: email,
         email: Vec::with_capacity(email.len()),
-        around: Vec::new(),
+        open_multiparts: Vec::new(),
         headers: Some(0),
-        attached: None,
+        attached_depth: None,
         is_quoted_printable: false,
     };
     let mut lines = email.split_inclusive(|byte| *byte == b'\n');
     while let Some(line) = lines.next() {
         let content = line.trim_ascii_end();
-        if let Some((level, is_last)) = delimited(content, &repair.around) {
-            repair.end_parts(level, is_last)?;
-            repair.email.extend_from_slice(line);
-            repair.headers = (!is_last).then_some(repair.email.len());
-        } else if repair.headers.is_some() && content.is_empty() {
-            let before = &repair.email[repair.headers.unwrap_or_default()..];
+        if let Some((level, is_last)) = delimiter_level(content, &repairer.open_multiparts) {
+            repairer.end_parts(level, is_last)?;
+            repairer.email.extend_from_slice(line);
+            repairer.headers = (!is_last).then_some(repairer.email.len());
+        } else if repairer.headers.is_some() && content.is_empty() {
+            let before = &repairer.email[repairer.headers.unwrap_or_default()..];
             if b" \t".contains(&line[0]) && headers::header_section_continues(before, lines.clone()) {
                 continue;
             }
             // Remove blanks from the empty line: the parser would read it as a continuation of the last header.
-            repair.email.extend(line.iter().filter(|byte| !b" \t".contains(byte)));
-            repair.end_headers()?;
-            if repair.around.len() > DEEPEST {
+            repairer.email.extend(line.iter().filter(|byte| !b" \t".contains(byte)));
+            repairer.end_headers()?;
+            if repairer.open_multiparts.len() > DEEPEST {
                 // The email is nested too deeply. Return it unrepaired, and the parser reports that.
                 return Ok(email.to_vec());
             }
-        } else if repair.headers.is_some() {
-            if repair.attached.is_none() {
+        } else if repairer.headers.is_some() {
+            if repairer.attached_depth.is_none() {
                 check_header(content)?;
             }
-            repair.email.extend_from_slice(line);
-        } else if repair.is_quoted_printable {
-            encode_marks(&mut repair.email, line);
+            repairer.email.extend_from_slice(line);
+        } else if repairer.is_quoted_printable {
+            escape_equals_signs(&mut repairer.email, line);
         } else {
-            repair.email.extend_from_slice(line);
+            repairer.email.extend_from_slice(line);
         }
     }
-    repair.end_headers()?;
-    if !email.ends_with(b"\n") && !repair.around.is_empty() {
-        repair.email.extend_from_slice(b"\r\n");
+    repairer.end_headers()?;
+    if !email.ends_with(b"\n") && !repairer.open_multiparts.is_empty() {
+        repairer.email.extend_from_slice(b"\r\n");
     }
-    repair.close_from(0);
-    Ok(repair.email)
+    repairer.close_from(0);
+    Ok(repairer.email)
 }
 
-impl Repair<'_> {
+impl Repairer<'_> {
     /// Rewrites the headers, and notes what they say about the body.
     fn end_headers(&mut self) -> Result<(), String> {
         let Some(start) = self.headers.take() else { return Ok(()) };
-        if self.attached.is_none() {
+        if self.attached_depth.is_none() {
             let rewritten = headers::in_utf8(&self.email[start..], self.original)?;
             self.email.truncate(start);
             self.email.extend(rewritten);
@@ -94,9 +94,9 @@ impl Repair<'_> {
         self.is_quoted_printable = part.is_quoted_printable;
         if part.is_email {
             self.headers = Some(self.email.len());
-            self.attached.get_or_insert(self.around.len());
+            self.attached_depth.get_or_insert(self.open_multiparts.len());
         }
-        self.around.extend(part.multipart);
+        self.open_multiparts.extend(part.multipart);
         Ok(())
     }
 
@@ -107,16 +107,16 @@ impl Repair<'_> {
             self.end_headers()?;
         }
         self.close_from(level + 1);
-        self.around[level].has_started = true;
-        self.around.truncate(if is_last { level } else { level + 1 });
-        self.attached = self.attached.filter(|outside| level >= *outside);
+        self.open_multiparts[level].has_started = true;
+        self.open_multiparts.truncate(if is_last { level } else { level + 1 });
+        self.attached_depth = self.attached_depth.filter(|outside| level >= *outside);
         self.is_quoted_printable = false;
         Ok(())
     }
 
     /// Closes multiparts down to this level, the innermost first.
     fn close_from(&mut self, level: usize) {
-        for multipart in self.around.drain(level..).rev().filter(|multipart| multipart.has_started) {
+        for multipart in self.open_multiparts.drain(level..).rev().filter(|multipart| multipart.has_started) {
             self.email.extend([&multipart.delimiter[..], b"--\r\n"].concat());
         }
     }
@@ -127,26 +127,31 @@ impl Part {
         let headers = MessageParser::new().with_mime_headers().parse_headers(headers);
         let declared = headers.as_ref().and_then(|headers| headers.content_type());
         let encoding = headers.as_ref().and_then(|headers| headers.content_transfer_encoding()).unwrap_or_default();
-        let is_encoded_as = |name: &str| encoding.eq_ignore_ascii_case(name);
+        let is_quoted_printable = encoding.eq_ignore_ascii_case("quoted-printable");
+        let is_encoded = is_quoted_printable || encoding.eq_ignore_ascii_case("base64");
         let boundary = declared.filter(|it| it.ctype() == "multipart").and_then(|it| it.attribute("boundary"));
         let is_email = declared.is_some_and(|it| it.ctype() == "message" && it.subtype() == Some("rfc822"));
         Self {
             multipart: boundary
                 .filter(|boundary| !boundary.is_empty())
                 .map(|boundary| Multipart { delimiter: format!("--{boundary}").into_bytes(), has_started: false }),
-            is_quoted_printable: is_encoded_as("quoted-printable"),
-            is_email: is_email && !is_encoded_as("quoted-printable") && !is_encoded_as("base64"),
+            is_quoted_printable,
+            is_email: is_email && !is_encoded,
         }
     }
 }
 
 /// The level of the multipart that this line delimits, and whether it is the closing delimiter.
-fn delimited(line: &[u8], around: &[Multipart]) -> Option<(usize, bool)> {
-    line.starts_with(b"--").then_some(())?;
-    around.iter().enumerate().rev().find_map(|(level, multipart)| match line.strip_prefix(&*multipart.delimiter)? {
-        b"" => Some((level, false)),
-        b"--" => Some((level, true)),
-        _ => None,
+fn delimiter_level(line: &[u8], open_multiparts: &[Multipart]) -> Option<(usize, bool)> {
+    if !line.starts_with(b"--") {
+        return None;
+    }
+    open_multiparts.iter().enumerate().rev().find_map(|(level, multipart)| {
+        match line.strip_prefix(&*multipart.delimiter)? {
+            b"" => Some((level, false)),
+            b"--" => Some((level, true)),
+            _ => None,
+        }
     })
 }
 
@@ -164,14 +169,14 @@ fn check_header(line: &[u8]) -> Result<(), String> {
 
 /// Appends a line of quoted-printable text, and encodes each stray `=` as `=3D`. A `=` at the end of the line is a soft
 /// line break, unless another `=` precedes it.
-pub(super) fn encode_marks(email: &mut Vec<u8>, line: &[u8]) {
+pub(super) fn escape_equals_signs(email: &mut Vec<u8>, line: &[u8]) {
     let (mut copied, length) = (0, line.trim_ascii_end().len());
     for at in memchr::memchr_iter(b'=', line) {
-        let is_mark = match &line[at + 1..] {
+        let is_stray = match &line[at + 1..] {
             [first, second, ..] if first.is_ascii_hexdigit() && second.is_ascii_hexdigit() => false,
             _ => at + 1 < length || line[..at].ends_with(b"="),
         };
-        if is_mark {
+        if is_stray {
             email.extend_from_slice(&line[copied..=at]);
             email.extend_from_slice(b"3D");
             copied = at + 1;
@@ -194,7 +199,7 @@ mod tests {
             ("=\n", "=\n"),
         ] {
             let mut encoded = Vec::new();
-            encode_marks(&mut encoded, line.as_bytes());
+            escape_equals_signs(&mut encoded, line.as_bytes());
             assert_eq!(String::from_utf8_lossy(&encoded), expected, "{line:?}");
         }
     }

@@ -13,7 +13,8 @@ use super::{
 use crate::policy::{PartRole, Policy};
 
 /// The placeholder for a removed part.
-const NOTICE: &str = "Content-Type: text/plain\r\n\r\n[A part of the returned email was left out: it may not be sent.]";
+const PLACEHOLDER: &str =
+    "Content-Type: text/plain\r\n\r\n[A part of the returned email was left out: it may not be sent.]";
 
 /// The email without the returned parts that the policy refuses; `None` if it has none. Signed parts stay as
 /// they are. `parts` are those of `mime`.
@@ -23,27 +24,30 @@ pub(super) fn without_refused_parts(
     decoder: &Decoder<'_>,
     policy: &Policy,
 ) -> Option<Bytes> {
-    let check = Check { decoder, policy };
+    let filter = PartFilter { decoder, policy };
     let returned = parts.iter().filter(|part| part.role == Some(PartRole::Report) && part.is_email());
-    let replacements: Vec<_> = returned
-        .filter(|part| !is_signed(part, parts) && !check.allows(part, false))
-        .map(|part| (place(mime, &part.text), check.allowed_rest(part).unwrap_or_else(|| NOTICE.into())))
-        .collect();
-    (!replacements.is_empty()).then(|| replaced(mime, replacements))
+    let mut replacements = Vec::new();
+    for part in returned {
+        if !is_signed(part, parts) && !filter.allows(part, false) {
+            let replacement = filter.allowed_rest(part).unwrap_or_else(|| PLACEHOLDER.into());
+            replacements.push((range_in(mime, &part.text), replacement));
+        }
+    }
+    if replacements.is_empty() { None } else { Some(replaced(mime, replacements)) }
 }
 
 /// Whether a signature among the parts covers this one.
 fn is_signed(part: &Part, parts: &[Part]) -> bool {
-    let mut signed = parts.iter().filter(|around| around.description.essence == "multipart/signed");
-    signed.any(|around| around.text.as_ptr_range().contains(&part.text.as_ptr()))
+    let mut signed = parts.iter().filter(|multipart| multipart.description.essence == "multipart/signed");
+    signed.any(|multipart| multipart.text.as_ptr_range().contains(&part.text.as_ptr()))
 }
 
-struct Check<'a> {
+struct PartFilter<'a> {
     decoder: &'a Decoder<'a>,
     policy: &'a Policy,
 }
 
-impl Check<'_> {
+impl PartFilter<'_> {
     /// Whether the policy allows the part and all that is in it.
     fn allows(&self, part: &Part, is_forwarded: bool) -> bool {
         let drafts = Reader::new(self.decoder).drafts_of(part.clone(), is_forwarded);
@@ -56,7 +60,8 @@ impl Check<'_> {
         let email = Bytes::from(with_crlf(&returned.content().ok()?).into_owned());
         let parts = Reader::new(self.decoder).read(&email).ok()?;
         let refused = parts.iter().filter(|part| !part.text.is_empty() && !self.allows(part, true));
-        let rest = replaced(&email, refused.map(|part| (place(&email, &part.text), notice_for(part))).collect());
+        let rest =
+            replaced(&email, refused.map(|part| (range_in(&email, &part.text), placeholder_for(part))).collect());
         let is_allowed = self.allows(&returned.with_content(rest.clone()), false);
         is_allowed.then(|| [b"Content-Type: message/rfc822\r\n\r\n", &rest[..]].concat())
     }
@@ -64,14 +69,15 @@ impl Check<'_> {
 
 /// The placeholder for a refused part. It keeps all headers except `Content-` ones: the part may be the whole returned
 /// email, whose headers say which email has failed.
-fn notice_for(part: &Part) -> Vec<u8> {
-    let fields = HeaderSection::read(&part.text, OtherLine::IsSkipped).map(|head| head.fields).unwrap_or_default();
+fn placeholder_for(part: &Part) -> Vec<u8> {
+    let fields =
+        HeaderSection::read(&part.text, OtherLine::IsSkipped).map(|section| section.fields).unwrap_or_default();
     let kept = fields.iter().filter(|field| !field.name.to_ascii_lowercase().starts_with("content-"));
-    kept.flat_map(|field| field.bytes).copied().chain(NOTICE.bytes()).collect()
+    kept.flat_map(|field| field.bytes).copied().chain(PLACEHOLDER.bytes()).collect()
 }
 
 /// The byte range of `slice` within `text`. The slice must not be empty.
-fn place(text: &[u8], slice: &[u8]) -> Range<usize> {
+fn range_in(text: &[u8], slice: &[u8]) -> Range<usize> {
     let start = slice.as_ptr().addr() - text.as_ptr().addr();
     start..start + slice.len()
 }
@@ -79,10 +85,10 @@ fn place(text: &[u8], slice: &[u8]) -> Range<usize> {
 /// Replaces byte ranges of the text. The ranges must be in order, and must not overlap.
 fn replaced(text: &[u8], replacements: Vec<(Range<usize>, Vec<u8>)>) -> Bytes {
     let (mut replaced, mut copied) = (Vec::new(), 0);
-    for (place, replacement) in replacements {
-        replaced.extend_from_slice(&text[copied..place.start]);
+    for (range, replacement) in replacements {
+        replaced.extend_from_slice(&text[copied..range.start]);
         replaced.extend(replacement);
-        copied = place.end;
+        copied = range.end;
     }
     replaced.extend_from_slice(&text[copied..]);
     if !replaced.ends_with(b"\r\n") {

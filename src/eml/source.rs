@@ -20,12 +20,13 @@ impl Source {
         if bytes.starts_with(b"\xd0\xcf\x11\xe0") {
             return Err("is an Outlook file (.msg), not an email (.eml)".to_owned());
         }
-        let bytes = without_apples_data(bytes)?;
-        let is_marked = [&b"\xef\xbb\xbf"[..], b"\xff\xfe", b"\xfe\xff"].iter().any(|mark| bytes.starts_with(mark));
-        let is_utf8_throughout = is_marked || bytes.iter().take(2).any(|byte| *byte == 0);
-        let mut bytes = match is_utf8_throughout {
-            true => config::decode_text(bytes).map_err(|error| error.to_string())?.into_bytes(),
-            false => bytes,
+        let bytes = unwrap_emlx(bytes)?;
+        let has_bom = [&b"\xef\xbb\xbf"[..], b"\xff\xfe", b"\xfe\xff"].iter().any(|mark| bytes.starts_with(mark));
+        let is_utf8_throughout = has_bom || bytes.iter().take(2).any(|byte| *byte == 0);
+        let mut bytes = if is_utf8_throughout {
+            config::decode_text(bytes).map_err(|error| error.to_string())?.into_bytes()
+        } else {
+            bytes
         };
         if !bytes.contains(&b'\n') {
             bytes.iter_mut().filter(|byte| **byte == b'\r').for_each(|byte| *byte = b'\n');
@@ -43,7 +44,7 @@ impl Source {
 }
 
 /// The email in an Apple Mail file (.emlx). Its length is on the line before it, and Apple's own data follows.
-fn without_apples_data(bytes: Vec<u8>) -> Result<Vec<u8>, String> {
+fn unwrap_emlx(bytes: Vec<u8>) -> Result<Vec<u8>, String> {
     let Some(line_end) = bytes.iter().position(|byte| *byte == b'\n') else { return Ok(bytes) };
     let Some(length) = str::from_utf8(&bytes[..line_end]).ok().and_then(|line| line.trim().parse::<usize>().ok())
     else {
@@ -62,6 +63,9 @@ fn without_apples_data(bytes: Vec<u8>) -> Result<Vec<u8>, String> {
 /// `From` alone.
 fn has_another_email(mailbox: &[u8]) -> bool {
     let lines: Vec<&[u8]> = mailbox.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end).collect();
-    let separates = |line: &[u8]| line == b"From" || line.starts_with(b"From ");
-    lines.windows(3).any(|lines| lines[0].is_empty() && separates(lines[1]) && headers::name(lines[2]).is_some())
+    lines.windows(3).any(|lines| lines[0].is_empty() && is_from_line(lines[1]) && headers::name(lines[2]).is_some())
+}
+
+fn is_from_line(line: &[u8]) -> bool {
+    line == b"From" || line.starts_with(b"From ")
 }

@@ -14,11 +14,11 @@ use mail_parser::{
 use memchr::memmem;
 
 use super::{
-    attachments::OTHER_FORMS,
-    description::{ContentHeaders, NO_BOUNDARY, contains},
+    attachments::ALTERNATIVE_FORMATS,
+    content_headers::{ContentHeaders, NO_BOUNDARY, contains},
     fields::{self, HeaderSection, OtherLine, with_crlf},
     headers::Decoder,
-    parts::encode_marks,
+    parts::escape_equals_signs,
 };
 use crate::{
     message::{EMAIL_TYPE, header_section},
@@ -32,9 +32,9 @@ const MAX_DEPTH: usize = 30;
 const MAX_PARTS: usize = 2_000;
 
 /// The limit on the bytes decoded to read forwarded emails, as a multiple of the size of the largest part.
-const MAX_DECODING: usize = 4;
+const MAX_DECODING_FACTOR: usize = 4;
 
-const UNENDED_HEADERS: &str = "has a line among its headers that is not a header; an empty line must end them";
+const UNTERMINATED_HEADERS: &str = "has a line among its headers that is not a header; an empty line must end them";
 
 const SIGNATURES: [&str; 3] =
     ["application/pgp-signature", "application/pkcs7-signature", "application/x-pkcs7-signature"];
@@ -74,7 +74,7 @@ pub(super) struct Part {
 
 /// The position of a part in the MIME tree.
 #[derive(Clone, Default)]
-struct Place {
+struct Position {
     number: String,
     /// The type of the multipart that it is in; empty for a whole email.
     parent: String,
@@ -83,7 +83,7 @@ struct Place {
     alternative: Option<usize>,
     depth: usize,
     /// The delimiters of enclosing multiparts that also occur outside a delimiter line.
-    repeated: Vec<String>,
+    stray_delimiters: Vec<String>,
 }
 
 /// Reads the parts of one email, and counts them against the limits.
@@ -102,7 +102,7 @@ impl<'a> Reader<'a> {
     /// The parts of an email whose lines end in CRLF, each multipart before those in it. A forwarded email is one part.
     pub(super) fn read(&mut self, email: &Bytes) -> Result<Vec<Part>, Violation> {
         let mut parts = Vec::new();
-        self.read_part(email, &Place::default(), &mut parts).map(|()| parts)
+        self.read_part(email, &Position::default(), &mut parts).map(|()| parts)
     }
 
     /// What the policy checks: the parts with content, and after each forwarded email the files in it. The bodies stay
@@ -116,12 +116,12 @@ impl<'a> Reader<'a> {
         self.draft_all(vec![(part, is_forwarded)], Bodies::Encoded)
     }
 
-    /// Drafts the parts on the stack `left`, last element first. The flag says whether a part is inside a forwarded
-    /// email.
-    fn draft_all(&mut self, mut left: Vec<(Part, bool)>, bodies: Bodies) -> Result<Vec<DraftPart>, Violation> {
-        let budget = MAX_DECODING * left.iter().map(|(part, _)| part.body.len()).max().unwrap_or_default();
+    /// Converts the parts on `stack` for the policy, last element first. The flag beside each part says whether it is
+    /// inside a forwarded email.
+    fn draft_all(&mut self, mut stack: Vec<(Part, bool)>, bodies: Bodies) -> Result<Vec<DraftPart>, Violation> {
+        let budget = MAX_DECODING_FACTOR * stack.iter().map(|(part, _)| part.body.len()).max().unwrap_or_default();
         let mut drafts = Vec::new();
-        while let Some((part, is_forwarded)) = left.pop() {
+        while let Some((part, is_forwarded)) = stack.pop() {
             let Some(role) = part.role.filter(|role| !is_forwarded || *role != PartRole::Body) else { continue };
             let mut content = match (role, bodies) {
                 (PartRole::Body, Bodies::Encoded) => part.body.clone(),
@@ -131,9 +131,11 @@ impl<'a> Reader<'a> {
             // misses.
             if part.is_email() {
                 let inside = self.read_forwarded(&part, &content, budget)?;
-                left.extend(inside.into_iter().rev().map(|part| (part, true)));
+                stack.extend(inside.into_iter().rev().map(|part| (part, true)));
                 // A nested email needs no content here: the policy reads the outermost one with everything in it.
-                content = if is_forwarded { Bytes::new() } else { content };
+                if is_forwarded {
+                    content = Bytes::new();
+                }
             }
             let (label, ContentHeaders { essence, filenames, .. }) = (label(&part.number), part.description);
             drafts.push(DraftPart { label, role, is_forwarded, content_type: essence, filenames, content });
@@ -150,31 +152,47 @@ impl<'a> Reader<'a> {
         if self.decoded_bytes > budget {
             return Err(violation(&part.number, "is one of too many encoded emails inside each other"));
         }
-        let place = Place { number: part.number.clone(), depth: part.depth + 1, ..Place::default() };
+        let position = Position { number: part.number.clone(), depth: part.depth + 1, ..Position::default() };
         let mut parts = Vec::new();
-        self.read_part(&email, &place, &mut parts).map(|()| parts)
+        self.read_part(&email, &position, &mut parts).map(|()| parts)
     }
 
-    fn read_part(&mut self, text: &Bytes, place: &Place, parts: &mut Vec<Part>) -> Result<(), Violation> {
-        let refused = |description: &str| violation(&place.number, description);
-        let head = self.read_head(text, place).map_err(|description| refused(&description))?;
-        let default_type = if place.parent == "multipart/digest" { EMAIL_TYPE } else { "text/plain" };
-        let description = ContentHeaders::read(&head, default_type, self.decoder).map_err(|it| refused(&it))?;
+    fn read_part(&mut self, text: &Bytes, position: &Position, parts: &mut Vec<Part>) -> Result<(), Violation> {
+        let refused = |description: &str| violation(&position.number, description);
+        let section = self.read_header_section(text, position).map_err(|description| refused(&description))?;
+        let default_type = if position.parent == "multipart/digest" { EMAIL_TYPE } else { "text/plain" };
+        let description = ContentHeaders::read(&section, default_type, self.decoder).map_err(|it| refused(&it))?;
         // Without an empty line after the headers, mail clients differ in where the content begins. That is harmless
         // only for a text or HTML body.
-        let is_unended = !head.fields.is_empty() && !head.rest.is_empty() && !head.rest.starts_with(b"\r\n");
-        if is_unended && (description.is_file || !matches!(description.essence.as_str(), "text/plain" | "text/html")) {
-            return Err(refused(UNENDED_HEADERS));
+        let is_unterminated =
+            !section.fields.is_empty() && !section.rest.is_empty() && !section.rest.starts_with(b"\r\n");
+        if is_unterminated
+            && (description.is_file || !matches!(description.essence.as_str(), "text/plain" | "text/html"))
+        {
+            return Err(refused(UNTERMINATED_HEADERS));
         }
-        let body = text.slice_ref(head.body());
-        let (number, alternative, depth) = (place.number.clone(), place.alternative, place.depth);
-        let mut part =
-            Part { number, description, role: None, alternative, text: text.clone(), body: body.clone(), depth };
+        let body = text.slice_ref(section.body());
+        let part = Part {
+            number: position.number.clone(),
+            description,
+            role: None,
+            alternative: position.alternative,
+            text: text.clone(),
+            body,
+            depth: position.depth,
+        };
+        if part.description.essence.starts_with("multipart/") {
+            return self.read_multipart(part, position, parts);
+        }
+        parts.push(part.into_leaf(position)?);
+        Ok(())
+    }
+
+    /// Adds a multipart to `parts`, followed by the parts in it.
+    fn read_multipart(&mut self, mut part: Part, position: &Position, parts: &mut Vec<Part>) -> Result<(), Violation> {
+        let refused = |description: &str| violation(&position.number, description);
+        let body = part.body.clone();
         let description = &part.description;
-        if !description.essence.starts_with("multipart/") {
-            parts.push(part.into_leaf(place)?);
-            return Ok(());
-        }
         if is_encoded(&body, description.encoding) {
             return Err(refused("is a multipart, which must not be encoded as base64 or quoted-printable"));
         }
@@ -182,59 +200,61 @@ impl<'a> Reader<'a> {
         if !description.filenames.is_empty() {
             return Err(refused("is a multipart, which must not have a file name"));
         }
+
         let delimiter = description.boundary.as_ref().map(|boundary| format!("--{boundary}"));
         let found = delimiter.as_ref().ok_or(NO_BOUNDARY).and_then(|delimiter| split(&body, delimiter));
-        let (children, is_repeated) = match found {
+        let (children, has_stray_delimiter) = match found {
             Ok(found) => found,
             Err(description) if has_headers(&body) => return Err(refused(description)),
             // It has no part headers, so no mail client can find more than text in it.
             Err(_) => {
                 (part.description.essence, part.description.boundary) = ("text/plain".to_owned(), None);
-                parts.push(part.into_leaf(place)?);
+                parts.push(part.into_leaf(position)?);
                 return Ok(());
             }
         };
-        let mut inner = Place {
-            parent: description.essence.clone(),
-            alternative: alternative.or((description.essence == "multipart/alternative").then_some(parts.len())),
-            depth: depth + 1,
-            ..place.clone()
-        };
-        inner.repeated.extend(delimiter.filter(|_| is_repeated));
+
+        let mut inner = Position { parent: description.essence.clone(), depth: position.depth + 1, ..position.clone() };
+        if inner.alternative.is_none() && description.essence == "multipart/alternative" {
+            inner.alternative = Some(parts.len());
+        }
+        if has_stray_delimiter {
+            inner.stray_delimiters.extend(delimiter);
+        }
         parts.push(part);
         for (index, child) in children.into_iter().enumerate() {
-            (inner.number, inner.index) = (child_number(&place.number, index), index);
+            (inner.number, inner.index) = (child_number(&position.number, index), index);
             self.read_part(&body.slice_ref(child), &inner, parts)?;
         }
         Ok(())
     }
 
-    fn read_head<'t>(&mut self, text: &'t [u8], place: &Place) -> Result<HeaderSection<'t>, String> {
+    fn read_header_section<'t>(&mut self, text: &'t [u8], position: &Position) -> Result<HeaderSection<'t>, String> {
         self.parts += 1;
         if self.parts > MAX_PARTS {
             return Err(format!("is past the limit of {MAX_PARTS} parts"));
         }
-        if place.depth > MAX_DEPTH {
+        if position.depth > MAX_DEPTH {
             return Err(format!("is nested more than {MAX_DEPTH} deep"));
         }
         // A forwarded email may begin with the `From ` line of an mbox file, or have a header that was folded wrongly.
-        let other_line = if place.parent.is_empty() { OtherLine::IsSkipped } else { OtherLine::BeginsBody };
-        let head = HeaderSection::read(text, other_line).ok_or(fields::TOO_MANY)?;
-        self.header_bytes += text.len() - head.rest.len();
+        let other_line = if position.parent.is_empty() { OtherLine::IsSkipped } else { OtherLine::BeginsBody };
+        let section = HeaderSection::read(text, other_line).ok_or(fields::TOO_MANY)?;
+        self.header_bytes += text.len() - section.rest.len();
         if self.header_bytes > fields::MAX_BYTES {
             return Err(fields::TOO_MANY.to_owned());
         }
-        if head.rest.is_empty() || head.rest.starts_with(b"\r\n") {
-            return Ok(head);
+        if section.rest.is_empty() || section.rest.starts_with(b"\r\n") {
+            return Ok(section);
         }
         // Some mail clients read headers up to the next empty line.
         let block = header_section::of(text);
         if !has_headers(block) {
             return Ok(HeaderSection { fields: Vec::new(), rest: text });
         }
-        let cut_off = block.get(text.len() - head.rest.len()..).unwrap_or_default();
+        let cut_off = block.get(text.len() - section.rest.len()..).unwrap_or_default();
         let may_name_file = cut_off.contains(&b'=') && contains(cut_off, "name");
-        if has_headers(cut_off) || may_name_file { Err(UNENDED_HEADERS.to_owned()) } else { Ok(head) }
+        if has_headers(cut_off) || may_name_file { Err(UNTERMINATED_HEADERS.to_owned()) } else { Ok(section) }
     }
 }
 
@@ -251,18 +271,20 @@ impl Part {
         let decoded = match self.description.encoding {
             Encoding::None => return Ok(self.body.clone()),
             // The policy does not check the content of a text body, so lenient decoding cannot hide anything from it.
-            Encoding::Base64 if self.role == Some(PartRole::Body) && !self.is_other_form() => {
+            Encoding::Base64 if self.role == Some(PartRole::Body) && !self.is_alternative_format() => {
                 base64_decode(&self.body).or_else(|| Some(text_after_base64(&self.body)))
             }
             Encoding::Base64 => {
                 // Some mail clients stop decoding at the padding, and would get a different file from the one checked.
                 let padding = &self.body[memchr::memchr(b'=', &self.body).unwrap_or(self.body.len())..];
-                let is_whole = padding.iter().all(|byte| b"= \t\r\n".contains(byte));
-                (is_whole || self.role == Some(PartRole::Body)).then(|| base64_decode(&self.body)).flatten()
+                let ends_at_padding = padding.iter().all(|byte| b"= \t\r\n".contains(byte));
+                if ends_at_padding || self.role == Some(PartRole::Body) { base64_decode(&self.body) } else { None }
             }
             Encoding::QuotedPrintable => {
                 let mut encoded = Vec::with_capacity(self.body.len());
-                self.body.split_inclusive(|byte| *byte == b'\n').for_each(|line| encode_marks(&mut encoded, line));
+                self.body
+                    .split_inclusive(|byte| *byte == b'\n')
+                    .for_each(|line| escape_equals_signs(&mut encoded, line));
                 quoted_printable_decode(&encoded)
             }
         };
@@ -272,10 +294,10 @@ impl Part {
     /// Refuses a non-text part with the encoding `binary`, whose data the repair of line ends would corrupt.
     pub(super) fn check_binary(&self) -> Result<(), Violation> {
         let is_text = ["text/", "message/", "multipart/"].iter().any(|it| self.description.essence.starts_with(it));
-        match self.description.is_binary && !is_text {
-            true => Err(violation(&self.number, "has the encoding binary, which SMTP does not carry; use base64")),
-            false => Ok(()),
+        if self.description.is_binary && !is_text {
+            return Err(violation(&self.number, "has the encoding binary, which SMTP does not carry; use base64"));
         }
+        Ok(())
     }
 
     /// Its headers, as the parser would return them.
@@ -292,31 +314,29 @@ impl Part {
         }
     }
 
-    /// Gives a part that is no multipart its role and its number.
-    fn into_leaf(mut self, place: &Place) -> Result<Self, Violation> {
-        let text = &self.text;
-        let hides_part = |it: &String| memmem::find(text, it.as_bytes()).is_some_and(|at| has_headers(&text[at..]));
-        if place.repeated.iter().any(hides_part) {
+    /// Gives a part that is not a multipart its role and its number.
+    fn into_leaf(mut self, position: &Position) -> Result<Self, Violation> {
+        if position.stray_delimiters.iter().any(|delimiter| has_headers_after(&self.text, delimiter)) {
             return Err(violation(&self.number, "contains the boundary of a multipart around it, followed by headers"));
         }
-        if place.parent.is_empty() {
+        if position.parent.is_empty() {
             self.number = child_number(&self.number, 0);
         }
-        self.role = Some(role(&self.description, place));
+        self.role = Some(role(&self.description, position));
         self.into_file_if_binary()
     }
 
     /// Treats an alternative text format as a file if it has a NUL, as archives and programs do.
     fn into_file_if_binary(mut self) -> Result<Self, Violation> {
-        if self.is_other_form() && self.content()?.contains(&0) {
+        if self.is_alternative_format() && self.content()?.contains(&0) {
             self.role = Some(PartRole::File);
         }
         Ok(self)
     }
 
     /// Whether it is a body in an alternative text format, such as `text/enriched`.
-    pub(super) fn is_other_form(&self) -> bool {
-        self.role == Some(PartRole::Body) && OTHER_FORMS.contains(&self.description.essence.as_str())
+    pub(super) fn is_alternative_format(&self) -> bool {
+        self.role == Some(PartRole::Body) && ALTERNATIVE_FORMATS.contains(&self.description.essence.as_str())
     }
 
     fn undecodable(&self) -> Violation {
@@ -325,10 +345,18 @@ impl Part {
 
     /// Whether a mail client may open it as an email.
     pub(super) fn is_email(&self) -> bool {
-        let is_named_so = |name: &String| name.trim_end_matches(['.', ' ']).to_ascii_lowercase().ends_with(".eml");
-        let essence = &self.description.essence;
-        essence.ends_with("rfc822") || essence.ends_with("eml") || self.description.filenames.iter().any(is_named_so)
+        let ContentHeaders { essence, filenames, .. } = &self.description;
+        essence.ends_with("rfc822") || essence.ends_with("eml") || filenames.iter().any(|name| has_eml_extension(name))
     }
+}
+
+fn has_eml_extension(filename: &str) -> bool {
+    filename.trim_end_matches(['.', ' ']).to_ascii_lowercase().ends_with(".eml")
+}
+
+/// Whether the delimiter occurs in the text with headers after it. A lenient mail client would find a part there.
+fn has_headers_after(text: &[u8], delimiter: &str) -> bool {
+    memmem::find(text, delimiter.as_bytes()).is_some_and(|at| has_headers(&text[at..]))
 }
 
 /// Whether the body of a multipart is really encoded, so that a mail client that decodes it could find different parts
@@ -337,31 +365,37 @@ fn is_encoded(body: &[u8], encoding: Encoding) -> bool {
     if encoding != Encoding::QuotedPrintable {
         return encoding == Encoding::Base64;
     }
-    let is_escape = |bytes: &[u8]| bytes[0] == b'=' && bytes[1..].iter().all(u8::is_ascii_hexdigit);
-    // Decoding drops the blanks at the end of a line, and an empty line ends headers.
-    let changes =
-        |line: &[u8]| line.trim_ascii_end().ends_with(b"=") || (line.len() > 1 && line.trim_ascii().is_empty());
-    body.windows(3).any(is_escape) || body.split(|byte| *byte == b'\n').any(changes)
+    let has_escape = body.windows(3).any(|bytes| bytes[0] == b'=' && bytes[1..].iter().all(u8::is_ascii_hexdigit));
+    has_escape || body.split(|byte| *byte == b'\n').any(is_changed_by_decoding)
+}
+
+/// Whether a quoted-printable line ends in a soft line break, or has only blanks. Decoding drops the blanks at the end
+/// of a line, and the empty line that remains would end headers.
+fn is_changed_by_decoding(line: &[u8]) -> bool {
+    line.trim_ascii_end().ends_with(b"=") || (line.len() > 1 && line.trim_ascii().is_empty())
 }
 
 /// Decodes the lines of base64 and keeps the text after them, such as the footer of a mailing list.
 fn text_after_base64(body: &[u8]) -> Vec<u8> {
-    let is_base64 =
-        |line: &&[u8]| line.trim_ascii().iter().all(|byte| byte.is_ascii_alphanumeric() || b"+/=".contains(byte));
-    let length = body.split_inclusive(|byte| *byte == b'\n').take_while(is_base64).map(<[u8]>::len).sum();
+    let lines = body.split_inclusive(|byte| *byte == b'\n');
+    let length = lines.take_while(|line| is_base64(line)).map(<[u8]>::len).sum();
     let (encoded, text) = body.split_at(length);
     base64_decode(encoded).map_or_else(|| body.to_vec(), |decoded| [&decoded, text].concat())
 }
 
-fn role(description: &ContentHeaders, place: &Place) -> PartRole {
-    match (place.parent.as_str(), description.essence.as_str()) {
+fn is_base64(line: &[u8]) -> bool {
+    line.trim_ascii().iter().all(|byte| byte.is_ascii_alphanumeric() || b"+/=".contains(byte))
+}
+
+fn role(description: &ContentHeaders, position: &Position) -> PartRole {
+    match (position.parent.as_str(), description.essence.as_str()) {
         ("multipart/encrypted", _) => PartRole::Encrypted("application/pgp-encrypted"),
         (_, essence) if SMIME.contains(&essence) => PartRole::Encrypted(SMIME[0]),
-        ("multipart/signed", essence) if place.index == 1 && SIGNATURES.contains(&essence) => PartRole::Signature,
+        ("multipart/signed", essence) if position.index == 1 && SIGNATURES.contains(&essence) => PartRole::Signature,
         ("multipart/report", essence) if REPORT_PARTS.contains(&essence) => PartRole::Report,
         _ if description.is_file => PartRole::File,
         (_, "text/plain" | "text/html") => PartRole::Body,
-        ("multipart/alternative", essence) if OTHER_FORMS.contains(&essence) => PartRole::Body,
+        ("multipart/alternative", essence) if ALTERNATIVE_FORMATS.contains(&essence) => PartRole::Body,
         _ => PartRole::File,
     }
 }
@@ -369,14 +403,14 @@ fn role(description: &ContentHeaders, place: &Place) -> PartRole {
 /// The parts of a multipart, and whether its delimiter also occurs elsewhere than on a line of its own. Without a
 /// closing delimiter, the last part goes to the end.
 fn split<'t>(body: &'t [u8], delimiter: &str) -> Result<(Vec<&'t [u8]>, bool), &'static str> {
-    let (mut pieces, mut start, mut is_repeated, mut is_closed) = (Vec::new(), 0, false, false);
+    let (mut pieces, mut start, mut has_stray_delimiter, mut is_closed) = (Vec::new(), 0, false, false);
     for at in memmem::find_iter(body, delimiter.as_bytes()) {
         let after = &body[at + delimiter.len()..];
         let (after, closes) = after.strip_prefix(b"--").map_or((after, false), |after| (after, true));
         let after = &after[after.iter().take_while(|byte| matches!(byte, b' ' | b'\t')).count()..];
         let next_line = after.strip_prefix(b"\r\n").or(after.is_empty().then_some(after));
         let Some(next_line) = next_line.filter(|_| at == 0 || body[at - 1] == b'\n') else {
-            is_repeated = true;
+            has_stray_delimiter = true;
             continue;
         };
         let piece = &body[start..at];
@@ -396,11 +430,13 @@ fn split<'t>(body: &'t [u8], delimiter: &str) -> Result<(Vec<&'t [u8]>, bool), &
     if has_headers(preamble) || (is_closed && has_headers(&body[start..])) {
         return Err("has the headers of a part before its first boundary or after its last one");
     }
-    pieces.extend((!is_closed).then_some(&body[start..]));
+    if !is_closed {
+        pieces.push(&body[start..]);
+    }
     if pieces.is_empty() && !preamble.trim_ascii().is_empty() {
         return Err("is a multipart whose text is in no part");
     }
-    Ok((pieces, is_repeated))
+    Ok((pieces, has_stray_delimiter))
 }
 
 /// Whether the text has a header that would make a part anything but a plain text.

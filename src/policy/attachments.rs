@@ -100,13 +100,15 @@ fn check_type_of_part(part: &DraftPart, rules: &AttachmentRules, violations: &mu
     };
     let filename = part.filenames.first().map_or("", String::as_str);
     let is_exempt = *role != PartRole::File || part.is_forwarded;
-    let declared = match is_exempt {
-        true => MediaType::parse(&part.content_type).ok(),
-        false => check_content_type(&field("content_type"), &part.content_type, violations),
+    let declared = if is_exempt {
+        MediaType::parse(&part.content_type).ok()
+    } else {
+        check_content_type(&field("content_type"), &part.content_type, violations)
     };
-    let mut checked = match is_exempt {
-        true => check_exempt(content, filename, declared.as_ref(), allowed),
-        false => check(content, filename, declared.as_ref(), allowed, 0),
+    let mut checked = if is_exempt {
+        check_exempt(content, filename, declared.as_ref(), allowed)
+    } else {
+        check(content, filename, declared.as_ref(), allowed, 0)
     };
     // Mail clients cut a name at a control character, or replace it.
     let mut names = part.filenames.iter().flat_map(|name| name.trim_end_matches(['/', '\\']).split(char::is_control));
@@ -117,12 +119,13 @@ fn check_type_of_part(part: &DraftPart, rules: &AttachmentRules, violations: &mu
 /// The Content-Type to send: the declared type under its registered name, else the detected one. Missing parameters are
 /// read from the file.
 fn content_type(draft: &DraftAttachment, declared: Option<&MediaType>, checked: &MediaTypeCheck<'_>) -> String {
-    let essence = checked.declared.unwrap_or(checked.found);
-    let is_missing = |name: &str| declared.is_none_or(|declared| declared.parameters().all(|(given, _)| given != name));
+    let essence = checked.declared.unwrap_or(checked.detected);
     let mut missing = parameters_of(essence, &draft.content);
-    missing.retain(|(name, _)| is_missing(name));
-    let given = declared.into_iter().flat_map(MediaType::parameters);
-    let parameters = given.chain(missing.iter().map(|(name, value)| (*name, value.as_str())));
+    if let Some(declared) = declared {
+        missing.retain(|(name, _)| declared.parameters().all(|(declared_name, _)| declared_name != *name));
+    }
+    let declared_parameters = declared.into_iter().flat_map(MediaType::parameters);
+    let parameters = declared_parameters.chain(missing.iter().map(|(name, value)| (*name, value.as_str())));
     let complete = MediaType::new(essence, parameters).to_string();
     // If the parameters make it too long, it is sent without them.
     if MediaType::parse(&complete).is_ok() { complete } else { essence.to_owned() }
@@ -136,17 +139,17 @@ fn report(
     rules: &AttachmentRules,
     violations: &mut Violations,
 ) {
-    let MediaTypeCheck { found, declared, needed, .. } = checked;
+    let MediaTypeCheck { detected, declared, needed, .. } = checked;
     if !checked.content_allowed {
-        let danger = if is_executable(found) && *found != OCTET_STREAM { " (can run code)" } else { "" };
-        let declared = declared.filter(|declared| declared != found);
+        let danger = if is_executable(detected) && *detected != OCTET_STREAM { " (can run code)" } else { "" };
+        let declared = declared.filter(|declared| declared != detected);
         let declared = declared.map(|declared| format!(" and declared {declared}")).unwrap_or_default();
-        let description = format!("is detected as {found}{danger}{declared}; {}", rules.advice(needed));
+        let description = format!("is detected as {detected}{danger}{declared}; {}", rules.advice(needed));
         violations.add(field("content"), description);
     }
-    if let Some(inside) = &checked.inside {
+    if let Some(refused_part) = &checked.refused_part {
         let setting = &rules.setting;
-        let description = format!("is an email that contains {inside}, which may not be attached; see {setting}");
+        let description = format!("is an email that contains {refused_part}, which may not be attached; see {setting}");
         violations.add(field("content"), description);
     }
     if let Some(ProgramExtension { extension, media_type }) = checked.refused_extension {
@@ -156,14 +159,18 @@ fn report(
         violations.add(field("filename"), description);
     }
     // If the content has the same type, the problem has been reported already.
-    let is_named = |declared: &str| !checked.content_allowed && declared == *found;
-    if let Some(declared) = declared.filter(|declared| !checked.declared_allowed && !is_named(declared)) {
+    let is_reported = !checked.content_allowed && *declared == Some(*detected);
+    if let Some(declared) = *declared
+        && !checked.declared_allowed
+        && !is_reported
+    {
         // No setting lets a file pass as an email if it is not one.
         let is_mislabeled = declared == EMAIL_TYPE && *needed != EMAIL_TYPE;
         let advice = if is_mislabeled { "declare that type".to_owned() } else { rules.advice(declared) };
-        violations.add(field("content_type"), format!("is {declared}, but the file is detected as {found}; {advice}"));
+        violations
+            .add(field("content_type"), format!("is {declared}, but the file is detected as {detected}; {advice}"));
     }
-    if checked.is_renamed {
+    if checked.names_program {
         violations.add(field("content_type"), "has a name parameter that lets the file run as a program");
     }
 }

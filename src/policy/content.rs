@@ -35,7 +35,7 @@ const MAX_VALUE: usize = 2_000;
 pub(crate) const MAX_TOTAL_BYTES: usize = 32 * 1024;
 
 /// Headers that Postrider writes, that describe how a message was transported, or that change its recipients.
-const TAKEN: [&str; 24] = [
+const RESERVED: [&str; 24] = [
     "from",
     "to",
     "cc",
@@ -63,23 +63,26 @@ const TAKEN: [&str; 24] = [
 ];
 
 /// Prefixes of such headers.
-const TAKEN_FAMILIES: [&str; 5] = ["content-", "resent-", "arc-", "x-arc-", "x-postrider-"];
+const RESERVED_PREFIXES: [&str; 5] = ["content-", "resent-", "arc-", "x-arc-", "x-postrider-"];
 
 /// Instructions to a provider, with which a caller could add recipients or change account settings.
 const INSTRUCTIONS: [&str; 5] = ["x-smtpapi", "x-msys-api", "x-mandrill-mailclass", "sender.ip", "idempotencykey"];
 
 /// Prefixes of such instructions.
-const INSTRUCTION_FAMILIES: [&str; 9] =
+const INSTRUCTION_PREFIXES: [&str; 9] =
     ["x-mailgun-", "x-ses-", "x-pm-", "x-mc-", "x-mj-", "x-sib-", "x-mailin-", "x-sg-", "resend-"];
 
 /// Whether the header of this name is an instruction to a provider.
 pub(crate) fn is_provider_instruction(name: &str) -> bool {
-    is_listed(name, &INSTRUCTIONS, &INSTRUCTION_FAMILIES)
+    is_listed(name, &INSTRUCTIONS, &INSTRUCTION_PREFIXES)
 }
 
-fn is_listed(name: &str, names: &[&str], families: &[&str]) -> bool {
-    let begins_with = |family: &&str| name.get(..family.len()).is_some_and(|start| start.eq_ignore_ascii_case(family));
-    names.iter().any(|listed| listed.eq_ignore_ascii_case(name)) || families.iter().any(begins_with)
+fn is_listed(name: &str, names: &[&str], prefixes: &[&str]) -> bool {
+    names.iter().any(|entry| entry.eq_ignore_ascii_case(name)) || prefixes.iter().any(|prefix| has_prefix(name, prefix))
+}
+
+fn has_prefix(name: &str, prefix: &str) -> bool {
+    name.get(..prefix.len()).is_some_and(|start| start.eq_ignore_ascii_case(prefix))
 }
 
 /// Whether a caller may set a header of this name.
@@ -105,12 +108,12 @@ pub(super) fn parse(drafts: Vec<DraftHeader>, violations: &mut Violations) -> Ve
     if total > MAX_TOTAL_BYTES {
         violations.add("email.headers", format!("has {total} bytes in all; the limit is {MAX_TOTAL_BYTES}"));
     }
-    let each = drafts.into_iter().enumerate().map(|(index, DraftHeader { name, value })| {
+    let headers = drafts.into_iter().enumerate().map(|(index, DraftHeader { name, value })| {
         check_name(&format!("email.headers[{index}].name"), &name, violations);
         let value = parse_value(&format!("email.headers[{index}].value"), &name, &value, violations);
         EmailHeader { name, value }
     });
-    each.collect()
+    headers.collect()
 }
 
 /// The value without white space at its ends. Values of structured headers are normalized.
@@ -147,7 +150,7 @@ fn check_name(field: &str, name: &str, violations: &mut Violations) {
     } else if !name.bytes().all(|b| b.is_ascii_graphic() && b != b':') {
         // RFC 5322, section 3.6.8: ftext.
         violations.add(field, "has a character other than printable ASCII, or a space or a colon");
-    } else if is_listed(name, &TAKEN, &TAKEN_FAMILIES) || is_provider_instruction(name) {
+    } else if is_listed(name, &RESERVED, &RESERVED_PREFIXES) || is_provider_instruction(name) {
         violations.add(field, "is reserved for Postrider or a provider; a caller cannot set it");
     }
 }
@@ -196,15 +199,16 @@ fn metadata_path(key: &str) -> String {
     if plain { format!("email.metadata[\"{key}\"]") } else { "email.metadata".to_owned() }
 }
 
-/// Checks the document type. `listed` has the types that the settings allow; if it is empty, any type or none is
+/// Checks the document type. `allowed` has the types that the settings allow; if it is empty, any type or none is
 /// allowed.
-pub(super) fn check_document_type(document_type: &str, listed: &HashSet<String>, violations: &mut Violations) {
+pub(super) fn check_document_type(document_type: &str, allowed: &HashSet<String>, violations: &mut Violations) {
     let field = "email.document_type";
-    let is_word = |b: u8| b.is_ascii_uppercase() || b.is_ascii_digit() || b == b'_';
-    if document_type.len() > MAX_DOCUMENT_TYPE || !document_type.bytes().all(is_word) {
+    let has_valid_characters = document_type.bytes().all(|b| b.is_ascii_uppercase() || b.is_ascii_digit() || b == b'_');
+    if document_type.len() > MAX_DOCUMENT_TYPE || !has_valid_characters {
         violations.add(field, format!("must be at most {MAX_DOCUMENT_TYPE} of A-Z, 0-9 and \"_\""));
-    } else if !listed.is_empty() && !listed.contains(document_type) {
+    } else if !allowed.is_empty() && !allowed.contains(document_type) {
         let problem = if document_type.is_empty() { "is required" } else { "is not one that the settings allow" };
-        violations.add(field, format!("{problem}; there are {} document types in policy.document_types", listed.len()));
+        violations
+            .add(field, format!("{problem}; there are {} document types in policy.document_types", allowed.len()));
     }
 }

@@ -54,17 +54,20 @@ pub(super) fn recipients(
     }
     let mut seen: HashSet<String> = HashSet::with_capacity(count);
     lists.map(|(name, list)| {
-        let each = list.into_iter().enumerate().filter_map(|(index, draft)| {
+        let mut mailboxes = Vec::new();
+        for (index, draft) in list.into_iter().enumerate() {
             let field = format!("email.{name}[{index}]");
-            let mailbox = parse(&field, draft, violations)?;
+            let Some(mailbox) = parse(&field, draft, violations) else { continue };
             if !allowlist.allows(&mailbox.address) {
                 violations.add(format!("{field}.address"), RECIPIENT_NOT_ALLOWED);
-                return None;
+                continue;
             }
             // RFC 5321 makes local parts case-sensitive, but real mailboxes are not.
-            seen.insert(mailbox.address.key()).then_some(mailbox)
-        });
-        each.collect()
+            if seen.insert(mailbox.address.key()) {
+                mailboxes.push(mailbox);
+            }
+        }
+        mailboxes
     })
 }
 
@@ -74,9 +77,14 @@ pub(super) fn reply_to(list: Vec<DraftMailbox>, violations: &mut Violations) -> 
         return Vec::new();
     }
     let mut seen = HashSet::new();
-    let each = list.into_iter().enumerate();
-    let parsed = each.filter_map(|(index, draft)| parse(&format!("email.reply_to[{index}]"), draft, violations));
-    parsed.filter(|mailbox| seen.insert(mailbox.address.key())).collect()
+    let mut mailboxes = Vec::new();
+    for (index, draft) in list.into_iter().enumerate() {
+        let Some(mailbox) = parse(&format!("email.reply_to[{index}]"), draft, violations) else { continue };
+        if seen.insert(mailbox.address.key()) {
+            mailboxes.push(mailbox);
+        }
+    }
+    mailboxes
 }
 
 fn parse(field: &str, draft: DraftMailbox, violations: &mut Violations) -> Option<Mailbox> {
@@ -92,9 +100,9 @@ fn parse(field: &str, draft: DraftMailbox, violations: &mut Violations) -> Optio
 /// matches every domain.
 #[derive(Clone, Debug)]
 pub(crate) struct DomainPatterns {
-    alone: BTreeSet<String>,
+    exact: BTreeSet<String>,
     /// The suffixes of the wildcard patterns, with the leading dot: `.example.com`.
-    below: Vec<String>,
+    suffixes: Vec<String>,
 }
 
 impl DomainPatterns {
@@ -102,8 +110,8 @@ impl DomainPatterns {
     pub(crate) fn new(patterns: &[String]) -> Self {
         // Domains of addresses are in lower case.
         let patterns = patterns.iter().map(|pattern| pattern.to_ascii_lowercase());
-        let (below, alone): (BTreeSet<_>, _) = patterns.partition(|pattern| pattern.starts_with('*'));
-        Self { alone, below: below.iter().map(|pattern| pattern[1..].to_owned()).collect() }
+        let (suffixes, exact): (BTreeSet<_>, _) = patterns.partition(|pattern| pattern.starts_with('*'));
+        Self { exact, suffixes: suffixes.iter().map(|pattern| pattern[1..].to_owned()).collect() }
     }
 
     /// Whether a domain, in lower case, matches.
@@ -112,11 +120,11 @@ impl DomainPatterns {
     }
 
     fn is_empty(&self) -> bool {
-        self.alone.is_empty() && self.below.is_empty()
+        self.exact.is_empty() && self.suffixes.is_empty()
     }
 
     fn lists(&self, domain: &str) -> bool {
-        self.alone.contains(domain) || self.below.iter().any(|suffix| domain.ends_with(suffix.as_str()))
+        self.exact.contains(domain) || self.suffixes.iter().any(|suffix| domain.ends_with(suffix.as_str()))
     }
 }
 
@@ -142,13 +150,13 @@ impl RecipientAllowlist {
 
     /// Whether the address may get email. Case is ignored.
     pub(super) fn allows(&self, address: &EmailAddress) -> bool {
-        let is_of_domain = self.domains.lists(address.domain()) && !is_route(address.local());
-        self.is_empty() || is_of_domain || self.addresses.contains(&address.key())
+        let has_allowed_domain = self.domains.lists(address.domain()) && !is_source_route(address.local());
+        self.is_empty() || has_allowed_domain || self.addresses.contains(&address.key())
     }
 }
 
 /// Whether a local part contains the address of another mailbox. By default, Postfix forwards `ada%shop.example` and
 /// `"ada@shop.example"` at one of its own domains to `ada@shop.example`, and `shop.example!ada` too.
-fn is_route(local: &str) -> bool {
+fn is_source_route(local: &str) -> bool {
     local.contains(['%', '!', '@'])
 }

@@ -59,12 +59,12 @@ impl Policy {
         self.check_addresses(draft, &mut violations);
         self.check_parts(&draft.parts, &mut violations);
 
-        let mut of_fields = Violations::default();
-        draft.request.check(now, &mut of_fields);
-        content::check_tags(&draft.email.tags, &mut of_fields);
+        let mut field_violations = Violations::default();
+        draft.request.check(now, &mut field_violations);
+        content::check_tags(&draft.email.tags, &mut field_violations);
         let document_type = draft.email.document_type.as_deref().unwrap_or_default();
-        content::check_document_type(document_type, &self.document_types, &mut of_fields);
-        for violation in of_fields.listed() {
+        content::check_document_type(document_type, &self.document_types, &mut field_violations);
+        for violation in field_violations.listed() {
             violations.add(header_of(&violation.field), &violation.description);
         }
         if violations.is_empty() { Ok(()) } else { Err(violations) }
@@ -101,11 +101,13 @@ impl Policy {
     }
 
     fn check_parts(&self, parts: &[DraftPart], violations: &mut Violations) {
-        let own = || parts.iter().filter(|part| !part.is_forwarded);
-        if !self.check_size(own().map(|part| part.content.len()).sum(), violations) {
+        // The parts inside a forwarded email count as part of that email.
+        let outer_parts = parts.iter().filter(|part| !part.is_forwarded);
+        if !self.check_size(outer_parts.clone().map(|part| part.content.len()).sum(), violations) {
             return;
         }
-        let (count, max) = (own().filter(|part| part.role == PartRole::File).count(), self.max_attachments);
+        let count = outer_parts.filter(|part| part.role == PartRole::File).count();
+        let max = self.max_attachments;
         if count > max {
             return violations.add("email", format!("has {count} attachments; the limit is {max}"));
         }

@@ -43,14 +43,14 @@ const EXTRA_TYPES: &str = "policy.extra_attachment_types";
 /// The policy of each client. Clones share their data.
 #[derive(Clone, Debug)]
 pub struct Policies {
-    all: Arc<Policy>,
-    own: Arc<BTreeMap<String, Arc<Policy>>>,
+    general: Arc<Policy>,
+    by_client: Arc<BTreeMap<String, Arc<Policy>>>,
 }
 
 impl Policies {
     /// Builds the general policy, and one for each client with settings of its own.
     pub fn new(settings: &config::Settings) -> Self {
-        let own = settings.clients.iter().map(|(name, client)| {
+        let by_client = settings.clients.iter().map(|(name, client)| {
             let mut policy = Policy::new(&client.policy.over(&settings.policy));
             // The general setting does not apply to a client with a list of its own.
             if client.policy.attachment_types.is_some() || client.policy.extra_attachment_types.is_some() {
@@ -58,17 +58,17 @@ impl Policies {
             }
             (name.clone(), Arc::new(policy))
         });
-        Self { all: Arc::new(Policy::new(&settings.policy)), own: Arc::new(own.collect()) }
+        Self { general: Arc::new(Policy::new(&settings.policy)), by_client: Arc::new(by_client.collect()) }
     }
 
     /// The general policy, which applies to clients that are not in the settings.
     pub fn of_all(&self) -> &Arc<Policy> {
-        &self.all
+        &self.general
     }
 
     /// The policy of a client.
     pub fn of(&self, client: &ClientId) -> &Arc<Policy> {
-        self.own.get(client.as_str()).unwrap_or(&self.all)
+        self.by_client.get(client.as_str()).unwrap_or(&self.general)
     }
 }
 
@@ -103,7 +103,6 @@ pub struct ListLimits {
 }
 
 impl Policy {
-    /// Builds the policy from its settings.
     pub fn new(settings: &config::Policy) -> Self {
         let allowed = AllowedTypes::new(&[&settings.attachment_types[..], &settings.extra_attachment_types].concat());
         Self {
@@ -128,7 +127,6 @@ impl Policy {
         self.emails_per_recipient_per_hour
     }
 
-    /// The maximum number of entries in each list of an email.
     pub fn list_limits(&self) -> ListLimits {
         ListLimits {
             recipients: self.max_recipients,
@@ -160,7 +158,10 @@ impl Policy {
         };
         request.check(now, &mut violations);
         violations.append(std::mem::take(&mut request.unreadable));
-        email.filter(|_| violations.is_empty()).ok_or(violations)
+        match email {
+            Some(email) if violations.is_empty() => Ok(email),
+            _ => Err(violations),
+        }
     }
 
     /// Parses and checks an email. Returns all problems in the order of the fields, each with its path in the API
@@ -170,8 +171,8 @@ impl Policy {
     pub fn admit(&self, draft: Draft) -> Result<Email, Violations> {
         let mut violations = Violations::default();
         let (text, html) = (non_empty(draft.text), non_empty(draft.html));
-        let attached: usize = draft.attachments.iter().map(|a| a.content.len()).sum();
-        let bytes = attached + text.as_ref().map_or(0, String::len) + html.as_ref().map_or(0, String::len);
+        let attachment_bytes: usize = draft.attachments.iter().map(|a| a.content.len()).sum();
+        let bytes = attachment_bytes + text.as_ref().map_or(0, String::len) + html.as_ref().map_or(0, String::len);
 
         let from = mailboxes::sender(draft.from, &self.senders, &mut violations);
         let recipients = [("to", draft.to), ("cc", draft.cc), ("bcc", draft.bcc)];
@@ -180,8 +181,8 @@ impl Policy {
         content::check_subject(&draft.subject, &mut violations);
         content::check_bodies(text.as_deref(), html.as_deref(), &mut violations);
         // If the message is too large, its attachments' types are not checked.
-        let search = self.check_size(bytes, &mut violations).then_some(&self.attachment_types);
-        let attachments = attachments::parse(draft.attachments, self.max_attachments, search, &mut violations);
+        let type_rules = self.check_size(bytes, &mut violations).then_some(&self.attachment_types);
+        let attachments = attachments::parse(draft.attachments, self.max_attachments, type_rules, &mut violations);
         let headers = content::parse(draft.headers, &mut violations);
         content::check_tags(&draft.tags, &mut violations);
         content::check_metadata(&draft.metadata, &mut violations);
@@ -222,5 +223,5 @@ impl Policy {
 
 /// The text, or `None` if it is empty: the API has no other way to leave a text out.
 pub(crate) fn non_empty(text: String) -> Option<String> {
-    Some(text).filter(|text| !text.is_empty())
+    if text.is_empty() { None } else { Some(text) }
 }

@@ -27,7 +27,6 @@ pub struct EmailRequest {
     pub send_at: Option<OffsetDateTime>,
     /// The latest time to send.
     pub expire_at: Option<OffsetDateTime>,
-    /// How urgent it is.
     pub priority: Priority,
     /// What to do if it is unknown whether the email was sent.
     pub unknown_outcome: UnknownOutcome,
@@ -89,7 +88,6 @@ pub struct Draft {
     pub cc: Vec<DraftMailbox>,
     /// The recipients that no header names.
     pub bcc: Vec<DraftMailbox>,
-    /// Where replies go.
     pub reply_to: Vec<DraftMailbox>,
     /// The subject: one line, without encoding.
     pub subject: String,
@@ -148,16 +146,16 @@ impl fmt::Debug for Draft {
 
 /// The maximum total size of the listed problems, in bytes: enough for any genuine request, and small enough for a
 /// response. gRPC sends them in headers, and grpc-java by default refuses more than 8 KiB of headers, after base64.
-const LISTED_BYTES: usize = 4_000;
+const MAX_LISTED_BYTES: usize = 4_000;
 
 /// The encoding overhead of one problem in a response, in bytes.
-const FRAME_BYTES: usize = 9;
+const OVERHEAD_BYTES: usize = 9;
 
 /// The maximum size of a problem's field, and of its description, in bytes. Both may quote the request.
-const TEXT_BYTES: usize = 230;
+const MAX_TEXT_BYTES: usize = 230;
 
 /// The maximum size of a summary in bytes. gRPC sends it in a header.
-const SUMMARY_BYTES: usize = 500;
+const MAX_SUMMARY_BYTES: usize = 500;
 
 /// A problem in a request. It contains no content of the email, so it may be logged.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -191,9 +189,9 @@ impl Violations {
         let all_are_listed = self.listed.len() == self.count;
         self.count += 1;
         if all_are_listed {
-            let (field, description) = (cut(field.into(), TEXT_BYTES), cut(description.into(), TEXT_BYTES));
-            self.bytes += field.len() + description.len() + FRAME_BYTES;
-            if self.bytes <= LISTED_BYTES {
+            let (field, description) = (cut(field.into(), MAX_TEXT_BYTES), cut(description.into(), MAX_TEXT_BYTES));
+            self.bytes += field.len() + description.len() + OVERHEAD_BYTES;
+            if self.bytes <= MAX_LISTED_BYTES {
                 self.listed.push(Violation { field, description });
             }
         }
@@ -215,10 +213,15 @@ impl Violations {
 
     /// Unwraps a result: returns the value, or adds the problem and returns `None`.
     pub fn take<T>(&mut self, value: Result<T, Violation>) -> Option<T> {
-        value.map_err(|Violation { field, description }| self.add(field, description)).ok()
+        match value {
+            Ok(value) => Some(value),
+            Err(Violation { field, description }) => {
+                self.add(field, description);
+                None
+            }
+        }
     }
 
-    /// Whether no problem was found.
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }
@@ -245,7 +248,7 @@ impl Violations {
             count => format!("the request has {count} violations: "),
         };
         let texts: Vec<String> = self.listed.iter().map(|v| format!("{}: {}", v.field, v.description)).collect();
-        cut(start + &texts.join("; "), SUMMARY_BYTES)
+        cut(start + &texts.join("; "), MAX_SUMMARY_BYTES)
     }
 }
 
@@ -299,7 +302,6 @@ pub(super) fn is_control(c: char) -> bool {
 pub struct DraftPart {
     /// The name of the part in a violation, such as `part 2.1`.
     pub label: String,
-    /// What it is for.
     pub role: PartRole,
     /// Whether it is inside a forwarded email, which is a part too.
     pub is_forwarded: bool,
@@ -335,7 +337,7 @@ mod tests {
 
     const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 
-    fn found(request: &EmailRequest) -> Vec<String> {
+    fn violations_of(request: &EmailRequest) -> Vec<String> {
         let mut violations = Violations::default();
         request.check(NOW, &mut violations);
         violations.listed().iter().map(|v| format!("{} {}", v.field, v.description)).collect()
@@ -365,14 +367,14 @@ mod tests {
             (times(None, at(0, 0)), Some("expire_at has passed")),
             (times(at(0, 1), at(0, 1)), Some("expire_at is not later than send_at")),
         ] {
-            assert_eq!(found(&request), expected.as_slice());
+            assert_eq!(violations_of(&request), expected.as_slice());
         }
     }
 
     #[test]
     fn all_violations_are_listed() {
         let send_at = Some(NOW + Duration::days(365));
-        assert_eq!(found(&EmailRequest { send_at, expire_at: Some(NOW), ..with_ids("\0", "\0") }).len(), 4);
+        assert_eq!(violations_of(&EmailRequest { send_at, expire_at: Some(NOW), ..with_ids("\0", "\0") }).len(), 4);
     }
 
     #[test]

@@ -89,8 +89,8 @@ const OPENED_BY: [(&str, &[&str]); 3] = [
 
 /// The registered type for a name, or the name itself.
 pub(super) fn registered(essence: &str) -> &str {
-    let stands_for = |names: &str| names.split(' ').any(|name| name == essence);
-    ALIASES.iter().find(|(_, names)| stands_for(names)).map_or(essence, |(media, _)| *media)
+    let entry = ALIASES.iter().find(|(_, aliases)| aliases.split(' ').any(|alias| alias == essence));
+    entry.map_or(essence, |(media, _)| *media)
 }
 
 /// Whether the name is a wildcard or a generic one, which says nothing about the file.

@@ -12,7 +12,7 @@ use super::{
 pub(super) const ZIP: &str = "application/zip";
 
 /// Documents that name their type in an entry `mimetype`.
-const NAMED: [&str; 10] = [
+const SELF_DESCRIBING: [&str; 10] = [
     "application/epub+zip",
     "application/vnd.oasis.opendocument.graphics",
     "application/vnd.oasis.opendocument.graphics-template",
@@ -34,11 +34,11 @@ pub(super) fn recognizes(essence: &str) -> bool {
         "application/vnd.apple.pkpass",
         "application/x-opendocument-macros",
     ];
-    office::recognizes(essence) || NAMED.contains(&essence) || other.contains(&essence)
+    office::recognizes(essence) || SELF_DESCRIBING.contains(&essence) || other.contains(&essence)
 }
 
 /// Detects the media type of a zip file from its entries.
-pub(super) fn form(content: &[u8]) -> &'static str {
+pub(super) fn detect(content: &[u8]) -> &'static str {
     let Some(entries) = entries(content) else { return ZIP };
     let find = |name: &str| entries.iter().find(|entry| entry.name == name);
     let read = |entry: &Entry| entry.read(content).unwrap_or_default();
@@ -47,9 +47,9 @@ pub(super) fn form(content: &[u8]) -> &'static str {
     } else if find("meta-inf/manifest.mf").is_some() || entries.iter().any(|e| e.name.ends_with(".class")) {
         "application/java-archive"
     } else if let Some(types) = find("[content_types].xml") {
-        office::form(&read(types), &entries).unwrap_or(ZIP)
-    } else if let Some(named) = find("mimetype") {
-        open_document(&read(named), &entries)
+        office::detect(&read(types), &entries).unwrap_or(ZIP)
+    } else if let Some(mimetype) = find("mimetype") {
+        open_document(&read(mimetype), &entries)
     } else if ["pass.json", "manifest.json", "signature"].iter().all(|name| find(name).is_some()) {
         "application/vnd.apple.pkpass"
     } else {
@@ -58,10 +58,13 @@ pub(super) fn form(content: &[u8]) -> &'static str {
 }
 
 fn open_document(name: &[u8], entries: &[Entry]) -> &'static str {
-    let has_macros = |entry: &Entry| ["basic/", "scripts/", "dialogs/"].iter().any(|f| entry.name.starts_with(f));
-    match NAMED.iter().find(|known| known.as_bytes() == name.trim_ascii()) {
-        Some(_) if entries.iter().any(has_macros) => "application/x-opendocument-macros",
+    match SELF_DESCRIBING.iter().find(|known| known.as_bytes() == name.trim_ascii()) {
+        Some(_) if entries.iter().any(is_macro) => "application/x-opendocument-macros",
         Some(media) => media,
         None => ZIP,
     }
+}
+
+fn is_macro(entry: &Entry) -> bool {
+    ["basic/", "scripts/", "dialogs/"].iter().any(|folder| entry.name.starts_with(folder))
 }

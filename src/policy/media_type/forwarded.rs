@@ -9,13 +9,13 @@ use crate::message::{
 };
 
 /// The deepest nesting of attached emails. Each level is parsed again.
-const DEEPEST: usize = 10;
+const MAX_DEPTH: usize = 10;
 
 /// Describes the first part of a forwarded email that would be refused as an attachment. Signatures and other
-/// unrecognized data are allowed. `around` is the number of attached emails that enclose this one.
-pub(super) fn first_refused_part(content: &[u8], allowed: &AllowedTypes, around: usize) -> Option<String> {
-    if around == DEEPEST {
-        return Some(format!("emails attached inside each other more than {DEEPEST} levels deep"));
+/// unrecognized data are allowed. `depth` is the number of attached emails that enclose this one.
+pub(super) fn first_refused_part(content: &[u8], allowed: &AllowedTypes, depth: usize) -> Option<String> {
+    if depth == MAX_DEPTH {
+        return Some(format!("emails attached inside each other more than {MAX_DEPTH} levels deep"));
     }
     let email = match parser::parse(&MessageParser::new().with_mime_headers(), content) {
         Ok(email) => email?,
@@ -28,7 +28,7 @@ pub(super) fn first_refused_part(content: &[u8], allowed: &AllowedTypes, around:
         for part in email.attachments() {
             if let Some(inside) = part.message() {
                 emails.push(inside);
-            } else if let Some(refused) = refused_file(part, allowed, around) {
+            } else if let Some(refused) = refused_file(part, allowed, depth) {
                 return Some(refused);
             }
         }
@@ -36,19 +36,23 @@ pub(super) fn first_refused_part(content: &[u8], allowed: &AllowedTypes, around:
     None
 }
 
-fn refused_file(part: &MessagePart<'_>, allowed: &AllowedTypes, around: usize) -> Option<String> {
-    // A text without a name is an alternative body.
-    let name = part.attachment_name().or_else(|| (!part.is_text()).then_some(""))?;
+fn refused_file(part: &MessagePart<'_>, allowed: &AllowedTypes, depth: usize) -> Option<String> {
+    let name = match part.attachment_name() {
+        Some(name) => name,
+        // A text without a name is an alternative body.
+        None if part.is_text() => return None,
+        None => "",
+    };
     // Signatures and delivery reports are texts with types of their own. Only types that make a text executable matter.
     let declared = part
         .content_type()
         .and_then(|declared| MediaType::parse(&format!("{}/{}", declared.ctype(), declared.subtype()?)).ok())
         .filter(|declared| is_executable(declared.essence()));
-    let checked = check(part.contents(), name, declared.as_ref(), allowed, around + 1);
-    let is_refused = !checked.content_allowed && checked.found != OCTET_STREAM;
-    match (checked.refused_extension, checked.inside) {
+    let checked = check(part.contents(), name, declared.as_ref(), allowed, depth + 1);
+    let is_refused = !checked.content_allowed && checked.detected != OCTET_STREAM;
+    match (checked.refused_extension, checked.refused_part) {
         (_, Some(inside)) => Some(inside),
         (Some(program), _) => Some(format!("a file \".{}\"", program.extension)),
-        _ => is_refused.then(|| checked.found.to_owned()),
+        _ => is_refused.then(|| checked.detected.to_owned()),
     }
 }

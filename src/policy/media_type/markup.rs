@@ -45,25 +45,25 @@ const ELEMENTS: &str = " a abbr acronym address applet area article aside audio 
     thead time title tr track tt u ul var video wbr ";
 
 /// Namespaces whose elements browsers render as a page.
-const PAGES: [&str; 2] = ["http://www.w3.org/1999/xhtml", "http://www.w3.org/2000/svg"];
-const STYLESHEET: &str = "http://www.w3.org/1999/XSL/Transform";
+const PAGE_NAMESPACES: [&str; 2] = ["http://www.w3.org/1999/xhtml", "http://www.w3.org/2000/svg"];
+const XSLT_NAMESPACE: &str = "http://www.w3.org/1999/XSL/Transform";
 /// Elements that run code, or load something that does.
-const RUNNING: [&str; 8] = ["script", "iframe", "frame", "object", "embed", "applet", "handler", "listener"];
+const SCRIPTING_ELEMENTS: [&str; 8] = ["script", "iframe", "frame", "object", "embed", "applet", "handler", "listener"];
 
 /// The media type of a text that begins with `<`; `None` if it has no further markup.
-pub(super) fn form(text: &str) -> Option<&'static str> {
+pub(super) fn detect(text: &str) -> Option<&'static str> {
     let (text, has_comment) = without_comments(text);
     let document = Document::read(text);
     if begins_as_html(text) && !document.is_data() {
         return (has_comment || has_markup(text)).then_some(HTML);
     }
-    if document.is_of_office {
+    if document.is_office {
         Some(OFFICE)
     } else if document.root.eq_ignore_ascii_case("svg") {
         Some(SVG)
-    } else if document.is_run() {
+    } else if document.can_run_code() {
         Some(HTML)
-    } else if document.is_whole || text.starts_with("<?xml") {
+    } else if document.is_well_formed || text.starts_with("<?xml") {
         Some(XML)
     } else {
         // Browsers take a comment alone as a sign of HTML.
@@ -72,21 +72,26 @@ pub(super) fn form(text: &str) -> Option<&'static str> {
 }
 
 /// Whether the HTML in a text is only formatting: it is not a whole page, and has no form and nothing that runs.
-pub(super) fn is_only_layout(text: &str) -> bool {
+pub(super) fn is_only_formatting(text: &str) -> bool {
     let text = text.to_ascii_lowercase();
-    let is_active = |tag: &str| {
-        RUNNING.iter().chain(&["!doctype", "?", "html", "meta", "form", "svg"]).any(|name| tag.starts_with(name))
-    };
-    let ends_in_handler = |before: &str| {
-        before.trim_end().rsplit(|c: char| !c.is_ascii_alphabetic()).next().is_some_and(|name| name.starts_with("on"))
-    };
     // A character reference could spell a scheme.
     let has_reference = ["&#", "&colon;", "&tab;", "&newline;"].iter().any(|reference| text.contains(reference));
-    !(text.split('<').skip(1).any(is_active)
-        || text.rsplit('=').skip(1).any(ends_in_handler)
+    !(text.split('<').skip(1).any(is_active_tag)
+        || text.rsplit('=').skip(1).any(ends_in_event_handler)
         || text.contains("xmlns")
         || has_reference
         || has_scheme(&text, "javascript:"))
+}
+
+/// Whether the text after a `<` begins a whole page, a form, or an element that runs code.
+fn is_active_tag(tag: &str) -> bool {
+    SCRIPTING_ELEMENTS.iter().chain(&["!doctype", "?", "html", "meta", "form", "svg"]).any(|name| tag.starts_with(name))
+}
+
+/// Whether the text before a `=` ends in an attribute name such as `onclick`.
+fn ends_in_event_handler(text: &str) -> bool {
+    let last_word = text.trim_end().rsplit(|c: char| !c.is_ascii_alphabetic()).next();
+    last_word.is_some_and(|name| name.starts_with("on"))
 }
 
 /// The text after its leading comments, and whether there are any.
@@ -109,12 +114,16 @@ fn begins_as_html(text: &str) -> bool {
 /// Whether a text that begins with an HTML tag has further markup: a document type, an end tag, or an attribute with a
 /// value. Without an end tag or an attribute, nothing in it can run or load anything.
 fn has_markup(text: &str) -> bool {
-    let is_markup = |tag: &str| {
-        let name = tag.strip_prefix('/');
-        name.unwrap_or(tag).starts_with(|c: char| c.is_ascii_alphabetic())
-            && (name.is_some() || tag.split('>').next().is_some_and(|tag| tag.contains('=')) && !is_link(tag))
-    };
     text.starts_with("<!") || text.split('<').any(is_markup)
+}
+
+/// Whether the text after a `<` is an end tag, or a start tag with an attribute value.
+fn is_markup(tag: &str) -> bool {
+    if let Some(name) = tag.strip_prefix('/') {
+        return name.starts_with(|c: char| c.is_ascii_alphabetic());
+    }
+    let has_value = tag.split('>').next().is_some_and(|inside| inside.contains('='));
+    tag.starts_with(|c: char| c.is_ascii_alphabetic()) && has_value && !is_link(tag)
 }
 
 /// Whether a tag is a link in angle brackets, `<http://example.com/?a=b>`. Browsers parse the part between the last
@@ -138,15 +147,16 @@ struct Document {
     /// The name of the first element, without its prefix.
     root: String,
     /// Whether it is a single, complete element.
-    is_whole: bool,
-    is_of_office: bool,
+    is_well_formed: bool,
+    is_office: bool,
     /// Whether it has an element that is not HTML.
-    has_data: bool,
-    /// Whether it declares the XHTML or SVG namespace. `has_script` says whether anything in it runs code.
-    has_page: bool,
+    has_non_html_element: bool,
+    /// Whether it declares the XHTML or SVG namespace.
+    has_page_namespace: bool,
+    /// Whether anything in it runs code.
     has_script: bool,
     /// Whether a stylesheet or entities can create elements that are not in the text.
-    is_made_into_another: bool,
+    can_generate_elements: bool,
 }
 
 impl Document {
@@ -157,20 +167,20 @@ impl Document {
             match &event {
                 Event::Start(element) | Event::Empty(element) => {
                     if depth == 0 && !document.root.is_empty() {
-                        return Self { is_whole: false, ..document };
+                        return Self { is_well_formed: false, ..document };
                     }
-                    document.take(element);
+                    document.visit_element(element);
                     depth += usize::from(matches!(event, Event::Start(_)));
                 }
                 Event::End(_) => depth = depth.saturating_sub(1),
-                Event::PI(instruction) => document.take_instruction(instruction.target(), instruction.content()),
+                Event::PI(instruction) => document.visit_instruction(instruction.target(), instruction.content()),
                 Event::DocType(definition) => {
                     let makes_elements = ["<!ENTITY", "<!ATTLIST"].iter().any(|word| definition.contains(word));
-                    document.is_made_into_another |= makes_elements;
+                    document.can_generate_elements |= makes_elements;
                 }
                 Event::Text(text) if depth == 0 && !text.trim().is_empty() => return document,
                 Event::Eof => {
-                    document.is_whole = depth == 0 && !document.root.is_empty();
+                    document.is_well_formed = depth == 0 && !document.root.is_empty();
                     return document;
                 }
                 _ => {}
@@ -179,45 +189,48 @@ impl Document {
         document
     }
 
-    fn take(&mut self, element: &BytesStart<'_>) {
+    fn visit_element(&mut self, element: &BytesStart<'_>) {
         let name = element.local_name().into_inner();
         if self.root.is_empty() {
             self.root = name.to_owned();
         }
-        self.has_data |= !ELEMENTS.contains(&format!(" {} ", name.to_ascii_lowercase()));
-        self.has_script |= RUNNING.iter().any(|running| name.eq_ignore_ascii_case(running));
+        self.has_non_html_element |= !ELEMENTS.contains(&format!(" {} ", name.to_ascii_lowercase()));
+        self.has_script |= SCRIPTING_ELEMENTS.iter().any(|known| name.eq_ignore_ascii_case(known));
         // The reader's checks for duplicate attributes take quadratic time, so they are off.
         for attribute in element.attributes().with_checks(false).flatten() {
-            self.take_attribute(&attribute);
+            self.visit_attribute(&attribute);
         }
     }
 
-    fn take_attribute(&mut self, attribute: &Attribute<'_>) {
+    fn visit_attribute(&mut self, attribute: &Attribute<'_>) {
         let name = attribute.key.local_name().into_inner();
         let value = attribute.normalized_value(XmlVersion::Implicit1_0).unwrap_or_default();
         if attribute.key.0.starts_with("xmlns") {
-            self.has_page |= PAGES.contains(&value.as_ref());
-            self.is_made_into_another |= value == STYLESHEET;
+            self.has_page_namespace |= PAGE_NAMESPACES.contains(&value.as_ref());
+            self.can_generate_elements |= value == XSLT_NAMESPACE;
         }
-        self.is_of_office |= name == "macrosPresent";
+        self.is_office |= name == "macrosPresent";
         self.has_script |= name.starts_with("on") || has_scheme(&value, "javascript:");
     }
 
-    fn take_instruction(&mut self, target: &str, content: &str) {
-        self.is_of_office |= target == "mso-application";
+    fn visit_instruction(&mut self, target: &str, content: &str) {
+        self.is_office |= target == "mso-application";
         // Only an embedded stylesheet matters: an external one is not attached, and browsers load none for a local
         // file. A character reference could spell the scheme.
-        let may_be_embedded = || has_scheme(content, "data:") || content.contains("&#");
-        self.is_made_into_another |= target == "xml-stylesheet" && may_be_embedded();
+        if target == "xml-stylesheet" {
+            self.can_generate_elements |= has_scheme(content, "data:") || content.contains("&#");
+        }
     }
 
     /// Whether it is XML data although its first element has an HTML name: `<Table><Row/></Table>`.
     fn is_data(&self) -> bool {
-        self.is_whole && self.has_data && !self.has_script && !self.is_run()
+        self.is_well_formed && self.has_non_html_element && !self.has_script && !self.can_run_code()
     }
 
     /// Whether a browser that displays it may run code in it.
-    fn is_run(&self) -> bool {
-        self.root.eq_ignore_ascii_case("html") || self.is_made_into_another || (self.has_page && self.has_script)
+    fn can_run_code(&self) -> bool {
+        self.root.eq_ignore_ascii_case("html")
+            || self.can_generate_elements
+            || (self.has_page_namespace && self.has_script)
     }
 }

@@ -116,7 +116,7 @@ pub(super) fn is_executable(essence: &str) -> bool {
 }
 
 /// Magic numbers that the crate `infer` does not know, or does not tell apart well enough.
-const BEGINNINGS: [(&[u8], &str); 6] = [
+const MAGIC_NUMBERS: [(&[u8], &str); 6] = [
     (b"MZ", "application/vnd.microsoft.portable-executable"),
     (b"\x4c\0\0\0\x01\x14\x02\0", "application/x-ms-shortcut"),
     (b"ITSF", "application/vnd.ms-htmlhelp"),
@@ -138,12 +138,12 @@ const OLE_STORAGE: &str = "application/x-ole-storage";
 const VBA_STREAMS: [&[u8]; 2] = [b"_\0V\0B\0A\0_\0P\0R\0O\0J\0E\0C\0T\0", b"V\0B\0A\0\0\0"];
 
 /// Detects the type of binary content.
-fn form(content: &[u8]) -> Option<&'static str> {
-    if let Some((_, media)) = BEGINNINGS.iter().find(|(beginning, _)| content.starts_with(beginning)) {
+fn detect_binary(content: &[u8]) -> Option<&'static str> {
+    if let Some((_, media)) = MAGIC_NUMBERS.iter().find(|(beginning, _)| content.starts_with(beginning)) {
         return Some(media);
     }
     if content.starts_with(b"PK\x03\x04") || content.starts_with(b"PK\x05\x06") {
-        return Some(archive::form(content));
+        return Some(archive::detect(content));
     }
     if content.starts_with(OLE) {
         return Some(ole(content));
@@ -152,7 +152,7 @@ fn form(content: &[u8]) -> Option<&'static str> {
     if content.get(0x8001..).is_some_and(|sector| sector.starts_with(b"CD001")) {
         return Some("application/x-iso9660-image");
     }
-    infer::get(content).map(|found| found.mime_type()).filter(|media| *media != ASN1)
+    infer::get(content).map(|detected| detected.mime_type()).filter(|media| *media != ASN1)
 }
 
 fn ole(content: &[u8]) -> &'static str {
@@ -160,19 +160,21 @@ fn ole(content: &[u8]) -> &'static str {
         return "application/vnd.ms-office.vbaproject";
     }
     let office = ["application/msword", "application/vnd.ms-excel", "application/vnd.ms-powerpoint"];
-    let found = infer::get(content).map(|found| found.mime_type()).filter(|media| office.contains(media));
-    found.unwrap_or(OLE_STORAGE)
+    let detected = infer::get(content).map(|detected| detected.mime_type()).filter(|media| office.contains(media));
+    detected.unwrap_or(OLE_STORAGE)
 }
 
 /// Whether the directory of an OLE file lists macros. If we cannot read the directory, another program still may, so
 /// the whole file is searched for the stream names.
 fn has_macros(content: &[u8]) -> bool {
-    let is_macro =
-        |name: &str| name.eq_ignore_ascii_case("vba") || name.to_ascii_uppercase().starts_with("_VBA_PROJECT");
     match cfb::CompoundFile::open(Cursor::new(content)) {
-        Ok(file) => file.walk().any(|entry| is_macro(entry.name())),
+        Ok(file) => file.walk().any(|entry| is_macro_stream(entry.name())),
         Err(_) => VBA_STREAMS.iter().any(|stream| memmem::find(content, stream).is_some()),
     }
+}
+
+fn is_macro_stream(name: &str) -> bool {
+    name.eq_ignore_ascii_case("vba") || name.to_ascii_uppercase().starts_with("_VBA_PROJECT")
 }
 
 /// Extensions of files that some system executes, or opens in an application that runs code in them, with the media
@@ -219,7 +221,7 @@ const PROGRAM_EXTENSIONS: [(&str, &str); 34] = [
 ];
 
 /// Extensions of text files whose type cannot be detected from the content.
-const TEXTS: [(&str, &str); 6] = [
+const TEXT_EXTENSIONS: [(&str, &str); 6] = [
     ("csv", "text/csv"),
     ("tsv", "text/tab-separated-values"),
     ("json", "application/json"),
@@ -229,7 +231,7 @@ const TEXTS: [(&str, &str); 6] = [
 ];
 
 /// Extensions of binary files whose type cannot be detected from the content.
-const DATA: [(&str, &str); 6] = [
+const BINARY_EXTENSIONS: [(&str, &str); 6] = [
     ("key", "application/vnd.apple.keynote"),
     ("numbers", "application/vnd.apple.numbers"),
     ("p7m", "application/pkcs7-mime"),
@@ -240,7 +242,7 @@ const DATA: [(&str, &str); 6] = [
 
 /// Extensions of OLE files whose content may not show their type. Those of newer Office documents are included, because
 /// a password-protected one is stored as an OLE file.
-const OLE_FILES: [(&str, &str); 9] = [
+const OLE_EXTENSIONS: [(&str, &str); 9] = [
     ("doc", "application/msword"),
     ("docx", DOCX),
     ("mpp", "application/vnd.ms-project"),
@@ -257,7 +259,7 @@ const OLE_FILES: [(&str, &str); 9] = [
 pub(super) const DOMAIN_EXTENSIONS: [&str; 2] = ["com", "app"];
 
 /// The first bytes of PDF files, Office documents and images.
-const DOCUMENT_BEGINNINGS: [&[u8]; 5] = [b"%PDF-", b"PK\x03\x04", b"\x89PNG", b"\xff\xd8\xff", b"GIF8"];
+const DOCUMENT_MAGIC_NUMBERS: [&[u8]; 5] = [b"%PDF-", b"PK\x03\x04", b"\x89PNG", b"\xff\xd8\xff", b"GIF8"];
 
 /// An extension that makes a file executable.
 #[derive(Clone, Copy)]
@@ -271,15 +273,15 @@ pub(super) struct ProgramExtension {
 fn program_extensions(filename: &str) -> impl Iterator<Item = ProgramExtension> {
     // Windows ends the name at a colon, other systems do not.
     filename.split(':').filter_map(|name| {
-        let given = extension(name)?;
+        let actual = extension(name)?;
         PROGRAM_EXTENSIONS.iter().find_map(|&(media_type, extensions)| {
-            let extension = extensions.split(' ').find(|known| *known == given)?;
+            let extension = extensions.split(' ').find(|known| *known == actual)?;
             Some(ProgramExtension { extension, media_type })
         })
     })
 }
 
-fn of_extension(types: &[(&str, &'static str)], filename: &str) -> Option<&'static str> {
+fn type_by_extension(types: &[(&str, &'static str)], filename: &str) -> Option<&'static str> {
     let extension = extension(filename)?;
     types.iter().find(|(known, _)| *known == extension).map(|(_, media)| *media)
 }
@@ -300,51 +302,56 @@ const PLAIN_TEXT: &str = "text/plain";
 /// The result of checking a file's media type.
 pub(super) struct MediaTypeCheck<'a> {
     /// The detected type. It is sent as Content-Type if the caller declared none.
-    pub(super) found: &'a str,
+    pub(super) detected: &'a str,
     /// Whether the detected type may be sent.
     pub(super) content_allowed: bool,
     /// The type that the settings must name for the content to pass.
     pub(super) needed: &'a str,
     /// For an attached email: what it contains that may not be sent.
-    pub(super) inside: Option<String>,
+    pub(super) refused_part: Option<String>,
     /// The registered name of the declared type, unless that is generic.
     pub(super) declared: Option<&'a str>,
     /// Whether the declared type may be sent.
     pub(super) declared_allowed: bool,
     /// Whether a parameter of the declared type gives the file an executable name.
-    pub(super) is_renamed: bool,
+    pub(super) names_program: bool,
     /// The extension, if it makes the file executable and such files may not be sent.
     pub(super) refused_extension: Option<ProgramExtension>,
 }
 
-/// Checks a file by its content, its declared type and its name. `emails` is the number of attached emails around it.
+/// Checks a file by its content, its declared type and its name. `depth` is the number of attached emails around it.
 pub(super) fn check<'a>(
     content: &[u8],
     filename: &str,
     declared: Option<&'a MediaType>,
     allowed: &AllowedTypes,
-    emails: usize,
+    depth: usize,
 ) -> MediaTypeCheck<'a> {
-    let given = declared.map(|media| registered(media.essence())).filter(|essence| !is_generic(essence));
-    let detected = match detect(content) {
+    let declared_type = declared.map(|media| registered(media.essence())).filter(|essence| !is_generic(essence));
+    let sniffed = match detect(content) {
         Detected::Known(markup::HTML) if !allowed.covers(markup::HTML) && is_markdown(content, filename) => {
             Detected::Text
         }
-        detected => detected,
+        other => other,
     };
-    let found = type_of(detected, filename, given, allowed);
-    let needed = type_of(detected, filename, given, &AllowedTypes::all());
-    let is_renamed = declared.is_some_and(|media| names_program(media, content, allowed));
-    let declared = given.map(|essence| if opens_in_same_program(essence, found) { found } else { essence });
+    let detected = type_of(sniffed, filename, declared_type, allowed);
+    let needed = type_of(sniffed, filename, declared_type, &AllowedTypes::all());
+    let names_program = declared.is_some_and(|media| has_program_name(media, content, allowed));
+    let declared =
+        declared_type.map(|essence| if opens_in_same_program(essence, detected) { detected } else { essence });
     MediaTypeCheck {
-        found,
-        content_allowed: allowed.covers(found),
+        detected,
+        content_allowed: allowed.covers(detected),
         needed,
-        inside: if found == EMAIL_TYPE && !allowed.all { first_refused_part(content, allowed, emails) } else { None },
+        refused_part: if detected == EMAIL_TYPE && !allowed.all {
+            first_refused_part(content, allowed, depth)
+        } else {
+            None
+        },
         declared,
         // A file can only be declared as an email if it is one.
-        declared_allowed: declared.is_none_or(|it| allowed.covers(it) && (it != EMAIL_TYPE || found == EMAIL_TYPE)),
-        is_renamed,
+        declared_allowed: declared.is_none_or(|it| allowed.covers(it) && (it != EMAIL_TYPE || detected == EMAIL_TYPE)),
+        names_program,
         refused_extension: refused_extension(filename, content, allowed),
     }
 }
@@ -359,7 +366,7 @@ pub(super) fn check_exempt<'a>(
 ) -> MediaTypeCheck<'a> {
     let declared = declared.filter(|declared| is_executable(declared.essence()));
     let mut checked = check(content, filename, declared, allowed, 0);
-    checked.content_allowed |= [OCTET_STREAM, PLAIN_TEXT, EMAIL_TYPE].contains(&checked.found);
+    checked.content_allowed |= [OCTET_STREAM, PLAIN_TEXT, EMAIL_TYPE].contains(&checked.detected);
     checked
 }
 
@@ -374,17 +381,17 @@ pub(super) fn refused_extension(filename: &str, content: &[u8], allowed: &Allowe
 }
 
 fn begins_as_document(content: &[u8]) -> bool {
-    let is_text = || str::from_utf8(content).is_ok() && read(content).is_some();
-    DOCUMENT_BEGINNINGS.iter().any(|beginning| content.starts_with(beginning)) || is_text()
+    DOCUMENT_MAGIC_NUMBERS.iter().any(|magic| content.starts_with(magic))
+        || (str::from_utf8(content).is_ok() && read(content).is_some())
 }
 
 /// Whether a text that begins as HTML is Markdown in which nothing can run.
 fn is_markdown(content: &[u8], filename: &str) -> bool {
-    extension(filename).as_deref() == Some("md") && read(content).is_some_and(|text| markup::is_only_layout(&text))
+    extension(filename).as_deref() == Some("md") && read(content).is_some_and(|text| markup::is_only_formatting(&text))
 }
 
 /// Whether a parameter of the type gives the file an executable name. Some mail clients use that name.
-fn names_program(declared: &MediaType, content: &[u8], allowed: &AllowedTypes) -> bool {
+fn has_program_name(declared: &MediaType, content: &[u8], allowed: &AllowedTypes) -> bool {
     let mut names = declared.parameters().filter(|(name, _)| name.starts_with("name") || name.starts_with("filename"));
     names.any(|(_, value)| refused_extension(value, content, allowed).is_some())
 }
@@ -392,22 +399,23 @@ fn names_program(declared: &MediaType, content: &[u8], allowed: &AllowedTypes) -
 /// The type of the content. If the content only shows that it is text, or nothing at all, the declared type is used,
 /// unless that type would have been recognized, or is a binary type that the settings do not name.
 fn type_of<'a>(detected: Detected, filename: &str, declared: Option<&'a str>, allowed: &AllowedTypes) -> &'a str {
-    let of_ole = declared.filter(|essence| OLE_FILES.iter().any(|(_, media)| media == essence));
+    let declared_ole = declared.filter(|essence| OLE_EXTENSIONS.iter().any(|(_, media)| media == essence));
     let declared = declared.filter(|essence| !is_recognizable(essence));
-    // Nothing but the caller's word supports such a type, so the settings must allow it by name.
+    // The content cannot confirm a type that only the caller claims, so the settings must allow it by name.
     let is_named = |essence: &&str| allowed.names(essence);
-    let vouched = || declared.or_else(|| of_extension(&DATA, filename)).filter(is_named);
+    let claimed_type = || declared.or_else(|| type_by_extension(&BINARY_EXTENSIONS, filename)).filter(is_named);
     match detected {
-        Detected::Known(archive::ZIP) => vouched().filter(|it| can_be_archive(it)).unwrap_or(archive::ZIP),
-        Detected::Known(OLE_STORAGE) => {
-            of_ole.or_else(|| of_extension(&OLE_FILES, filename)).filter(is_named).unwrap_or(OLE_STORAGE)
-        }
+        Detected::Known(archive::ZIP) => claimed_type().filter(|it| can_be_archive(it)).unwrap_or(archive::ZIP),
+        Detected::Known(OLE_STORAGE) => declared_ole
+            .or_else(|| type_by_extension(&OLE_EXTENSIONS, filename))
+            .filter(is_named)
+            .unwrap_or(OLE_STORAGE),
         Detected::Known(media) => registered(media),
         Detected::Text => {
             let declared = declared.filter(|essence| allowed.covers(essence) || is_executable(essence));
-            declared.or_else(|| of_extension(&TEXTS, filename)).unwrap_or(PLAIN_TEXT)
+            declared.or_else(|| type_by_extension(&TEXT_EXTENSIONS, filename)).unwrap_or(PLAIN_TEXT)
         }
-        Detected::Unknown => vouched().unwrap_or(OCTET_STREAM),
+        Detected::Unknown => claimed_type().unwrap_or(OCTET_STREAM),
     }
 }
 
@@ -432,15 +440,15 @@ fn detect(content: &[u8]) -> Detected {
         return Detected::Known("application/pdf");
     }
     match read(content) {
-        Some(text) => text::form(&text).map_or(Detected::Text, Detected::Known),
-        None => form(content).map_or(Detected::Unknown, Detected::Known),
+        Some(text) => text::detect(&text).map_or(Detected::Text, Detected::Known),
+        None => detect_binary(content).map_or(Detected::Unknown, Detected::Known),
     }
 }
 
 /// Whether content of this type is always recognized, so that unrecognized content cannot have it.
 fn is_recognizable(essence: &str) -> bool {
     (infer::is_mime_supported(essence) && essence != ASN1)
-        || text::FORMS.contains(&essence)
+        || text::RECOGNIZED_TYPES.contains(&essence)
         || archive::recognizes(essence)
 }
 

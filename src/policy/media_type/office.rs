@@ -37,31 +37,32 @@ pub(super) fn recognizes(essence: &str) -> bool {
 }
 
 /// The type of the document with these content types and entries; `None` if it is not a known one.
-pub(super) fn form(content_types: &[u8], entries: &[Entry]) -> Option<&'static str> {
+pub(super) fn detect(content_types: &[u8], entries: &[Entry]) -> Option<&'static str> {
     let types = Types::read(content_types)?.in_use(entries);
     let has_main_part = |document| types.iter().any(|media| media.strip_suffix(".main+xml") == Some(document));
     let plain = DOCUMENTS.iter().find(|(document, _)| has_main_part(*document));
-    let is_main = |media: &&String| media.contains("macroenabled") && media.contains(".main");
-    let of_macros = types.iter().find(is_main).and_then(|media| {
-        WITH_MACROS.iter().find(|(beginning, _)| media.starts_with(beginning)).map(|(_, document)| *document)
+    let main_with_macros = types.iter().find(|media| media.contains("macroenabled") && media.contains(".main"));
+    let macro_document = main_with_macros.and_then(|media| {
+        WITH_MACROS.iter().find(|(prefix, _)| media.starts_with(prefix)).map(|(_, document)| *document)
     });
-    let has_macros = types.iter().any(|media| runs(media)) || entries.iter().any(|entry| is_program(&entry.name));
+    let has_macros =
+        types.iter().any(|media| is_program_type(media)) || entries.iter().any(|entry| is_program(&entry.name));
     match plain {
         Some((_, with_macros)) if has_macros => Some(*with_macros),
         Some((plain, _)) => Some(*plain),
-        None => of_macros,
+        None => macro_document,
     }
 }
 
 /// Whether a part of this type is a program, or a control that runs one.
-fn runs(media: &str) -> bool {
+fn is_program_type(media: &str) -> bool {
     ["macroenabled", "vbaproject", "macrosheet", "activex"].iter().any(|kind| media.contains(kind))
 }
 
 /// Whether Office looks for a program under this name.
 fn is_program(name: &str) -> bool {
-    let mut steps = name.rsplit('/');
-    steps.next() == Some("vbaproject.bin") || steps.any(|folder| matches!(folder, "macrosheets" | "activex"))
+    let mut segments = name.rsplit('/');
+    segments.next() == Some("vbaproject.bin") || segments.any(|folder| matches!(folder, "macrosheets" | "activex"))
 }
 
 /// The media types of the parts, in lower case.
@@ -103,8 +104,8 @@ impl Types {
     /// The types of the existing parts, and all types declared for a single part.
     fn in_use(mut self, entries: &[Entry]) -> Vec<String> {
         let by_extension = entries.iter().filter_map(|entry| {
-            let is_named = self.overrides.contains_key(&format!("/{}", entry.name));
-            let (_, extension) = entry.name.rsplit_once('.').filter(|_| !is_named)?;
+            let has_override = self.overrides.contains_key(&format!("/{}", entry.name));
+            let (_, extension) = entry.name.rsplit_once('.').filter(|_| !has_override)?;
             self.defaults.get(extension).cloned()
         });
         let mut types: Vec<String> = by_extension.collect();

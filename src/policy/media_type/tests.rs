@@ -290,9 +290,9 @@ fn problems(content: &[u8], filename: &str, declared: &str, more: &str) -> (Stri
     patterns.push(more.to_owned());
     let declared = Some(declared).filter(|d| !d.is_empty()).map(|d| MediaType::parse(d).expect("is a media type"));
     let checked = check(content, filename, declared.as_ref(), &AllowedTypes::new(&patterns), 0);
-    let declared_refused = !checked.declared_allowed || checked.is_renamed;
+    let declared_refused = !checked.declared_allowed || checked.names_program;
     let problems = [!checked.content_allowed, declared_refused, checked.refused_extension.is_some()];
-    (checked.found.to_owned(), problems)
+    (checked.detected.to_owned(), problems)
 }
 
 #[test]
@@ -482,7 +482,7 @@ fn files_in_a_forwarded_email_are_checked() {
     let email = |part: &str| {
         format!("Subject: a\r\nContent-Type: multipart/mixed; boundary=x\r\n\r\n--x\r\n{part}\r\n--x--\r\n")
     };
-    let inside = |content: &str| check(content.as_bytes(), "a.eml", None, &allowed, 0).inside;
+    let inside = |content: &str| check(content.as_bytes(), "a.eml", None, &allowed, 0).refused_part;
     let file = |name: &str, content: &str| {
         format!(
             "Content-Type: application/octet-stream\r\nContent-Disposition: attachment; filename={name}\r\n\r\n{content}"

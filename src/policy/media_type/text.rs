@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use super::markup;
 
 /// The formats that are always recognized. Scripts are not among them, since they can begin in any way.
-pub(super) const FORMS: [&str; 12] = [
+pub(super) const RECOGNIZED_TYPES: [&str; 12] = [
     "application/pdf",
     "application/postscript",
     "application/rtf",
@@ -40,7 +40,7 @@ const STATEMENTS: [(&str, &str); 12] = [
 ];
 
 /// Beginnings of a format, in lower case, that ordinary text never has.
-const BEGINNINGS: [(&str, &str); 18] = [
+const PREFIXES: [(&str, &str); 18] = [
     ("{\\rtf", "application/rtf"),
     ("%!ps-adobe", "application/postscript"),
     ("windows registry editor version 5", "text/x-ms-regedit"),
@@ -72,7 +72,7 @@ pub(super) fn read(content: &[u8]) -> Option<Cow<'_, str>> {
         // UTF-16 without a byte-order mark is recognized if it begins with an ASCII character.
         [first, 0, _, ..] if *first != 0 => read_utf16(content, u16::from_le_bytes),
         _ if end == 0 && !content.is_empty() => None,
-        _ if content[..end].iter().any(|b| b.is_ascii_control() && !is_layout(char::from(*b))) => None,
+        _ if content[..end].iter().any(|b| b.is_ascii_control() && !is_text_control(char::from(*b))) => None,
         _ => Some(String::from_utf8_lossy(&content[..end])),
     }
 }
@@ -80,33 +80,44 @@ pub(super) fn read(content: &[u8]) -> Option<Cow<'_, str>> {
 fn read_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Option<Cow<'_, str>> {
     let (pairs, rest) = bytes.as_chunks::<2>();
     let text: String = char::decode_utf16(pairs.iter().map(|pair| unit(*pair))).collect::<Result<_, _>>().ok()?;
-    let is_text = rest.is_empty() && !text.chars().any(|c| c.is_control() && !is_layout(c));
+    let is_text = rest.is_empty() && !text.chars().any(|c| c.is_control() && !is_text_control(c));
     is_text.then_some(Cow::Owned(text))
 }
 
 /// The control characters used in text: tab, line breaks, vertical tab (a line break in a cell or paragraph), form
 /// feed, and escape (coloured logs).
-fn is_layout(c: char) -> bool {
+fn is_text_control(c: char) -> bool {
     matches!(c, '\t' | '\n' | '\r' | '\x0b' | '\x0c' | '\x1b')
 }
 
 /// The media type of a text, if it is recognized.
-pub(super) fn form(text: &str) -> Option<&'static str> {
+pub(super) fn detect(text: &str) -> Option<&'static str> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     if text.strip_prefix("#!").is_some_and(|interpreter| interpreter.trim_start_matches([' ', '\t']).starts_with('/')) {
         return Some("text/x-shellscript");
     }
     let text = text.trim_start();
-    let behind = |beginning: &str| {
-        let (start, rest) = text.split_at_checked(beginning.len())?;
-        start.eq_ignore_ascii_case(beginning).then_some(rest)
-    };
-    let is_statement = |(statement, _): &&(&str, &str)| behind(statement).is_some_and(ends_statement);
-    let is_beginning = |(beginning, _): &&(&str, &str)| behind(beginning).is_some();
-    let found = STATEMENTS.iter().find(is_statement).or_else(|| BEGINNINGS.iter().find(is_beginning));
-    let named = found.map(|(_, media)| *media);
-    let marked = || text.starts_with('<').then(|| markup::form(text)).flatten();
-    named.or_else(marked).or_else(|| is_javascript(text).then_some("text/javascript"))
+    for (statement, media) in STATEMENTS {
+        if strip_prefix_ignore_case(text, statement).is_some_and(ends_statement) {
+            return Some(media);
+        }
+    }
+    for (prefix, media) in PREFIXES {
+        if strip_prefix_ignore_case(text, prefix).is_some() {
+            return Some(media);
+        }
+    }
+    if text.starts_with('<')
+        && let Some(media) = markup::detect(text)
+    {
+        return Some(media);
+    }
+    is_javascript(text).then_some("text/javascript")
+}
+
+fn strip_prefix_ignore_case<'a>(text: &'a str, prefix: &str) -> Option<&'a str> {
+    let (start, rest) = text.split_at_checked(prefix.len())?;
+    start.eq_ignore_ascii_case(prefix).then_some(rest)
 }
 
 /// Whether a statement ends here: at the end of the line, or at a character that begins a comment or the next
@@ -119,15 +130,27 @@ fn ends_statement(rest: &str) -> bool {
 /// Whether the first line is JavaScript: `const name = …;`, `function name(…) {`, `(function () {`.
 fn is_javascript(text: &str) -> bool {
     let line = text.lines().next().unwrap_or_default().trim_end();
-    let is_name = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '$' | ' '));
-    let after = |keywords: &[&str]| keywords.iter().find_map(|keyword| line.strip_prefix(keyword));
-    let assigned = after(&["var ", "let ", "const "]).and_then(|rest| rest.split_once('='));
-    let declared =
-        after(&["function ", "async function ", "(function", "!function"]).and_then(|rest| rest.split_once('('));
+    is_assignment(line) || is_function(line)
+}
+
+fn is_assignment(line: &str) -> bool {
+    let rest = strip_keyword(line, &["var ", "let ", "const "]);
+    let Some((name, value)) = rest.and_then(|rest| rest.split_once('=')) else { return false };
     // Mathematical texts also begin with "let x = 3".
-    let is_statement =
-        |value: &str| value.ends_with([';', '{', '(', '[']) || value.trim_start().starts_with("require(");
-    let is_code = |rest: &str| rest.contains('{') && rest.ends_with(['{', '}', ')', ';', ',']);
-    assigned.is_some_and(|(name, value)| is_name(name) && !name.trim().is_empty() && is_statement(value))
-        || declared.is_some_and(|(name, rest)| is_name(name) && is_code(rest))
+    let is_code = value.ends_with([';', '{', '(', '[']) || value.trim_start().starts_with("require(");
+    is_code && has_only_name_characters(name) && !name.trim().is_empty()
+}
+
+fn is_function(line: &str) -> bool {
+    let rest = strip_keyword(line, &["function ", "async function ", "(function", "!function"]);
+    let Some((name, rest)) = rest.and_then(|rest| rest.split_once('(')) else { return false };
+    has_only_name_characters(name) && rest.contains('{') && rest.ends_with(['{', '}', ')', ';', ','])
+}
+
+fn strip_keyword<'a>(line: &'a str, keywords: &[&str]) -> Option<&'a str> {
+    keywords.iter().find_map(|keyword| line.strip_prefix(keyword))
+}
+
+fn has_only_name_characters(name: &str) -> bool {
+    name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '$' | ' '))
 }

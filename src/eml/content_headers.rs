@@ -39,30 +39,33 @@ pub(super) struct ContentHeaders {
 
 impl ContentHeaders {
     /// `default_type` is that of a part without Content-Type. The error is the description of a violation.
-    pub(super) fn read(head: &HeaderSection<'_>, default_type: &str, decoder: &Decoder<'_>) -> Result<Self, String> {
-        let (declared, disposition) =
-            (first(head, "Content-Type", is_same_type)?, first(head, "Content-Disposition", |_, _| false)?);
+    pub(super) fn read(section: &HeaderSection<'_>, default_type: &str, decoder: &Decoder<'_>) -> Result<Self, String> {
+        let declared = unambiguous_value(section, "Content-Type", is_same_type)?;
+        let disposition = unambiguous_value(section, "Content-Disposition", |_, _| false)?;
         let essence = if declared.is_empty() { default_type.to_owned() } else { essence(declared)? };
-        let encoding = first(head, "Content-Transfer-Encoding", is_same_encoding)?;
+        let encoding = unambiguous_value(section, "Content-Transfer-Encoding", is_same_encoding)?;
         let encoding = String::from_utf8_lossy(encoding).to_ascii_lowercase();
         if is_unsupported(&encoding) || encoding.contains("=?") {
             return Err("has a Content-Transfer-Encoding that cannot be decoded".to_owned());
         }
-        let (mut of_type, of_disposition) = (parse(declared, decoder), parse(disposition, decoder));
+
+        let mut content_type = parse(declared, decoder);
+        let content_disposition = parse(disposition, decoder);
         let parsed = [
-            of_disposition.attribute("filename"),
-            of_type.attribute("name"),
+            content_disposition.attribute("filename"),
+            content_type.attribute("name"),
             // Some mail clients also take each parameter from the other header.
-            of_type.attribute("filename"),
-            of_disposition.attribute("name"),
+            content_type.attribute("filename"),
+            content_disposition.attribute("name"),
         ];
         let mut filenames: Vec<String> = parsed.into_iter().flatten().map(str::to_owned).collect();
         filenames.extend([possible_names(disposition, decoder)?, possible_names(declared, decoder)?].concat());
         filenames.retain(|name| !name.is_empty());
+
         let has_boundary = essence.starts_with("multipart/") && contains(declared, "boundary");
-        let boundary = has_boundary.then(|| boundary(declared)).transpose()?;
+        let boundary = if has_boundary { Some(boundary(declared)?) } else { None };
         let (kind, subtype) = essence.split_once('/').unwrap_or_default();
-        (of_type.c_type, of_type.c_subtype) = (kind.to_owned().into(), Some(subtype.to_owned().into()));
+        (content_type.c_type, content_type.c_subtype) = (kind.to_owned().into(), Some(subtype.to_owned().into()));
         Ok(Self {
             boundary,
             encoding: match encoding.as_str() {
@@ -74,21 +77,25 @@ impl ContentHeaders {
             // An unknown disposition means an attachment (RFC 2183, section 2.8).
             is_file: !filenames.is_empty() || !matches!(first_word(disposition).as_str(), "" | "inline"),
             filenames,
-            headers: parsed_headers(head, of_type, of_disposition, decoder),
+            headers: parsed_headers(section, content_type, content_disposition, decoder),
             essence,
         })
     }
 }
 
 /// The first value of a header, or an empty slice. If the header occurs several times, some mail clients read the first
-/// and others the last, so the values must be equal or pass `agree`.
-fn first<'a>(head: &HeaderSection<'a>, name: &str, agree: fn(&[u8], &[u8]) -> bool) -> Result<&'a [u8], String> {
-    if head.all(name).any(|value| value.trim_ascii().len() > MAX_VALUE_BYTES) {
+/// and others the last, so the values must be equal or pass `are_equivalent`.
+fn unambiguous_value<'a>(
+    section: &HeaderSection<'a>,
+    name: &str,
+    are_equivalent: fn(&[u8], &[u8]) -> bool,
+) -> Result<&'a [u8], String> {
+    if section.all(name).any(|value| value.trim_ascii().len() > MAX_VALUE_BYTES) {
         return Err(format!("has a {name} header of more than {MAX_VALUE_BYTES} bytes"));
     }
-    let mut values = head.all(name).map(<[u8]>::trim_ascii);
+    let mut values = section.all(name).map(<[u8]>::trim_ascii);
     let value = values.next().unwrap_or_default();
-    if values.any(|other| other != value && !agree(value, other)) {
+    if values.any(|other| other != value && !are_equivalent(value, other)) {
         return Err(format!("has two different {name} headers"));
     }
     Ok(value)
@@ -97,20 +104,33 @@ fn first<'a>(head: &HeaderSection<'a>, name: &str, agree: fn(&[u8], &[u8]) -> bo
 /// Whether two Content-Type values are equivalent: neither names a file, and both are either a text or HTML body, or
 /// the same type with the same boundary.
 fn is_same_type(one: &[u8], other: &[u8]) -> bool {
-    let kind = |declared: &[u8]| {
-        let essence = essence(declared).ok().filter(|essence| !essence.is_empty())?;
-        let boundary = essence.starts_with("multipart/").then(|| boundary(declared)).transpose().ok()?;
-        let is_body = matches!(essence.as_str(), "text/plain" | "text/html");
-        let mut parameters = declared.split(|byte| *byte == b'=').rev().skip(1);
-        (!parameters.any(|before| contains(before, "name"))).then(|| (Some(essence).filter(|_| !is_body), boundary))
-    };
-    kind(one).is_some_and(|one| kind(other) == Some(one))
+    let (Some(one), Some(other)) = (type_and_boundary(one), type_and_boundary(other)) else { return false };
+    one == other || (is_body_type(&one.0) && is_body_type(&other.0))
+}
+
+/// The type in a Content-Type value, and its boundary if it is a multipart. Returns `None` if the value is invalid or
+/// may name a file.
+fn type_and_boundary(declared: &[u8]) -> Option<(String, Option<String>)> {
+    let essence = essence(declared).ok()?;
+    let mut before_equals_signs = declared.split(|byte| *byte == b'=').rev().skip(1);
+    if essence.is_empty() || before_equals_signs.any(|text| contains(text, "name")) {
+        return None;
+    }
+    let boundary = if essence.starts_with("multipart/") { Some(boundary(declared).ok()?) } else { None };
+    Some((essence, boundary))
+}
+
+fn is_body_type(essence: &str) -> bool {
+    matches!(essence, "text/plain" | "text/html")
 }
 
 /// Whether two transfer encodings are equivalent: they differ only in case, or each is `7bit` or `8bit`.
 fn is_same_encoding(one: &[u8], other: &[u8]) -> bool {
-    let is_plain = |encoding: &[u8]| encoding.eq_ignore_ascii_case(b"7bit") || encoding.eq_ignore_ascii_case(b"8bit");
-    one.eq_ignore_ascii_case(other) || (is_plain(one) && is_plain(other))
+    one.eq_ignore_ascii_case(other) || (is_7bit_or_8bit(one) && is_7bit_or_8bit(other))
+}
+
+fn is_7bit_or_8bit(encoding: &[u8]) -> bool {
+    encoding.eq_ignore_ascii_case(b"7bit") || encoding.eq_ignore_ascii_case(b"8bit")
 }
 
 fn first_word(value: &[u8]) -> String {
@@ -139,19 +159,31 @@ pub(super) fn contains(text: &[u8], word: &str) -> bool {
 /// The boundary parameter. Fails if it is missing or ambiguous.
 fn boundary(declared: &[u8]) -> Result<String, String> {
     let declared = String::from_utf8_lossy(declared);
-    let mut mentions = headers::split_parameters(&declared).filter(|part| contains(part.as_bytes(), "boundary"));
-    let parameter = mentions.next().filter(|_| mentions.next().is_none()).and_then(|part| part.split_once('='));
-    let value = parameter.filter(|(name, _)| name.trim().eq_ignore_ascii_case("boundary")).map(|(_, it)| it.trim());
-    let boundary = value.and_then(|value| match value.strip_prefix('"') {
+    match boundary_parameter(&declared) {
+        Some(boundary) if is_unambiguous_boundary(boundary) => Ok(boundary.to_owned()),
+        _ => Err(NO_BOUNDARY.to_owned()),
+    }
+}
+
+/// The value of the boundary parameter without its quotes, if no other parameter contains the word "boundary".
+fn boundary_parameter(declared: &str) -> Option<&str> {
+    let mut mentions = headers::split_parameters(declared).filter(|part| contains(part.as_bytes(), "boundary"));
+    let (name, value) = mentions.next()?.split_once('=')?;
+    if mentions.next().is_some() || !name.trim().eq_ignore_ascii_case("boundary") {
+        return None;
+    }
+
+    let value = value.trim();
+    match value.strip_prefix('"') {
         Some(quoted) => quoted.strip_suffix('"'),
-        None => Some(value).filter(|value| !value.contains([' ', '('])),
-    });
-    let is_clear = |boundary: &&str| {
-        let is_plain = boundary.bytes().all(|byte| matches!(byte, b' '..=b'~') && !matches!(byte, b'"' | b'\\'));
-        is_plain && !boundary.is_empty() && !boundary.ends_with(' ') && !boundary.contains("=?")
-    };
-    let boundary = boundary.filter(is_clear).map(str::to_owned);
-    boundary.ok_or_else(|| NO_BOUNDARY.to_owned())
+        None if value.contains([' ', '(']) => None,
+        None => Some(value),
+    }
+}
+
+fn is_unambiguous_boundary(boundary: &str) -> bool {
+    let is_plain = boundary.bytes().all(|byte| matches!(byte, b' '..=b'~') && !matches!(byte, b'"' | b'\\'));
+    is_plain && !boundary.is_empty() && !boundary.ends_with(' ') && !boundary.contains("=?")
 }
 
 fn parse(value: &[u8], decoder: &Decoder<'_>) -> ContentType<'static> {
@@ -165,26 +197,28 @@ fn parse(value: &[u8], decoder: &Decoder<'_>) -> ContentType<'static> {
 /// Every file name that follows `name=` or `name*=` in a header. That includes a duplicate parameter, the plain
 /// fallback beside an RFC 2231 parameter, and a parameter after a missing semicolon.
 fn possible_names(value: &[u8], decoder: &Decoder<'_>) -> Result<Vec<String>, String> {
-    let unclear = || "has a file name that can be read in several ways".to_owned();
-    if !headers::has_clear_sections(&String::from_utf8_lossy(value)) {
-        return Err(unclear());
+    const AMBIGUOUS: &str = "has a file name that can be read in several ways";
+    if !headers::has_unambiguous_sections(&String::from_utf8_lossy(value)) {
+        return Err(AMBIGUOUS.to_owned());
     }
+
     let mut names = Vec::new();
-    let marks = memchr::memchr_iter(b'=', value).filter_map(|at| {
+    let values = memchr::memchr_iter(b'=', value).filter_map(|at| {
         let before = value[..at].trim_ascii_end();
         let (name, is_encoded) = before.strip_suffix(b"*").map_or((before, false), |name| (name, true));
         name.last_chunk::<4>()?.eq_ignore_ascii_case(b"name").then(|| (value[at + 1..].trim_ascii(), is_encoded))
     });
-    for (index, (rest, is_encoded)) in marks.enumerate() {
+    for (index, (rest, is_encoded)) in values.enumerate() {
         if index == MAX_NAMES {
-            return Err(unclear());
+            return Err(AMBIGUOUS.to_owned());
         }
-        let (rest, ends): (&[u8], &[&[u8]]) = match rest.strip_prefix(b"\"") {
+        // Mail clients differ in which characters end an unquoted name, so both readings are kept.
+        let (rest, terminator_sets): (&[u8], &[&[u8]]) = match rest.strip_prefix(b"\"") {
             Some(quoted) => (quoted, &[b"\""]),
             None => (rest, &[b";", b"; \t\r("]),
         };
-        for ends in ends {
-            let name = rest.split(|byte| ends.contains(byte)).next().unwrap_or_default();
+        for terminators in terminator_sets {
+            let name = rest.split(|byte| terminators.contains(byte)).next().unwrap_or_default();
             let name: Vec<u8> = if is_encoded { percent_decode(name).collect() } else { name.to_vec() };
             names.push(decoder.text(&name));
         }
@@ -193,24 +227,29 @@ fn possible_names(value: &[u8], decoder: &Decoder<'_>) -> Result<Vec<String>, St
 }
 
 fn parsed_headers(
-    head: &HeaderSection<'_>,
-    of_type: ContentType<'static>,
-    of_disposition: ContentType<'static>,
+    section: &HeaderSection<'_>,
+    content_type: ContentType<'static>,
+    content_disposition: ContentType<'static>,
     decoder: &Decoder<'_>,
 ) -> Vec<Header<'static>> {
-    let url = |name: &str| {
-        let url = decoder.url(head.first(name).filter(|value| value.len() <= MAX_VALUE_BYTES)?);
-        let bracketed = url.strip_prefix('<').and_then(|url| url.split('>').next());
-        Some(HeaderValue::Text(bracketed.unwrap_or(&url).to_owned().into()))
-    };
     let values = [
-        (HeaderName::ContentType, Some(HeaderValue::ContentType(of_type))),
-        (HeaderName::ContentDisposition, Some(HeaderValue::ContentType(of_disposition))),
-        (HeaderName::ContentId, url("Content-ID")),
-        (HeaderName::ContentLocation, url("Content-Location")),
+        (HeaderName::ContentType, Some(HeaderValue::ContentType(content_type))),
+        (HeaderName::ContentDisposition, Some(HeaderValue::ContentType(content_disposition))),
+        (HeaderName::ContentId, url_value(section, "Content-ID", decoder)),
+        (HeaderName::ContentLocation, url_value(section, "Content-Location", decoder)),
     ];
-    let header = |(name, value): (_, Option<_>)| {
-        Some(Header { name, value: value?, offset_field: 0, offset_start: 0, offset_end: 0 })
-    };
-    values.into_iter().filter_map(header).collect()
+    let mut headers = Vec::new();
+    for (name, value) in values {
+        let Some(value) = value else { continue };
+        headers.push(Header { name, value, offset_field: 0, offset_start: 0, offset_end: 0 });
+    }
+    headers
+}
+
+/// The decoded value of a header with an ID or a URL, without its angle brackets.
+fn url_value(section: &HeaderSection<'_>, name: &str, decoder: &Decoder<'_>) -> Option<HeaderValue<'static>> {
+    let raw = section.all(name).next().filter(|raw| raw.len() <= MAX_VALUE_BYTES)?;
+    let url = decoder.url(raw);
+    let bracketed = url.strip_prefix('<').and_then(|url| url.split('>').next());
+    Some(HeaderValue::Text(bracketed.unwrap_or(&url).to_owned().into()))
 }
