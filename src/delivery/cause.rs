@@ -3,7 +3,7 @@
 use std::{borrow::Cow, fmt};
 
 /// The longest code that is accepted as a cause, in bytes.
-const LONGEST: usize = 80;
+const MAX_CODE_BYTES: usize = 80;
 
 /// Why a provider is unhealthy: "certificate expired", "sender not verified", or the provider's own code.
 ///
@@ -13,15 +13,11 @@ const LONGEST: usize = 80;
 pub struct HealthCause(Cow<'static, str>);
 
 impl HealthCause {
-    /// The provider's certificate has expired.
     pub const CERTIFICATE_EXPIRED: Self = Self::new("certificate expired");
     /// The provider's certificate is not valid yet: one of the clocks is wrong, or it was installed too early.
     pub const CERTIFICATE_NOT_YET_VALID: Self = Self::new("certificate not yet valid");
-    /// The provider's certificate was not issued by a trusted CA.
     pub const CERTIFICATE_ISSUER_UNKNOWN: Self = Self::new("certificate of an unknown issuer");
-    /// The provider's certificate is for another host name.
     pub const CERTIFICATE_FOR_ANOTHER_NAME: Self = Self::new("certificate for another host name");
-    /// The provider's certificate was revoked.
     pub const CERTIFICATE_REVOKED: Self = Self::new("certificate revoked");
     /// The provider presents a CA certificate instead of a server certificate.
     pub const CA_CERTIFICATE: Self = Self::new("certificate of an authority, not of a server");
@@ -47,12 +43,11 @@ impl HealthCause {
 
     /// A cause from a provider's code or from the database. `None` if the text could hold an address or a sentence.
     pub fn of_code(code: &str) -> Option<Self> {
-        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b" ,._-".contains(&byte);
-        let fits = !code.is_empty() && code.len() <= LONGEST && code.bytes().all(is_plain);
-        fits.then(|| Self(Cow::Owned(code.to_owned())))
+        let has_valid_length = (1..=MAX_CODE_BYTES).contains(&code.len());
+        let is_plain = code.bytes().all(|byte| byte.is_ascii_alphanumeric() || b" ,._-".contains(&byte));
+        if has_valid_length && is_plain { Some(Self(Cow::Owned(code.to_owned()))) } else { None }
     }
 
-    /// The cause as text, which is safe to log.
     pub fn as_str(&self) -> &str {
         &self.0
     }

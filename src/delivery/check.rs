@@ -27,8 +27,13 @@ impl Check {
 
     /// The overall result: a check has passed only if every step has.
     pub fn result(&self) -> StepResult {
-        let has = |result: &StepResult| self.steps.iter().any(|step| step.result == *result);
-        [StepResult::Failed, StepResult::Inconclusive].into_iter().find(has).unwrap_or(StepResult::Passed)
+        if self.failure().is_some() {
+            StepResult::Failed
+        } else if self.steps.iter().any(|step| step.result == StepResult::Inconclusive) {
+            StepResult::Inconclusive
+        } else {
+            StepResult::Passed
+        }
     }
 }
 
@@ -37,7 +42,6 @@ impl Check {
 pub struct CheckStep {
     /// What was tried, in a word or two: `connection`, `TLS`, `greeting`, `token`, `login`, `email`.
     pub name: String,
-    /// Whether the step passed, failed or was inconclusive.
     pub result: StepResult,
     /// One line for operators, with the provider's reply and its text. It may name the account or an address, so it is
     /// not logged. It holds no secret.
@@ -45,29 +49,23 @@ pub struct CheckStep {
 }
 
 impl CheckStep {
-    /// Creates a step from its name, its result and a line for operators.
     pub fn new(name: &str, result: StepResult, detail: impl Into<String>) -> Self {
         Self { name: name.to_owned(), result, detail: detail.into() }
     }
 }
 
-/// The sender and the recipient of a test email, as an operator wrote them.
+/// The sender and the recipient of a test email, as an operator wrote them. They are not parsed yet.
 #[derive(Clone)]
 pub struct TestAddresses {
-    /// The sender's address, not yet parsed.
     pub from: String,
-    /// The recipient's address, not yet parsed.
     pub to: String,
 }
 
 /// The email of a notice about problems.
 #[derive(Clone)]
 pub struct NoticeEmail {
-    /// The sender.
     pub from: String,
-    /// The recipients.
     pub to: Vec<String>,
-    /// The subject.
     pub subject: String,
     /// The body, as plain text.
     pub text: String,
@@ -85,7 +83,6 @@ named_enum! {
     /// How a step of a check ended.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum StepResult {
-        /// It worked.
         Passed = "PASSED",
         /// It did not work, and an email would not be sent either.
         Failed = "FAILED",

@@ -30,7 +30,6 @@ named_enum! {
     pub enum BounceReason {
         /// The mailbox or its domain does not exist.
         NoSuchAddress = "NO_SUCH_ADDRESS",
-        /// The mailbox is full.
         MailboxFull = "MAILBOX_FULL",
         /// The receiving server refuses the sender or its IP address.
         Blocked = "BLOCKED",
@@ -74,14 +73,12 @@ named_enum! {
 pub struct Bounce {
     /// Whether a later email to this recipient is expected to bounce too.
     pub permanent: bool,
-    /// Why it bounced.
     pub reason: BounceReason,
 }
 
 /// What a provider reports about one recipient, in the same form for all providers.
 #[derive(Clone, PartialEq, Eq)]
 pub struct DeliveryEvent {
-    /// What happened.
     pub kind: DeliveryEventKind,
     /// Set if, and only if, the email bounced.
     pub bounce: Option<Bounce>,
@@ -91,7 +88,6 @@ pub struct DeliveryEvent {
     pub at: OffsetDateTime,
     /// The recipient that the event is about; `None` if the provider does not identify one for certain.
     pub recipient: Option<EmailAddress>,
-    /// The provider that reports it.
     pub provider: ProviderName,
     /// The SMTP status ("550 5.1.1"), or else the provider's own code; may be empty.
     pub code: String,
@@ -110,7 +106,6 @@ impl fmt::Debug for DeliveryEvent {
 /// A delivery event as it arrives, before its message has been looked up.
 #[derive(Clone, PartialEq, Eq)]
 pub struct IncomingEvent {
-    /// What the provider reported.
     pub event: DeliveryEvent,
     /// A key that is the same for every duplicate of this event, such as the provider's event ID. It need not be unique
     /// across providers, messages, kinds or recipients. Only a hash of it is stored.
@@ -140,7 +135,6 @@ impl fmt::Debug for IncomingEvent {
 /// A delivery event in the history of a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordedEvent {
-    /// What the provider reported.
     pub event: DeliveryEvent,
     /// Which recipient of the message it is about, if that is known.
     pub recipient_index: Option<RecipientIndex>,
@@ -152,12 +146,16 @@ impl DeliveryEvent {
     /// The index of the event's recipient among the recipients of the message. An event that names no recipient matches
     /// only if the message has exactly one.
     pub fn find_recipient(&self, recipients: &[String]) -> Option<usize> {
-        let Some(named) = &self.recipient else { return (recipients.len() == 1).then_some(0) };
-        recipients.iter().position(|recipient| recipient == named.as_str()).or_else(|| {
-            // Some providers report addresses in lower case.
-            let named = named.key();
-            recipients.iter().position(|recipient| address_key(recipient) == named)
-        })
+        let Some(address) = &self.recipient else {
+            return if recipients.len() == 1 { Some(0) } else { None };
+        };
+        if let Some(index) = recipients.iter().position(|recipient| recipient == address.as_str()) {
+            return Some(index);
+        }
+
+        // Some providers report addresses in lower case.
+        let key = address.key();
+        recipients.iter().position(|recipient| address_key(recipient) == key)
     }
 }
 
@@ -168,8 +166,8 @@ impl DeliveryEvent {
 /// The view `outbox` sorts in the same way.
 pub fn latest_event(events: &[RecordedEvent], recipient: RecipientIndex) -> Option<&DeliveryEvent> {
     use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unsubscribed};
-    let own = events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
-    own.map(|recorded| &recorded.event).max_by_key(|event| {
+    let recipient_events = events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
+    recipient_events.map(|recorded| &recorded.event).max_by_key(|event| {
         let stage = match event.kind {
             Delayed => 0,
             Delivered | Bounced => 1,

@@ -17,7 +17,6 @@ impl ProviderName {
         Self(name.into())
     }
 
-    /// The name as text.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -44,7 +43,7 @@ named_enum! {
         RecipientRejected = "RECIPIENT_REJECTED",
         /// Every provider would reject the message: all open recipients are finished.
         MessageRejected = "MESSAGE_REJECTED",
-        /// This provider cannot carry this message: the next one that can is tried immediately.
+        /// This provider cannot send this message: the next one that can is tried immediately.
         Declined = "UNFIT_HERE",
         /// Deferred (greylisting): the same provider is retried after the backoff, for a limited number of rounds.
         Deferred = "DEFERRED",
@@ -113,9 +112,7 @@ named_enum! {
 /// The outcome for one recipient.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Verdict {
-    /// What the outcome means for the recipient, which decides what happens next.
     pub class: OutcomeClass,
-    /// What it applies to.
     pub scope: OutcomeScope,
     /// The provider's code: `503`, `550 5.1.1`. Without an answer it is one of ours: `connect`, `timeout`.
     pub code: String,
@@ -139,8 +136,11 @@ pub fn text_after_code<'a>(code: &str, detail: &'a str) -> &'a str {
         _ => detail,
     };
     for part in code.split(' ').filter(|part| part.starts_with(|first: char| first.is_ascii_digit())) {
-        let rest = text.strip_prefix(part).filter(|rest| rest.is_empty() || rest.starts_with([' ', '-']));
-        text = rest.map_or(text, |rest| rest.trim_start_matches([' ', '-']));
+        if let Some(rest) = text.strip_prefix(part)
+            && (rest.is_empty() || rest.starts_with([' ', '-']))
+        {
+            text = rest.trim_start_matches([' ', '-']);
+        }
     }
     text
 }
@@ -180,9 +180,11 @@ impl Verdict {
     /// Whether the message was rejected for its content (spam, or 5.7.1 after the content was sent). Another provider
     /// may accept it, but offering it to many of them makes us look like a spammer.
     pub fn is_about_content(&self) -> bool {
-        let says_so = || self.about_content || self.code.split(' ').any(|part| part == "5.7.1");
         // A recipient is rejected before the content is sent.
-        self.class == OutcomeClass::Declined && self.scope != OutcomeScope::RecipientAtProvider && says_so()
+        if self.class != OutcomeClass::Declined || self.scope == OutcomeScope::RecipientAtProvider {
+            return false;
+        }
+        self.about_content || self.code.split(' ').any(|part| part == "5.7.1")
     }
 }
 
@@ -263,14 +265,19 @@ impl Outcome {
 
     /// Why the provider is unhealthy, for logs and operators: the adapter's cause, or else the provider's code.
     pub fn health_cause(&self) -> Option<HealthCause> {
-        let by_code = || HealthCause::of_code(&self.overall_verdict()?.code);
-        self.cause.clone().or_else(by_code)
+        match &self.cause {
+            Some(cause) => Some(cause.clone()),
+            None => HealthCause::of_code(&self.overall_verdict()?.code),
+        }
     }
 
     /// Turns deferrals into unavailability, for a provider that defers every message: waiting for it would not help.
     pub fn deferred_by_outage(mut self) -> Self {
-        for (_, verdict) in self.verdicts.iter_mut().filter(|(_, verdict)| verdict.class == OutcomeClass::Deferred) {
-            (verdict.class, verdict.scope) = (OutcomeClass::Unavailable, OutcomeScope::Provider);
+        for (_, verdict) in &mut self.verdicts {
+            if verdict.class == OutcomeClass::Deferred {
+                verdict.class = OutcomeClass::Unavailable;
+                verdict.scope = OutcomeScope::Provider;
+            }
         }
         self
     }
@@ -279,13 +286,17 @@ impl Outcome {
     /// recipient open, an acceptance, a rejection. `None` only for an attempt without recipients, which no adapter
     /// makes.
     pub fn overall_verdict(&self) -> Option<&Verdict> {
-        let rank = |class: OutcomeClass| match class {
-            OutcomeClass::OutcomeUnknown => 0,
-            class if !class.is_final() => 1,
-            OutcomeClass::Accepted => 2,
-            _ => 3,
-        };
-        self.verdicts.iter().map(|(_, verdict)| verdict).min_by_key(|verdict| rank(verdict.class))
+        self.verdicts.iter().map(|(_, verdict)| verdict).min_by_key(|verdict| display_rank(verdict.class))
+    }
+}
+
+/// The class with the lowest rank is shown for an attempt.
+fn display_rank(class: OutcomeClass) -> u8 {
+    match class {
+        OutcomeClass::OutcomeUnknown => 0,
+        class if !class.is_final() => 1,
+        OutcomeClass::Accepted => 2,
+        _ => 3,
     }
 }
 

@@ -19,12 +19,9 @@ named_enum! {
 /// A verdict in the history of a message.
 #[derive(Clone, Copy, Debug)]
 pub struct RecordedVerdict<'a> {
-    /// The recipient that the verdict is about.
     pub recipient: RecipientIndex,
-    /// The outcome of the attempt for that recipient.
     pub verdict: &'a Verdict,
     /// The provider that gave it.
-    pub provider: Option<&'a ProviderName>,
     /// Whether it is a late outcome: one that arrived after the dispatcher had lost its lease on the message.
     pub is_late: bool,
 }
@@ -49,10 +46,10 @@ pub fn latest_verdicts<'a>(
 ) -> Vec<Option<RecordedVerdict<'a>>> {
     let mut latest = vec![None; recipients];
     for next in history {
-        if let Some(before) = latest.get_mut(usize::from(next.recipient.0))
-            && replaces(next, *before)
+        if let Some(previous) = latest.get_mut(usize::from(next.recipient.0))
+            && replaces(next, *previous)
         {
-            *before = Some(next);
+            *previous = Some(next);
         }
     }
     latest
@@ -60,10 +57,10 @@ pub fn latest_verdicts<'a>(
 
 /// An acceptance is never replaced. A later attempt replaces a rejection, since only an operator's retry sends to that
 /// recipient again. A late outcome replaces an earlier verdict only if it is an acceptance.
-fn replaces(next: RecordedVerdict<'_>, before: Option<RecordedVerdict<'_>>) -> bool {
-    match before {
+fn replaces(next: RecordedVerdict<'_>, previous: Option<RecordedVerdict<'_>>) -> bool {
+    match previous {
         None => true,
-        Some(before) if before.verdict.class == OutcomeClass::Accepted => false,
+        Some(previous) if previous.verdict.class == OutcomeClass::Accepted => false,
         Some(_) => !next.is_late || next.verdict.class == OutcomeClass::Accepted,
     }
 }

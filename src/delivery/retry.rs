@@ -10,11 +10,9 @@ use crate::config::{self, Growth};
 /// How often a message is tried, and the backoff between the rounds.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RetryPolicy {
-    /// The maximum number of rounds.
     pub max_rounds: u32,
     /// The delay after the first round, from which the backoff grows.
     pub base_delay: Duration,
-    /// Whether the backoff grows linearly or exponentially.
     pub growth: Growth,
     /// The longest delay, before the jitter is applied.
     pub ceiling: Duration,
@@ -63,15 +61,18 @@ pub(super) const MAX_DEFERRAL_RETRIES: u32 = 3;
 pub struct Deferral {
     /// The provider that deferred it last.
     pub by: ProviderName,
-    /// How many rounds it has deferred the message in, since another provider last did.
+    /// In how many rounds that provider has deferred the message, since another provider last did.
     pub rounds: u32,
 }
 
 impl Deferral {
     /// The deferral after one more round in which `by` deferred the message.
     pub(super) fn after(before: Option<&Self>, by: &ProviderName) -> Self {
-        let rounds = before.filter(|before| before.by == *by).map_or(0, |before| before.rounds);
-        Self { by: by.clone(), rounds: rounds.saturating_add(1) }
+        let earlier_rounds = match before {
+            Some(before) if before.by == *by => before.rounds,
+            _ => 0,
+        };
+        Self { by: by.clone(), rounds: earlier_rounds.saturating_add(1) }
     }
 
     /// Whether the provider has had all its retries. From then on the other providers are tried first.

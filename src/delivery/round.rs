@@ -14,18 +14,16 @@ pub struct Attempt {
     pub provider: Option<ProviderName>,
     /// When it started, by the database's clock.
     pub started_at: OffsetDateTime,
-    /// How long it took.
     pub duration: Duration,
     /// How long the provider recognizes the message by its idempotency key; `None` if it supports no key.
     pub recognizes_key_for: Option<Duration>,
-    /// The verdict for each recipient, and what the attempt says about the provider's health.
     pub outcome: Outcome,
     /// The providers skipped since the previous attempt of the round.
     pub skipped: Vec<Skip>,
 }
 
 impl Attempt {
-    /// Whether that provider was tried.
+    /// Whether the attempt was made at that provider.
     pub fn is_at(&self, provider: &ProviderName) -> bool {
         self.provider.as_ref() == Some(provider)
     }
@@ -49,7 +47,6 @@ pub fn unknown_since(attempts: &[Attempt]) -> Option<OffsetDateTime> {
 /// A provider that was considered but not tried.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Skip {
-    /// The provider that was skipped.
     pub provider: ProviderName,
     /// Why it was skipped, such as "circuit is open". The text has no addresses or content.
     pub reason: String,
@@ -62,16 +59,15 @@ pub struct Skip {
 /// When a skipped provider can be tried again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SkipEnd {
-    /// At this time.
     At(OffsetDateTime),
     /// The time is unknown: an operator turned the provider off, or it is busy.
     Unknown,
-    /// The message does not wait for it: it cannot carry the message, or a demotion has put another provider first.
+    /// The message does not wait for the provider: it is incapable of sending the message, or a demotion has put
+    /// another provider first.
     Never,
 }
 
 impl SkipEnd {
-    /// The time, if it is known.
     pub fn time(self) -> Option<OffsetDateTime> {
         match self {
             SkipEnd::At(time) => Some(time),
@@ -87,18 +83,18 @@ pub struct Round {
     pub attempts: Vec<Attempt>,
     /// All skipped providers, in order. Those skipped before an attempt are also listed in that attempt.
     pub skipped: Vec<Skip>,
-    /// When the first provider that can carry the message can be tried again; `None` if unknown.
+    /// When the first provider that can send the message can be tried again; `None` if unknown.
     pub ready_at: Option<OffsetDateTime>,
-    /// What blocks the message, if no provider that can carry it is available now.
+    /// What blocks the message, if no provider that can send it is available.
     pub block_reason: Option<BlockReason>,
 }
 
 impl Round {
     /// Whether the round counts towards the maximum. It does not if the message is only waiting for an unavailable
-    /// provider, even if another one was tried and could not carry it.
+    /// provider, even if another one was tried and declined it.
     pub fn counts(&self) -> bool {
-        let verdicts = self.attempts.iter().flat_map(|attempt| &attempt.outcome.verdicts);
-        self.block_reason.is_none() && verdicts.into_iter().any(|(_, verdict)| verdict.spends_round())
+        let mut verdicts = self.attempts.iter().flat_map(|attempt| &attempt.outcome.verdicts);
+        self.block_reason.is_none() && verdicts.any(|(_, verdict)| verdict.spends_round())
     }
 
     /// Whether any attempt left a recipient with an outcome of that class.
@@ -108,7 +104,10 @@ impl Round {
 
     /// The recipients in `open` that got no final outcome in this round.
     pub fn still_open(&self, open: &[RecipientIndex]) -> Vec<RecipientIndex> {
-        open.iter().copied().filter(|&one| !self.last_class(one).is_some_and(OutcomeClass::is_final)).collect()
+        open.iter()
+            .copied()
+            .filter(|&recipient| !self.last_class(recipient).is_some_and(OutcomeClass::is_final))
+            .collect()
     }
 
     /// The providers skipped since the last attempt, or since the start if there was none.
@@ -128,11 +127,9 @@ impl Round {
     }
 
     fn last_verdict(&self, recipient: RecipientIndex) -> Option<&Verdict> {
-        self.attempts
-            .iter()
-            .rev()
-            .find_map(|attempt| attempt.outcome.verdicts.iter().find(|(index, _)| *index == recipient))
-            .map(|(_, verdict)| verdict)
+        let mut newest_first = self.attempts.iter().rev().flat_map(|attempt| &attempt.outcome.verdicts);
+        let (_, verdict) = newest_first.find(|(index, _)| *index == recipient)?;
+        Some(verdict)
     }
 }
 
@@ -140,11 +137,10 @@ impl Round {
 /// wait together.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct BlockReason {
-    /// The chain of the messages.
     pub chain: String,
     /// The only provider that may be tried, because it may already have the messages.
     pub bound_to: Option<ProviderName>,
-    /// The providers that cannot carry the messages, sorted by name.
+    /// The providers that cannot send the messages, sorted by name.
     pub incapable: Vec<ProviderName>,
     /// The sender domain, if it is not set up with one of the other providers.
     pub sender_domain: Option<String>,

@@ -3,7 +3,6 @@
 use std::fmt;
 
 named_enum! {
-    /// The status of a message.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
     pub enum Status {
         /// Accepted but never tried. The dispatcher claims it once it is due.

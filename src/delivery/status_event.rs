@@ -18,7 +18,6 @@ named_enum! {
         Failed = "FAILED",
         /// Its `expire_at` passed.
         Expired = "EXPIRED",
-        /// It was canceled.
         Canceled = "CANCELED",
     }
 }
@@ -38,9 +37,8 @@ impl StatusEventKind {
 /// The event that records the end of a message. A failed message can end again later, so it can have several.
 #[derive(Clone)]
 pub struct StatusEvent {
-    /// How it ended.
     pub kind: StatusEventKind,
-    /// Its status at that time.
+    /// The status of the message at that time.
     pub status: Status,
     /// When it ended, by the database's clock.
     pub at: OffsetDateTime,
@@ -51,13 +49,11 @@ pub struct StatusEvent {
 /// What had become of a recipient when its message ended.
 #[derive(Clone)]
 pub struct RecipientResult {
-    /// Its address, as it is stored.
     pub address: String,
-    /// Whether it was accepted, rejected or neither.
     pub state: RecipientState,
     /// The verdict from which the state follows.
     pub verdict: Option<Verdict>,
-    /// The provider that gave it.
+    /// The provider that gave the verdict.
     pub provider: Option<ProviderName>,
 }
 
@@ -70,14 +66,23 @@ pub fn recipient_results<'a>(
     history: impl Iterator<Item = RecordedVerdict<'a>>,
 ) -> Vec<RecipientResult> {
     let latest = latest_verdicts(addresses.len(), history);
-    let (has_many, mut details) = (addresses.len() > MAX_DETAILS, 0..MAX_DETAILS);
-    let result = |(address, latest): (String, Option<RecordedVerdict<'_>>)| {
-        let state = RecipientState::of(latest.map(|latest| latest.verdict), status);
-        let verdict = latest.map(|RecordedVerdict { verdict, .. }| {
-            let has_detail = !has_many || (state != RecipientState::Accepted && details.next().is_some());
-            Verdict::new(verdict.class, verdict.scope, &verdict.code, if has_detail { &verdict.detail } else { "" })
-        });
-        RecipientResult { address, state, verdict, provider: latest.and_then(|latest| latest.provider.cloned()) }
-    };
-    addresses.into_iter().zip(latest).map(result).collect()
+    let has_many = addresses.len() > MAX_DETAILS;
+    let mut details_left = MAX_DETAILS;
+
+    let mut results = Vec::with_capacity(addresses.len());
+    for (address, recorded) in addresses.into_iter().zip(latest) {
+        let state = RecipientState::of(recorded.map(|recorded| recorded.verdict), status);
+        let mut result = RecipientResult { address, state, verdict: None, provider: None };
+        if let Some(RecordedVerdict { verdict, provider, .. }) = recorded {
+            let mut detail = "";
+            if details_left > 0 && (!has_many || state != RecipientState::Accepted) {
+                details_left -= 1;
+                detail = &verdict.detail;
+            }
+            result.verdict = Some(Verdict::new(verdict.class, verdict.scope, &verdict.code, detail));
+            result.provider = provider.cloned();
+        }
+        results.push(result);
+    }
+    results
 }

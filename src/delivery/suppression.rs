@@ -36,7 +36,6 @@ pub struct SuppressionEntry {
     pub address: String,
     /// The client to which the entry applies; `None` if it applies to all clients.
     pub client: Option<ClientId>,
-    /// Why it is suppressed.
     pub reason: SuppressionReason,
     /// When the address was suppressed.
     pub created_at: OffsetDateTime,
@@ -53,8 +52,16 @@ pub struct SuppressionEntry {
 impl SuppressionEntry {
     /// An entry for all clients, without details.
     pub fn new(address: &EmailAddress, reason: SuppressionReason, created_at: OffsetDateTime) -> Self {
-        let (address, code, detail) = (address.key(), String::new(), String::new());
-        Self { address, client: None, reason, created_at, provider: None, message_id: None, code, detail }
+        Self {
+            address: address.key(),
+            client: None,
+            reason,
+            created_at,
+            provider: None,
+            message_id: None,
+            code: String::new(),
+            detail: String::new(),
+        }
     }
 }
 
@@ -72,18 +79,27 @@ impl SuppressedRecipients {
     /// Divides the open recipients into the suppressed ones and those that may be offered to a provider.
     pub fn partition(mut self, open: &[RecipientIndex]) -> (Self, Vec<RecipientIndex>) {
         self.0.retain(|(recipient, _)| open.contains(recipient));
-        let is_allowed = |recipient: &RecipientIndex| self.0.iter().all(|(suppressed, _)| suppressed != recipient);
-        let allowed = open.iter().copied().filter(is_allowed).collect();
+        let mut allowed = open.to_vec();
+        allowed.retain(|recipient| self.0.iter().all(|(suppressed, _)| suppressed != recipient));
         (self, allowed)
     }
 
     /// The history entry that rejects these recipients and those in `forbidden`, which the policy does not allow;
     /// `None` if there are none. It is recorded as an attempt without a provider, a form that every version can read.
     pub fn rejection(&self, forbidden: &[RecipientIndex], now: OffsetDateTime) -> Option<Attempt> {
-        let mut verdicts: Vec<_> = self.0.iter().map(|&(recipient, reason)| (recipient, verdict(reason))).collect();
-        verdicts.extend(forbidden.iter().map(|&recipient| (recipient, not_allowed())));
+        let mut verdicts = Vec::new();
+        for &(recipient, reason) in &self.0 {
+            verdicts.push((recipient, suppressed_verdict(reason)));
+        }
+        for &recipient in forbidden {
+            verdicts.push((recipient, not_allowed_verdict()));
+        }
+        if verdicts.is_empty() {
+            return None;
+        }
+
         verdicts.sort_by_key(|(recipient, _)| *recipient);
-        (!verdicts.is_empty()).then(|| Attempt {
+        Some(Attempt {
             provider: None,
             started_at: now,
             duration: Duration::ZERO,
@@ -95,12 +111,12 @@ impl SuppressedRecipients {
 }
 
 /// The verdict for a suppressed recipient. It omits the entry's details, which may come from another client's email.
-fn verdict(reason: SuppressionReason) -> Verdict {
+fn suppressed_verdict(reason: SuppressionReason) -> Verdict {
     let detail = format!("the address is on the suppression list ({})", reason.as_str());
     Verdict::new(OutcomeClass::RecipientRejected, OutcomeScope::Recipient, SUPPRESSED, &detail)
 }
 
-fn not_allowed() -> Verdict {
+fn not_allowed_verdict() -> Verdict {
     let detail = "the address is not in policy.recipients";
     Verdict::new(OutcomeClass::RecipientRejected, OutcomeScope::Recipient, NOT_ALLOWED, detail)
 }

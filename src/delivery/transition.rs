@@ -21,11 +21,11 @@ use super::{
 use crate::message::{RecipientIndex, UnknownOutcome};
 
 /// A blocked message is retried after this time, even if no process has noticed that it is unblocked.
-const BLOCKED_RECHECK: Duration = Duration::from_secs(60 * 60);
+const BLOCKED_RECHECK_DELAY: Duration = Duration::from_secs(60 * 60);
 
 /// The longest delay for a message that waits for its whole chain. The message is not claimed while no provider of the
 /// chain is available. The short delay lets it be claimed as soon as one is, however long the others stay unavailable.
-const CHAIN_DELAY: Duration = Duration::from_secs(1);
+const MAX_CHAIN_DELAY: Duration = Duration::from_secs(1);
 
 /// The delivery state of a message when the round began.
 #[derive(Clone, Debug, PartialEq)]
@@ -42,9 +42,7 @@ pub struct DeliveryState {
     pub deferral: Option<Deferral>,
     /// Whether it was never tried (its status was NOT_YET_SENT before the claim).
     pub untried: bool,
-    /// Whether its cancellation was requested.
     pub cancel_requested: bool,
-    /// When it expires.
     pub expire_at: Option<OffsetDateTime>,
     /// When its maximum waiting time is over.
     pub give_up_at: OffsetDateTime,
@@ -86,8 +84,14 @@ pub enum Next {
 impl Next {
     /// Ends a round early and makes the message due immediately, starting with the provider that was to be tried next.
     pub fn resume(open: &[RecipientIndex], provider: &ProviderName, now: OffsetDateTime) -> Self {
-        let (open, ask_first) = (open.to_vec(), Some(provider.clone()));
-        Next::Retry { status: Status::RequiredResend, due_at: now, open, ask_first, deferral: None, block_reason: None }
+        Next::Retry {
+            status: Status::RequiredResend,
+            due_at: now,
+            open: open.to_vec(),
+            ask_first: Some(provider.clone()),
+            deferral: None,
+            block_reason: None,
+        }
     }
 }
 
@@ -100,7 +104,6 @@ pub struct ReclaimFacts {
     pub recognizes_key: bool,
     /// Whether the maximum waiting time may be extended, which happens once at most.
     pub may_wait_again: bool,
-    /// The maximum number of rounds.
     pub max_rounds: u32,
 }
 
@@ -120,7 +123,6 @@ pub struct ReclaimDecision {
 /// Why a message ends although it has open recipients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EndReason {
-    /// Its cancellation was requested.
     Canceled,
     /// Its `expire_at` has passed.
     Expired,
@@ -137,15 +139,17 @@ enum Sent {
     /// It was sent to at least one recipient.
     Partly,
     /// The outcome is unknown for at least one recipient.
-    Perhaps,
+    Unknown,
 }
 
 impl Sent {
-    fn of(accepted: bool, unknown: bool) -> Self {
-        match (accepted, unknown) {
-            (_, true) => Sent::Perhaps,
-            (true, false) => Sent::Partly,
-            (false, false) => Sent::No,
+    fn new(has_accepted: bool, has_unknown_outcome: bool) -> Self {
+        if has_unknown_outcome {
+            Sent::Unknown
+        } else if has_accepted {
+            Sent::Partly
+        } else {
+            Sent::No
         }
     }
 }
@@ -162,12 +166,14 @@ pub fn next(
     random: f64,
 ) -> Next {
     let open = round.still_open(open);
-    let accepted = state.accepted_before || round.has_class(OutcomeClass::Accepted);
+    let has_accepted = state.accepted_before || round.has_class(OutcomeClass::Accepted);
     if open.is_empty() {
-        return end(if accepted { Status::SuccessSent } else { Status::FailedNotRetryable }, open);
+        let status = if has_accepted { Status::SuccessSent } else { Status::FailedNotRetryable };
+        return end(status, open);
     }
 
-    let sent = Sent::of(accepted, state.unknown_since.is_some() || round.has_class(OutcomeClass::OutcomeUnknown));
+    let has_unknown_outcome = state.unknown_since.is_some() || round.has_class(OutcomeClass::OutcomeUnknown);
+    let sent = Sent::new(has_accepted, has_unknown_outcome);
     if let Some(reason) = state.canceled_or_expired(now) {
         return end(state.end_status(reason, sent), open);
     }
@@ -176,10 +182,12 @@ pub fn next(
     }
 
     let rounds = state.rounds + u32::from(round.counts());
-    let delays = if round.counts() { rounds } else { uncounted_delays(state, round) };
-    let due_at = due_at(round, delays, policy, now, random);
-    let hold = state.must_not_duplicate(sent);
-    if (hold && !key_is_valid_at(state, round, due_at)) || (round.counts() && rounds >= policy.max_rounds) {
+    let backoff_steps = if round.counts() { rounds } else { uncounted_backoff_steps(state, round) };
+    let due_at = next_try_at(round, backoff_steps, policy, now, random);
+    let must_not_duplicate = state.must_not_duplicate(sent);
+    let risks_duplicate = must_not_duplicate && !key_is_valid_at(state, round, due_at);
+    let was_last_round = round.counts() && rounds >= policy.max_rounds;
+    if risks_duplicate || was_last_round {
         return end(state.end_status(EndReason::NoRoundLeft, sent), open);
     }
     // If no round has counted, the message becomes due once more even after its maximum waiting time: after an outage,
@@ -188,21 +196,29 @@ pub fn next(
         return end(state.end_status(EndReason::GaveUp, sent), open);
     }
 
-    let deferred = last_attempt(round, &open, |_, class| class == OutcomeClass::Deferred && sent != Sent::Perhaps);
-    let deferral =
-        deferred.and_then(|attempt| Some(Deferral::after(state.deferral.as_ref(), attempt.provider.as_ref()?)));
-    let has_ended = deferral.as_ref().is_some_and(|deferral| deferral.is_exhausted(policy.max_deferral_retries));
+    let deferral = if sent == Sent::Unknown { None } else { deferral_after(state, round, &open) };
+    let ask_first = if must_not_duplicate {
+        provider_bound_to(round, &open)
+    } else if deferral.as_ref().is_some_and(|deferral| deferral.is_exhausted(policy.max_deferral_retries)) {
+        None
+    } else {
+        provider_to_ask_first(state, round, &open)
+    };
     Next::Retry {
         status: if state.untried && round.attempts.is_empty() { Status::NotYetSent } else { Status::RequiredResend },
         due_at: due_at.min(state.give_up_at).min(state.expire_at.unwrap_or(due_at)),
-        ask_first: match hold {
-            true => provider_bound_to(round, &open),
-            false => provider_to_ask_first(state, round, &open).filter(|_| !has_ended),
-        },
+        ask_first,
         open,
         deferral,
         block_reason: round.block_reason.clone().filter(|block_reason| !block_reason.is_of_whole_chain()),
     }
+}
+
+/// The updated deferral, if a provider deferred an open recipient in this round.
+fn deferral_after(state: &DeliveryState, round: &Round, open: &[RecipientIndex]) -> Option<Deferral> {
+    let attempt = last_attempt(round, open, |_, class| class == OutcomeClass::Deferred)?;
+    let provider = attempt.provider.as_ref()?;
+    Some(Deferral::after(state.deferral.as_ref(), provider))
 }
 
 /// Decides what happens to a message whose round was interrupted or did not begin.
@@ -213,7 +229,8 @@ pub fn reclaim(state: &DeliveryState, facts: ReclaimFacts, now: OffsetDateTime) 
     let is_interrupted = facts.interrupted_at.is_some();
     let rounds = state.rounds + u32::from(is_interrupted);
     let unknown_since = state.unknown_since.or(facts.interrupted_at);
-    let sent = Sent::of(state.accepted_before, unknown_since.is_some());
+    let sent = Sent::new(state.accepted_before, unknown_since.is_some());
+
     let is_overdue = state.give_up_at <= now;
     let waits_again = is_overdue && rounds == 0 && facts.may_wait_again;
     let was_last_round = (state.must_not_duplicate(sent) && !facts.recognizes_key) || rounds >= facts.max_rounds;
@@ -234,10 +251,10 @@ fn end(status: Status, open: Vec<RecipientIndex>) -> Next {
     if status.is_finished() { Next::Finished(status) } else { Next::Failed { status, open } }
 }
 
-/// The status of a message that no provider can carry to the open recipients.
+/// The status of a message that no provider can send to the open recipients.
 fn status_without_provider(round: &Round, open: &[RecipientIndex], sent: Sent) -> Status {
     match sent {
-        Sent::Perhaps => Status::FailedOutcomeUnknown,
+        Sent::Unknown => Status::FailedOutcomeUnknown,
         // Recipients refused by every provider count as rejected: the others have the message.
         Sent::Partly if open.iter().all(|&recipient| round.refused_recipient(recipient)) => Status::SuccessSent,
         Sent::No | Sent::Partly => Status::FailedNotRetryable,
@@ -246,7 +263,7 @@ fn status_without_provider(round: &Round, open: &[RecipientIndex], sent: Sent) -
 
 /// The number of rounds from which the backoff is computed when this round does not count. A message that is refused
 /// again, although nothing shows that our account is misconfigured, may be retried for days, so it waits longer.
-fn uncounted_delays(state: &DeliveryState, round: &Round) -> u32 {
+fn uncounted_backoff_steps(state: &DeliveryState, round: &Round) -> u32 {
     let is_refused = round.attempts.iter().any(|attempt| attempt.outcome.signal == ProviderSignal::Refusing);
     if is_refused && !state.untried { 5 } else { 1 }
 }
@@ -254,23 +271,31 @@ fn uncounted_delays(state: &DeliveryState, round: &Round) -> u32 {
 /// When the next try is due. After a round that counts, it is due after the backoff, unless every provider tried sent a
 /// Retry-After at least that long. In that case, and after a round that does not count, it is due as soon as a provider
 /// is available.
-fn due_at(round: &Round, rounds: u32, policy: &RetryPolicy, now: OffsetDateTime, random: f64) -> OffsetDateTime {
+fn next_try_at(
+    round: &Round,
+    backoff_steps: u32,
+    policy: &RetryPolicy,
+    now: OffsetDateTime,
+    random: f64,
+) -> OffsetDateTime {
     if round.counts() {
-        let delay = policy.delay_after(rounds, random);
-        let has_longer_cooldown = |attempt: &Attempt| match attempt.outcome.signal {
-            ProviderSignal::Failing { retry_after } => retry_after.is_some_and(|cooldown| cooldown >= delay),
-            _ => false,
-        };
-        return now + if round.attempts.iter().all(has_longer_cooldown) { delay.min(CHAIN_DELAY) } else { delay };
+        let delay = policy.delay_after(backoff_steps, random);
+        let all_cool_down_longer = round.attempts.iter().all(|attempt| has_retry_after_of_at_least(attempt, delay));
+        return if all_cool_down_longer { now + delay.min(MAX_CHAIN_DELAY) } else { now + delay };
     }
+
     match &round.block_reason {
         Some(block_reason) if block_reason.is_of_whole_chain() => {
-            let latest = now + CHAIN_DELAY;
+            let latest = now + MAX_CHAIN_DELAY;
             round.ready_at.map_or(latest, |ready_at| ready_at.clamp(now, latest))
         }
-        Some(_) => now + BLOCKED_RECHECK,
-        None => round.ready_at.unwrap_or_else(|| now + policy.delay_after(rounds, random)).max(now),
+        Some(_) => now + BLOCKED_RECHECK_DELAY,
+        None => round.ready_at.unwrap_or_else(|| now + policy.delay_after(backoff_steps, random)).max(now),
     }
+}
+
+fn has_retry_after_of_at_least(attempt: &Attempt, delay: Duration) -> bool {
+    matches!(attempt.outcome.signal, ProviderSignal::Failing { retry_after: Some(retry_after) } if retry_after >= delay)
 }
 
 impl DeliveryState {
@@ -293,20 +318,30 @@ impl DeliveryState {
     /// The provider to try after all others. It is either one that may have the message and whose outcome stayed
     /// unknown on a retry, or one that has deferred the message as often as allowed.
     pub fn ask_last(&self, policy: &RetryPolicy) -> Option<&ProviderName> {
-        let ended = self.deferral.as_ref().filter(|deferral| deferral.is_exhausted(policy.max_deferral_retries));
+        if let Some(provider) = &self.unknown_provider {
+            return Some(provider);
+        }
         // A deferral does not move a message to another provider if one may already have sent it.
-        let ended = ended.filter(|_| self.unknown_since.is_none());
-        self.unknown_provider.as_ref().or(ended.map(|deferral| &deferral.by))
+        if self.unknown_since.is_some() {
+            return None;
+        }
+        let deferral = self.deferral.as_ref()?;
+        deferral.is_exhausted(policy.max_deferral_retries).then_some(&deferral.by)
     }
 
     /// Whether a provider may have the message and the caller asked not to risk a duplicate.
     fn must_not_duplicate(&self, sent: Sent) -> bool {
-        sent == Sent::Perhaps && self.unknown_outcome == UnknownOutcome::Hold
+        sent == Sent::Unknown && self.unknown_outcome == UnknownOutcome::Hold
     }
 
     fn canceled_or_expired(&self, now: OffsetDateTime) -> Option<EndReason> {
-        let expired = self.expire_at.filter(|at| *at <= now).map(|_| EndReason::Expired);
-        if self.cancel_requested { Some(EndReason::Canceled) } else { expired }
+        if self.cancel_requested {
+            Some(EndReason::Canceled)
+        } else if self.expire_at.is_some_and(|at| at <= now) {
+            Some(EndReason::Expired)
+        } else {
+            None
+        }
     }
 
     /// The status of a message that ends with open recipients. It is not reported as unsent if it may have been sent.
@@ -315,24 +350,27 @@ impl DeliveryState {
             (EndReason::Canceled, Sent::No) => Status::Canceled,
             (EndReason::Canceled, Sent::Partly) => Status::SuccessSent,
             (EndReason::Expired, Sent::No) => Status::Expired,
-            (EndReason::Canceled | EndReason::Expired, Sent::Perhaps) => Status::FailedOutcomeUnknown,
+            (EndReason::Canceled | EndReason::Expired, Sent::Unknown) => Status::FailedOutcomeUnknown,
             _ if self.must_not_duplicate(sent) => Status::FailedOutcomeUnknown,
             _ => Status::FailedRetriesExhausted,
         }
     }
 }
 
-/// Whether no provider of the chain can ever carry the message to the open recipients: each was permanently skipped or
-/// cannot carry it, or two have rejected its content, after which no other is tried.
+/// Whether no provider of the chain can ever send the message to the open recipients: each was permanently skipped or
+/// declined it, or two have rejected its content, after which no other is tried.
 fn no_provider_is_left(round: &Round, open: &[RecipientIndex]) -> bool {
-    let is_declined = |&recipient: &RecipientIndex| round.last_class(recipient) == Some(OutcomeClass::Declined);
-    if round.attempts.iter().filter(|attempt| attempt.declines_content()).count() > 1 && open.iter().all(is_declined) {
+    let content_rejections = round.attempts.iter().filter(|attempt| attempt.declines_content()).count();
+    if content_rejections > 1
+        && open.iter().all(|&recipient| round.last_class(recipient) == Some(OutcomeClass::Declined))
+    {
         return true;
     }
-    let all_skipped_for_good = round.skipped.iter().all(|skip| skip.until == SkipEnd::Never);
+
+    let all_skips_are_permanent = round.skipped.iter().all(|skip| skip.until == SkipEnd::Never);
     let all_declined = last_attempt(round, open, |_, class| class != OutcomeClass::Declined).is_none();
     let considered_any = !round.skipped.is_empty() || !round.attempts.is_empty();
-    considered_any && all_skipped_for_good && all_declined
+    considered_any && all_skips_are_permanent && all_declined
 }
 
 /// Whether the provider that may have the message will still recognize its idempotency key at the next try.
@@ -361,8 +399,9 @@ fn last_attempt<'a>(
 
 /// With [`UnknownOutcome::Hold`]: the provider that may have the message, which is the only one that may be tried.
 fn provider_bound_to(round: &Round, open: &[RecipientIndex]) -> Option<ProviderName> {
-    let keeps = |_: &Attempt, class| matches!(class, OutcomeClass::Deferred | OutcomeClass::OutcomeUnknown);
-    last_attempt(round, open, keeps).or(round.attempts.last()).and_then(|attempt| attempt.provider.clone())
+    let attempt =
+        last_attempt(round, open, |_, class| matches!(class, OutcomeClass::Deferred | OutcomeClass::OutcomeUnknown));
+    attempt.or(round.attempts.last())?.provider.clone()
 }
 
 /// With [`UnknownOutcome::Resend`]: the provider that deferred the message or may have it.
@@ -371,12 +410,12 @@ fn provider_bound_to(round: &Round, open: &[RecipientIndex]) -> Option<ProviderN
 /// for this message, although its circuit stays closed because other messages succeed or there are few of them. So
 /// after the backoff the next provider is tried first, and this one last.
 fn provider_to_ask_first(state: &DeliveryState, round: &Round, open: &[RecipientIndex]) -> Option<ProviderName> {
-    let keeps = |attempt: &Attempt, class| match class {
+    let attempt = last_attempt(round, open, |attempt, class| match class {
         OutcomeClass::Deferred => true,
         OutcomeClass::OutcomeUnknown => state.unknown_provider != attempt.provider,
         _ => false,
-    };
-    last_attempt(round, open, keeps).and_then(|attempt| attempt.provider.clone())
+    })?;
+    attempt.provider.clone()
 }
 
 #[cfg(test)]

@@ -49,7 +49,7 @@ fn skip(provider: &str, until: SkipEnd) -> Skip {
 }
 
 /// The open recipients are those of the first attempt, or one if there is no attempt.
-fn after(state: &DeliveryState, round: &Round) -> Next {
+fn next_after(state: &DeliveryState, round: &Round) -> Next {
     let recipients = round.attempts.first().map_or(1, |attempt| attempt.outcome.verdicts.len());
     let open: Vec<_> = (0..).map(RecipientIndex).take(recipients).collect();
     next(state, &open, round, &policy(), NOW, 0.5)
@@ -57,7 +57,7 @@ fn after(state: &DeliveryState, round: &Round) -> Next {
 
 /// A short form of the result, for the tables below.
 fn summary(state: &DeliveryState, round: &Round) -> String {
-    match after(state, round) {
+    match next_after(state, round) {
         Next::Finished(status) => format!("{status}"),
         Next::Failed { status, open } => format!("{status} open={}", open.len()),
         Next::Retry { status, due_at, open, ask_first, .. } => format!(
@@ -103,7 +103,7 @@ fn a_message_refused_again_for_an_unclear_reason_waits_longer() {
 fn a_recipient_that_every_provider_refuses_is_rejected_where_others_have_the_message() {
     for (scope, expected) in [
         (OutcomeScope::RecipientAtProvider, "SUCCESS_SENT"),
-        // The message did not fit: another provider, or a change of the settings, may still carry it to that recipient.
+        // The message did not fit: another provider, or a change of the settings, may still send it to that recipient.
         (OutcomeScope::MessageAtProvider, "FAILED_NOT_RETRYABLE open=1"),
     ] {
         let mut partly = attempt("a", &[Accepted, Declined]);
@@ -134,13 +134,13 @@ fn after_a_failover_the_last_attempt_decides() {
 #[test]
 fn each_recipient_has_its_own_outcome() {
     let three = round_of(vec![attempt("b", &[Accepted, RecipientRejected, Deferred])]);
-    let Next::Retry { open, ask_first, .. } = after(&state(), &three) else { panic!("not tried again") };
+    let Next::Retry { open, ask_first, .. } = next_after(&state(), &three) else { panic!("not tried again") };
     assert_eq!(open, [RecipientIndex(2)]);
     assert_eq!(ask_first, Some(ProviderName::new("b")));
 
-    let rest = DeliveryState { accepted_before: true, rounds: 1, ..state() };
+    let partly_sent = DeliveryState { accepted_before: true, rounds: 1, ..state() };
     let rejected = round(&[("b", RecipientRejected)]);
-    assert_eq!(after(&rest, &rejected), Next::Finished(Status::SuccessSent));
+    assert_eq!(next_after(&partly_sent, &rejected), Next::Finished(Status::SuccessSent));
 }
 
 #[test]
@@ -210,7 +210,7 @@ fn a_message_that_waits_for_its_whole_chain_is_due_after_a_second_at_most() {
     ] {
         let round = Round { ready_at, block_reason: Some(block_reason.clone()), ..round(&[("a", class)]) };
         assert_eq!(summary(&state(), &round), format!("REQUIRED_RESEND {expected} first=-"), "{round:?}");
-        let Next::Retry { block_reason, .. } = after(&state(), &round) else { panic!("not tried again") };
+        let Next::Retry { block_reason, .. } = next_after(&state(), &round) else { panic!("not tried again") };
         assert_eq!(block_reason.is_some(), is_kept);
     }
 }
@@ -230,15 +230,15 @@ fn a_round_that_counts_has_its_delay_unless_all_providers_tried_ask_for_a_longer
 }
 
 #[test]
-fn a_message_that_no_provider_can_carry_fails() {
+fn a_message_that_no_provider_can_send_fails() {
     let nobody = Round { skipped: vec![skip("a", SkipEnd::Never), skip("b", SkipEnd::Never)], ..Round::default() };
     assert_eq!(summary(&state(), &nobody), "FAILED_NOT_RETRYABLE open=1");
 
     // After an unknown outcome the message must not be reported as unsent.
-    let since = DeliveryState { unknown_since: Some(NOW - MINUTE), untried: false, ..state() };
-    assert_eq!(summary(&since, &nobody), "FAILED_OUTCOME_UNKNOWN open=1");
+    let maybe_sent = DeliveryState { unknown_since: Some(NOW - MINUTE), untried: false, ..state() };
+    assert_eq!(summary(&maybe_sent, &nobody), "FAILED_OUTCOME_UNKNOWN open=1");
 
-    // A provider that was only not tried in this round may still carry it.
+    // A provider that was only not tried in this round may still send it.
     for until in [SkipEnd::At(NOW), SkipEnd::Unknown] {
         let mut cut_off = round(&[("a", Declined)]);
         cut_off.skipped.push(skip("b", until));
@@ -311,12 +311,12 @@ fn a_provider_that_keeps_deferring_is_tried_last() {
         ..state()
     };
     let summary_of = |state: &DeliveryState, round: &Round| {
-        let Next::Retry { ask_first, deferral, .. } = after(state, round) else { panic!("not tried again") };
+        let Next::Retry { ask_first, deferral, .. } = next_after(state, round) else { panic!("not tried again") };
         let deferral = deferral.map(|deferral| format!("{}×{}", deferral.by, deferral.rounds));
         format!("{} {}", ask_first.map_or("-".into(), |first| first.to_string()), deferral.unwrap_or("-".into()))
     };
     let defers = round(&[("a", Deferred)]);
-    let since = |state| DeliveryState { unknown_since: Some(NOW - MINUTE), ..state };
+    let maybe_sent = |state| DeliveryState { unknown_since: Some(NOW - MINUTE), ..state };
     let hold = |state| DeliveryState { unknown_outcome: UnknownOutcome::Hold, ..state };
     for (state, round, expected, last) in [
         (state(), &defers, "a a×1", None),
@@ -330,7 +330,7 @@ fn a_provider_that_keeps_deferring_is_tried_last() {
         // A provider that defers a message does not have it, so HOLD does not apply.
         (hold(deferring("a", 3)), &defers, "- a×4", Some("a")),
         // A message that some provider may have is not moved to another one because of a deferral.
-        (since(deferring("a", 3)), &defers, "a -", None),
+        (maybe_sent(deferring("a", 3)), &defers, "a -", None),
     ] {
         assert_eq!(summary_of(&state, round), expected, "{state:?}");
         assert_eq!(state.ask_last(&policy()).map(ProviderName::as_str), last, "{state:?}");
@@ -344,7 +344,7 @@ fn only_open_recipients_count_for_a_deferral() {
     let mixed = round_of(vec![attempt("a", &[Deferred, Unavailable]), attempt("b", &[Deferred])]);
     let accepted_elsewhere = round_of(vec![attempt("a", &[Accepted, Deferred])]);
     for (round, open, first, by, rounds) in [(mixed, 2, Some("b"), "b", 1), (accepted_elsewhere, 1, None, "a", 3)] {
-        let Next::Retry { open: left, ask_first, deferral, .. } = after(&state, &round) else {
+        let Next::Retry { open: left, ask_first, deferral, .. } = next_after(&state, &round) else {
             panic!("not tried again")
         };
         assert_eq!((left.len(), ask_first.as_ref().map(ProviderName::as_str)), (open, first));
