@@ -39,21 +39,20 @@ impl Recipient<'_> {
 /// Returns the worst kind among the recipients' latest delivery events.
 pub(crate) fn worst_delivery(recipients: &[Recipient<'_>]) -> Option<DeliveryEventKind> {
     use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unsubscribed};
-    let is_reported = |kind: &DeliveryEventKind| {
-        recipients.iter().any(|recipient| recipient.delivery.is_some_and(|event| event.kind == *kind))
-    };
-    [Bounced, Complained, Delayed, Unsubscribed, Delivered].into_iter().find(is_reported)
+    let worst_first = [Bounced, Complained, Delayed, Unsubscribed, Delivered];
+    let events = recipients.iter().filter_map(|recipient| recipient.delivery);
+    worst_first.into_iter().find(|kind| events.clone().any(|event| event.kind == *kind))
 }
 
 /// Merges the two lists by time. Each keeps its own order.
 pub(crate) fn history(entries: Vec<HistoryEntry>, delivery_events: Vec<RecordedEvent>) -> Vec<HistoryItem> {
     let mut delivery_events = delivery_events.into_iter().peekable();
     let mut history = Vec::new();
-    for next in entries {
-        while let Some(earlier) = delivery_events.next_if(|recorded| recorded.received_at < next.at) {
+    for entry in entries {
+        while let Some(earlier) = delivery_events.next_if(|recorded| recorded.received_at < entry.at) {
             history.push(HistoryItem::Delivery(earlier));
         }
-        history.push(HistoryItem::Entry(next));
+        history.push(HistoryItem::Entry(entry));
     }
     history.extend(delivery_events.map(HistoryItem::Delivery));
     history
@@ -70,15 +69,17 @@ pub(crate) fn recipients(message: &MessageStatus) -> Vec<Recipient<'_>> {
         })
     });
     let latest = latest_verdicts(message.recipients.len(), verdicts);
-    let recipients = message.recipients.iter().zip(latest).zip(0..).map(|((address, latest), index)| {
-        let verdict = latest.map(|latest| latest.verdict);
-        Recipient {
+
+    let mut recipients = Vec::with_capacity(message.recipients.len());
+    for ((address, recorded), index) in message.recipients.iter().zip(latest).zip(0..) {
+        let verdict = recorded.map(|recorded| recorded.verdict);
+        recipients.push(Recipient {
             address,
             state: RecipientState::of(verdict, message.status),
             verdict,
-            provider: latest.and_then(|latest| latest.provider),
+            provider: recorded.and_then(|recorded| recorded.provider),
             delivery: latest_event(&message.delivery_events, RecipientIndex(index)),
-        }
-    });
-    recipients.collect()
+        });
+    }
+    recipients
 }

@@ -14,7 +14,7 @@ pub fn matching_recipients<'a>(message: &'a MessageStatus, filter: &Filter) -> V
     let matching = recipients(message).into_iter().filter(|recipient| {
         has_address(recipient.address, filter)
             && has_provider(recipient, filter)
-            && filter.cause.is_none_or(|cause| recipient.delivery.is_some_and(|event| event.cause == Some(cause)))
+            && has_cause(recipient, filter)
             && filter.delivery.is_none_or(|delivery| has_delivery(message, recipient, delivery))
     });
     matching.map(|recipient| recipient.address).collect()
@@ -23,6 +23,11 @@ pub fn matching_recipients<'a>(message: &'a MessageStatus, filter: &Filter) -> V
 fn has_address(address: &EmailAddress, filter: &Filter) -> bool {
     filter.recipient.as_deref().is_none_or(|wanted| address_key(wanted) == address.key())
         && filter.recipient_domain.as_deref().is_none_or(|wanted| wanted == address.domain())
+}
+
+fn has_cause(recipient: &Recipient<'_>, filter: &Filter) -> bool {
+    let Some(cause) = filter.cause else { return true };
+    recipient.delivery.is_some_and(|event| event.cause == Some(cause))
 }
 
 fn has_provider(recipient: &Recipient<'_>, filter: &Filter) -> bool {

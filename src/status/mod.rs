@@ -59,12 +59,18 @@ impl StatusLookup {
         let mut found = self.read(ids, client).await?;
         let unknown: Vec<MessageId> = ids.iter().copied().filter(|id| !found.contains_key(id)).collect();
         let aliases = self.outbox.originals_of(&unknown).await?;
-        if !aliases.is_empty() {
-            let mut ids: Vec<MessageId> = aliases.values().copied().collect();
-            ids.sort_unstable();
-            ids.dedup();
-            let originals = self.read(&ids, client).await?;
-            found.extend(aliases.iter().filter_map(|(alias, id)| Some((*alias, originals.get(id)?.clone()))));
+        if aliases.is_empty() {
+            return Ok(found);
+        }
+
+        let mut target_ids: Vec<MessageId> = aliases.values().copied().collect();
+        target_ids.sort_unstable();
+        target_ids.dedup();
+        let targets = self.read(&target_ids, client).await?;
+        for (alias, id) in aliases.iter() {
+            if let Some(status) = targets.get(id) {
+                found.insert(*alias, status.clone());
+            }
         }
         Ok(found)
     }
@@ -79,7 +85,8 @@ impl StatusLookup {
     }
 
     async fn read(&self, ids: &[MessageId], client: Option<&ClientId>) -> Result<FoundMessages, StoreError> {
-        Ok(self.outbox.statuses(ids, client).await?.into_iter().map(|message| (message.id, message.status)).collect())
+        let messages = self.outbox.statuses(ids, client).await?;
+        Ok(messages.into_iter().map(|message| (message.id, message.status)).collect())
     }
 
     /// What the message is waiting for, in words; `None` once it is finished.
@@ -89,14 +96,16 @@ impl StatusLookup {
 
     /// What has become of the message, in one sentence.
     pub(crate) fn summary(&self, message: &MessageStatus, now: OffsetDateTime, disclosure: Disclosure) -> String {
-        summary::summary(message, &self.waiting_for(message, now).unwrap_or_default(), disclosure)
+        let waiting_for = self.waiting_for(message, now).unwrap_or_default();
+        summary::summary(message, &waiting_for, disclosure)
     }
 
     /// Explains why a message was not found. `owner` says whose messages were searched: "this client" or "any client".
     pub(crate) fn not_found(&self, id: MessageId, owner: &'static str) -> NotFound {
-        match self.outbox.retention_passed(id, &self.retention) {
-            true => NotFound::RetentionPassed { id, kept: self.retention.finished },
-            false => NotFound::Unknown { id, owner },
+        if self.outbox.retention_passed(id, &self.retention) {
+            NotFound::RetentionPassed { id, kept: self.retention.finished }
+        } else {
+            NotFound::Unknown { id, owner }
         }
     }
 }

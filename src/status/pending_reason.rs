@@ -26,11 +26,11 @@ pub(super) fn pending_reason(
         }),
         Status::FailedNotRetryable => Some(format!("manual action: {}", rejection_text(message))),
         Status::FailedRetriesExhausted => {
-            let words = "manual action: the retries or the time to wait are used up";
+            let text = "manual action: the retries or the time to wait are used up";
             Some(match message.content_fault {
-                Some(fault) => format!("{words}; its content could not be read{}", fault_text(fault)),
-                None if message.skipped.is_empty() => words.to_owned(),
-                None => format!("{words}; {}", skips_text(message)),
+                Some(fault) => format!("{text}; its content could not be read{}", fault_text(fault)),
+                None if message.skipped.is_empty() => text.to_owned(),
+                None => format!("{text}; {}", skips_text(message)),
             })
         }
         Status::FailedOutcomeUnknown => {
@@ -53,8 +53,10 @@ fn rejection_text(message: &MessageStatus) -> String {
     }
     let recipients = recipients(message);
     let are_suppressed = !recipients.is_empty() && recipients.iter().all(Recipient::is_suppressed);
-    let last = message.events.iter().rfind(|entry| entry.class.is_some());
-    match (last.and_then(|entry| entry.class), last.and_then(|entry| entry.provider.as_ref()), recipients.len()) {
+    let last_outcome = message.events.iter().rfind(|entry| entry.class.is_some());
+    let class = last_outcome.and_then(|entry| entry.class);
+    let provider = last_outcome.and_then(|entry| entry.provider.as_ref());
+    match (class, provider, recipients.len()) {
         (_, _, 1) if are_suppressed => "the address is suppressed".to_owned(),
         _ if are_suppressed => "all addresses are suppressed".to_owned(),
         (Some(OutcomeClass::RecipientRejected), Some(provider), 1) => {
@@ -76,18 +78,28 @@ fn is_refused_as(message: &MessageStatus, code: RefusalCode) -> bool {
 
 /// Describes what blocks a queued message from being claimed, followed by its due time if that is in the future.
 fn waiting_for_dispatcher(message: &MessageStatus, registry: &ProviderRegistry, now: OffsetDateTime) -> String {
-    let paused = message.is_paused.then(|| {
+    let future_due_at = message.due_at.filter(|due_at| *due_at > now);
+
+    let mut reasons = Vec::new();
+    if message.is_paused {
         let priority = message.priority.map_or("", Priority::as_str);
-        format!("its lane, which is paused (chain {}, priority {priority}, client {})", message.chain, message.client)
-    });
-    let due = message.due_at.filter(|due| *due > now).map(|due| due_text(message, due));
-    let dispatcher = (message.lacks_dispatcher && due.is_none())
-        .then(|| format!("a dispatcher for chain {}: no running process that sends has this chain", message.chain));
-    let content =
-        message.content_fault.map(|fault| format!("its content, which could not be read{}", fault_text(fault)));
-    let providers = unavailable_providers(message, registry, now);
-    let words: Vec<String> = [paused, dispatcher, providers, content, due].into_iter().flatten().collect();
-    if words.is_empty() { "a free dispatcher".to_owned() } else { words.join("; ") }
+        reasons.push(format!(
+            "its lane, which is paused (chain {}, priority {priority}, client {})",
+            message.chain, message.client
+        ));
+    }
+    if message.lacks_dispatcher && future_due_at.is_none() {
+        reasons.push(format!("a dispatcher for chain {}: no running process that sends has this chain", message.chain));
+    }
+    reasons.extend(unavailable_providers(message, registry, now));
+    if let Some(fault) = message.content_fault {
+        reasons.push(format!("its content, which could not be read{}", fault_text(fault)));
+    }
+    if let Some(due_at) = future_due_at {
+        reasons.push(due_text(message, due_at));
+    }
+
+    if reasons.is_empty() { "a free dispatcher".to_owned() } else { reasons.join("; ") }
 }
 
 fn due_text(message: &MessageStatus, due: OffsetDateTime) -> String {
@@ -108,7 +120,7 @@ fn fault_text(fault: ContentFault) -> &'static str {
 }
 
 /// Explains why none of the message's providers can take it; `None` if one can. The registry has the latest state of
-/// each provider. The skips in the message's row add the providers that cannot carry this particular message.
+/// each provider. The skips in the message's row add the providers that cannot send this particular message.
 fn unavailable_providers(message: &MessageStatus, registry: &ProviderRegistry, now: OffsetDateTime) -> Option<String> {
     let providers = match (&message.bound_to, registry.providers_of(&message.chain)) {
         (Some(only), _) => vec![only.clone()],
@@ -116,26 +128,31 @@ fn unavailable_providers(message: &MessageStatus, registry: &ProviderRegistry, n
         // This process does not have the chain.
         (None, None) => message.skipped.iter().map(|skip| skip.provider.clone()).collect(),
     };
-    let of_row = |provider: &ProviderName| {
-        // A blocked message has no due time, and stays blocked even after the end time of the skip has passed.
-        let is_blocked = message.due_at.is_none() && message.content_fault.is_none();
-        let skip = message.skipped.iter().rev().find(|skip| skip.provider == *provider)?;
-        let may_have_ended = match skip.until {
-            SkipEnd::At(until) => until <= now,
-            // If the cause still applied, the registry would report it.
-            SkipEnd::Unknown => true,
-            SkipEnd::Never => false,
-        };
-        match may_have_ended {
-            false => Some(skip_text(skip)),
-            true => is_blocked.then(|| skip_text(&Skip { until: SkipEnd::Unknown, ..skip.clone() })),
-        }
+
+    let mut reasons = Vec::new();
+    for provider in &providers {
+        let reason = registry.unavailable_text(provider, now).or_else(|| current_skip_text(message, provider, now))?;
+        reasons.push(reason);
+    }
+    if reasons.is_empty() { None } else { Some(reasons.join("; ")) }
+}
+
+/// Describes the last skip of the provider in the message's row, if it still applies.
+fn current_skip_text(message: &MessageStatus, provider: &ProviderName, now: OffsetDateTime) -> Option<String> {
+    let skip = message.skipped.iter().rev().find(|skip| skip.provider == *provider)?;
+    let may_have_ended = match skip.until {
+        SkipEnd::At(until) => until <= now,
+        // If the cause still applied, the registry would report it.
+        SkipEnd::Unknown => true,
+        SkipEnd::Never => false,
     };
-    let words: Vec<String> = providers
-        .iter()
-        .map(|provider| registry.unavailable_text(provider, now).or_else(|| of_row(provider)))
-        .collect::<Option<_>>()?;
-    (!words.is_empty()).then(|| words.join("; "))
+    if !may_have_ended {
+        return Some(skip_text(skip));
+    }
+
+    // A blocked message has no due time, and stays blocked even after the end time of the skip has passed.
+    let is_blocked = message.due_at.is_none() && message.content_fault.is_none();
+    is_blocked.then(|| skip_text(&Skip { until: SkipEnd::Unknown, ..skip.clone() }))
 }
 
 fn skips_text(message: &MessageStatus) -> String {
@@ -144,11 +161,11 @@ fn skips_text(message: &MessageStatus) -> String {
 
 fn skip_text(skip: &Skip) -> String {
     let Skip { provider, reason, until, cause } = skip;
-    let words = match until.time() {
+    let text = match until.time() {
         Some(until) => format!("provider {provider}: {reason} until {}", rfc3339::rounded_up(until)),
         None => format!("provider {provider}: {reason}"),
     };
-    with_cause(words, cause.as_ref())
+    with_cause(text, cause.as_ref())
 }
 
 #[cfg(test)]
@@ -200,17 +217,17 @@ pub(super) mod tests {
             (Status::InProcess, LATER, None, &ready, Some("the dispatcher that claimed it")),
         ];
         for (status, due_at, provider, registry, expected) in cases {
-            let words = pending_reason(&message(status, due_at, provider), registry, NOW);
-            assert_eq!(words.as_deref(), expected, "{status}");
+            let text = pending_reason(&message(status, due_at, provider), registry, NOW);
+            assert_eq!(text.as_deref(), expected, "{status}");
         }
     }
 
     #[test]
     fn a_failed_message_needs_manual_action_and_a_finished_one_nothing() {
         for status in Status::ALL {
-            let words = pending_reason(&message(status, NOW, None), &registry(None), NOW);
-            assert_eq!(words.is_none(), status.is_finished(), "{status}");
-            assert_eq!(words.is_some_and(|words| words.starts_with("manual action: ")), status.is_failed(), "{status}");
+            let text = pending_reason(&message(status, NOW, None), &registry(None), NOW);
+            assert_eq!(text.is_none(), status.is_finished(), "{status}");
+            assert_eq!(text.is_some_and(|text| text.starts_with("manual action: ")), status.is_failed(), "{status}");
         }
     }
 
@@ -227,9 +244,9 @@ pub(super) mod tests {
             let message = MessageStatus { skipped, ..message(Status::RequiredResend, NOW, None) };
             pending_reason(&message, registry, NOW).unwrap()
         };
-        let held = "provider primary: misconfigured for sender domain shop.example until 2026-12-01T12:01:00Z";
-        assert_eq!(waits(vec![skip("primary", domain, SkipEnd::At(until))], &ready), held);
-        assert_eq!(waits(vec![skip("primary", domain, SkipEnd::At(until))], &nowhere), held);
+        let expected = "provider primary: misconfigured for sender domain shop.example until 2026-12-01T12:01:00Z";
+        assert_eq!(waits(vec![skip("primary", domain, SkipEnd::At(until))], &ready), expected);
+        assert_eq!(waits(vec![skip("primary", domain, SkipEnd::At(until))], &nowhere), expected);
         assert_eq!(
             waits(vec![skip("primary", domain, SkipEnd::At(NOW))], &ready),
             "a free dispatcher",
@@ -245,8 +262,8 @@ pub(super) mod tests {
         let domain = "misconfigured for sender domain shop.example";
         let skipped = vec![skip("primary", domain, SkipEnd::At(NOW))];
         let message = MessageStatus { skipped, due_at: None, ..message(Status::RequiredResend, NOW, None) };
-        let words = "provider primary: misconfigured for sender domain shop.example";
-        assert_eq!(pending_reason(&message, &registry(None), NOW).unwrap(), words);
+        let text = "provider primary: misconfigured for sender domain shop.example";
+        assert_eq!(pending_reason(&message, &registry(None), NOW).unwrap(), text);
     }
 
     #[test]
@@ -264,8 +281,8 @@ pub(super) mod tests {
     #[test]
     fn a_paused_lane_is_named_with_chain_priority_and_client() {
         let paused = MessageStatus { is_paused: true, ..message(Status::NotYetSent, NOW, None) };
-        let words = "its lane, which is paused (chain default, priority NORMAL, client orders)";
-        assert_eq!(pending_reason(&paused, &registry(None), NOW).unwrap(), words);
+        let text = "its lane, which is paused (chain default, priority NORMAL, client orders)";
+        assert_eq!(pending_reason(&paused, &registry(None), NOW).unwrap(), text);
     }
 
     #[test]
@@ -279,11 +296,11 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_message_that_no_provider_can_carry_says_why() {
+    fn a_message_that_no_provider_can_send_says_why() {
         let incapable = skip("primary", "does not show images inside the HTML", SkipEnd::Never);
         let failed = MessageStatus { skipped: vec![incapable], ..message(Status::FailedNotRetryable, NOW, None) };
-        let words = "manual action: no provider of chain default can carry it: \
+        let text = "manual action: no provider of chain default can carry it: \
                      provider primary: does not show images inside the HTML";
-        assert_eq!(pending_reason(&failed, &registry(None), NOW).unwrap(), words);
+        assert_eq!(pending_reason(&failed, &registry(None), NOW).unwrap(), text);
     }
 }

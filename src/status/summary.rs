@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use super::{Recipient, recipients};
 use crate::{
-    delivery::{BounceReason, DeliveryEvent, DeliveryEventKind, RecipientState, Status, text_after_code},
+    delivery::{BounceReason, DeliveryEvent, DeliveryEventKind, RecipientState, Status, Verdict, text_after_code},
     rfc3339,
     store::MessageStatus,
 };
 
 /// How many characters of a provider's reply the sentence quotes. The history has all of it.
-const REPLY_LIMIT: usize = 200;
+const MAX_REPLY_CHARS: usize = 200;
 
 /// What the sentence may contain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,33 +40,33 @@ pub(super) fn summary(message: &MessageStatus, waiting_for: &str, disclosure: Di
     let recipients = recipients(message);
     let text = match (message.status, &recipients[..]) {
         (Status::SuccessSent, [only]) => sent_to_one(only, disclosure),
-        (Status::SuccessSent, all) => format!("Results for {}", results(all, disclosure)),
+        (Status::SuccessSent, all) => format!("Results for {}", describe_results(all, disclosure)),
         (_, all) => not_sent(message, all, waiting_for, disclosure),
     };
-    let has_unmatched_bounce = (message.delivery_events.iter())
-        .any(|recorded| recorded.recipient_index.is_none() && recorded.event.kind == DeliveryEventKind::Bounced);
+    let mut unmatched = message.delivery_events.iter().filter(|recorded| recorded.recipient_index.is_none());
+    let has_unmatched_bounce = unmatched.any(|recorded| recorded.event.kind == DeliveryEventKind::Bounced);
     let bounce = if has_unmatched_bounce { "; a bounce was reported for an unknown recipient" } else { "" };
     let copy = if message.copies.is_empty() { "" } else { "; it was sent again as a separate message" };
     format!("{text}{bounce}{copy}.")
 }
 
 fn sent_to_one(recipient: &Recipient<'_>, disclosure: Disclosure) -> String {
-    let who = disclosure.address(recipient).unwrap_or("the recipient");
+    let address = disclosure.address(recipient).unwrap_or("the recipient");
     let Some(event) = recipient.delivery else {
         let through = recipient.provider.map(|provider| format!(" through provider {provider}")).unwrap_or_default();
-        return format!("Sent to {who}{through}; no delivery or bounce has been reported");
+        return format!("Sent to {address}{through}; no delivery or bounce has been reported");
     };
     let reply = disclosure.reply(&event.code, &event.detail);
     match event.kind {
         DeliveryEventKind::Delivered => {
-            format!("Delivered to {who} at {}", rfc3339::rounded_up(event.at.truncate_to_second()))
+            format!("Delivered to {address} at {}", rfc3339::rounded_up(event.at.truncate_to_second()))
         }
         DeliveryEventKind::Delayed => {
-            format!("Not delivered to {who} yet: provider {} keeps trying{reply}", event.provider)
+            format!("Not delivered to {address} yet: provider {} keeps trying{reply}", event.provider)
         }
-        DeliveryEventKind::Bounced => format!("Not delivered to {who}: it bounced{}{reply}", bounce_cause(event)),
-        DeliveryEventKind::Complained => format!("Delivered to {who}, who marked it as spam"),
-        DeliveryEventKind::Unsubscribed => format!("Delivered to {who}, who then unsubscribed"),
+        DeliveryEventKind::Bounced => format!("Not delivered to {address}: it bounced{}{reply}", bounce_cause(event)),
+        DeliveryEventKind::Complained => format!("Delivered to {address}, who marked it as spam"),
+        DeliveryEventKind::Unsubscribed => format!("Delivered to {address}, who then unsubscribed"),
     }
 }
 
@@ -94,11 +94,11 @@ fn not_sent(message: &MessageStatus, all: &[Recipient<'_>], waiting_for: &str, d
     match all {
         [only] => match only.delivery {
             // A delivery event shows that an attempt with an unknown outcome did reach the provider.
-            Some(_) => format!("{text}; a provider has reported it as {}", Progress::of(only).words()),
+            Some(_) => format!("{text}; a provider has reported it as {}", Progress::of(only).as_text()),
             None => text,
         },
         [first, ..] if all.iter().any(|other| Progress::of(other) != Progress::of(first)) => {
-            format!("{text}; results for {}", results(all, disclosure))
+            format!("{text}; results for {}", describe_results(all, disclosure))
         }
         _ => text,
     }
@@ -111,27 +111,34 @@ fn last_failure<'a>(message: &'a MessageStatus, all: &[Recipient<'a>]) -> Option
         let refusal = message.events.first()?;
         return Some((refusal.code.as_deref()?, refusal.detail.as_deref().unwrap_or_default()));
     }
-    let verdict_of = |state: RecipientState| {
-        all.iter().filter(|each| each.state == state && !each.is_suppressed()).find_map(|each| each.verdict)
-    };
-    let verdict = verdict_of(RecipientState::Open).or_else(|| verdict_of(RecipientState::Rejected))?;
+    let verdict = first_verdict(all, RecipientState::Open).or_else(|| first_verdict(all, RecipientState::Rejected))?;
     Some((&verdict.code, &verdict.detail))
 }
 
-/// "3 recipients: 2 delivered, 1 bounced (ada@example.org)". A recipient is named if it is the only one with a problem
-/// of its kind.
-fn results(all: &[Recipient<'_>], disclosure: Disclosure) -> String {
+/// The first verdict of a recipient in that state. Suppressed recipients do not count.
+fn first_verdict<'a>(recipients: &[Recipient<'a>], state: RecipientState) -> Option<&'a Verdict> {
+    let mut candidates = recipients.iter().filter(|recipient| recipient.state == state && !recipient.is_suppressed());
+    candidates.find_map(|recipient| recipient.verdict)
+}
+
+/// Counts the recipients by their progress, as in "3 recipients: 2 delivered, 1 bounced (ada@example.org)". A recipient
+/// is named if it is the only one with a problem of its kind.
+fn describe_results(all: &[Recipient<'_>], disclosure: Disclosure) -> String {
     let mut groups: BTreeMap<Progress, Vec<&Recipient<'_>>> = BTreeMap::new();
-    all.iter().for_each(|recipient| groups.entry(Progress::of(recipient)).or_default().push(recipient));
-    let parts = groups.into_iter().map(|(progress, members)| {
-        let named = match members[..] {
+    for recipient in all {
+        groups.entry(Progress::of(recipient)).or_default().push(recipient);
+    }
+
+    let mut parts = Vec::new();
+    for (progress, members) in groups {
+        let address = match members[..] {
             [only] if progress >= Progress::Delayed => disclosure.address(only),
             _ => None,
         };
-        let named = named.map(|address| format!(" ({address})")).unwrap_or_default();
-        format!("{} {}{named}", members.len(), progress.words())
-    });
-    format!("{} recipients: {}", all.len(), parts.collect::<Vec<_>>().join(", "))
+        let suffix = address.map(|address| format!(" ({address})")).unwrap_or_default();
+        parts.push(format!("{} {}{suffix}", members.len(), progress.as_text()));
+    }
+    format!("{} recipients: {}", all.len(), parts.join(", "))
 }
 
 impl Progress {
@@ -149,7 +156,7 @@ impl Progress {
         }
     }
 
-    fn words(self) -> &'static str {
+    fn as_text(self) -> &'static str {
         match self {
             Self::Delivered => "delivered",
             Self::Unreported => "sent without a report",
@@ -171,12 +178,14 @@ impl Disclosure {
 
     /// A provider's code and text in parentheses, after a space; empty if there is nothing to disclose.
     fn reply(self, code: &str, detail: &str) -> String {
-        let whole = format!("{code} {}", text_after_code(code, detail));
-        let whole = whole.trim();
-        match whole.char_indices().nth(REPLY_LIMIT) {
-            _ if self == Self::Anonymous || whole.is_empty() => String::new(),
-            Some((end, _)) => format!(" ({}…)", &whole[..end]),
-            None => format!(" ({whole})"),
+        let reply = format!("{code} {}", text_after_code(code, detail));
+        let reply = reply.trim();
+        if self == Self::Anonymous || reply.is_empty() {
+            return String::new();
+        }
+        match reply.char_indices().nth(MAX_REPLY_CHARS) {
+            Some((end, _)) => format!(" ({}…)", &reply[..end]),
+            None => format!(" ({reply})"),
         }
     }
 }
