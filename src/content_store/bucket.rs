@@ -41,11 +41,11 @@ use crate::{
 const DEFAULT_REGION: &str = "us-east-1";
 
 /// Retries are few and quick, since a caller or a send slot waits.
-const RETRIES: usize = 3;
+const MAX_RETRIES: usize = 3;
 const BACKOFF: BackoffConfig =
     BackoffConfig { init_backoff: Duration::from_millis(50), max_backoff: Duration::from_millis(400), base: 2.0 };
 
-const REASON_CHARS: usize = 300;
+const MAX_REASON_CHARS: usize = 300;
 
 pub(super) struct Bucket {
     /// The bucket's URL, for error messages and check results.
@@ -63,25 +63,25 @@ impl Bucket {
         let region = region(settings);
         let http = http_client_builder(settings.ca_file.as_deref())?.build();
         let http = http.map_err(|error| SettingsError::new("url", error))?;
-        let (endpoint, has_bucket) = endpoint(name, region, settings.url.as_deref())?;
-        let address = if has_bucket { endpoint.clone() } else { format!("{endpoint}/{name}") };
+        let (endpoint, is_virtual_hosted) = endpoint(name, region, settings.url.as_deref())?;
+        let address = if is_virtual_hosted { endpoint.clone() } else { format!("{endpoint}/{name}") };
         let keys = Reloadable::new(AwsKeys::of_content_store(settings, region)?);
+
         let builder = AmazonS3Builder::new()
             .with_bucket_name(name)
             .with_region(region)
             // Without TLS, only the signature tells the store that an upload was not damaged on its way.
             .with_unsigned_payload(endpoint.starts_with("https:"))
             .with_endpoint(endpoint)
-            .with_virtual_hosted_style_request(has_bucket)
+            .with_virtual_hosted_style_request(is_virtual_hosted)
             // Without explicit credentials, the client would query the instance metadata service.
             .with_credentials(Arc::new(Credentials(keys.clone())))
             .with_http_connector(Connector(HttpClient::new(http)))
-            .with_retry(RetryConfig { backoff: BACKOFF, max_retries: RETRIES, retry_timeout: settings.timeout });
-        let build = |builder: AmazonS3Builder| builder.build().map_err(|error| SettingsError::new("url", error));
+            .with_retry(RetryConfig { backoff: BACKOFF, max_retries: MAX_RETRIES, retry_timeout: settings.timeout });
         Ok(Self {
             address,
-            client: build(builder.clone())?,
-            single_delete_client: build(builder.with_disable_bulk_delete(true))?,
+            client: build_client(builder.clone())?,
+            single_delete_client: build_client(builder.with_disable_bulk_delete(true))?,
             needs_single_deletes: AtomicBool::new(false),
             keys,
             timeout: settings.timeout,
@@ -103,8 +103,10 @@ impl Bucket {
     pub(super) async fn read(&self, path: &Path, range: Range<u64>) -> Result<Bytes, RequestError> {
         let length = range.end - range.start;
         let bytes = self.request("read", length, self.client.get_range(path, range)).await?;
-        let too_short = || RequestError::new(RequestErrorKind::NotFound, "the object is too short");
-        Some(bytes).filter(|bytes| bytes.len() as u64 == length).ok_or_else(too_short)
+        if bytes.len() as u64 != length {
+            return Err(RequestError::new(RequestErrorKind::NotFound, "the object is too short"));
+        }
+        Ok(bytes)
     }
 
     /// The folders in a folder.
@@ -126,9 +128,12 @@ impl Bucket {
         let page = self.request("list", 0, self.client.list_paginated(Some(&prefix), options)).await?;
         let files = page.result.objects;
         let has_more = page.page_token.is_some_and(|token| !token.is_empty());
-        // The cursor must advance, or a store that ignores `after` would be listed for ever.
-        let last = files.last().map(|file| &file.location).filter(|last| has_more && Some(*last) > after).cloned();
-        Ok((files, last))
+        // The cursor must advance, or a store that ignores `after` would be listed forever.
+        let cursor = match files.last() {
+            Some(last) if has_more && after.is_none_or(|after| last.location > *after) => Some(last.location.clone()),
+            _ => None,
+        };
+        Ok((files, cursor))
     }
 
     /// Deletes the files in chunks that are small enough for a slow store to answer within the timeout.
@@ -136,7 +141,7 @@ impl Bucket {
         for chunk in paths.chunks(100) {
             if !self.needs_single_deletes.load(Relaxed) {
                 // Stores without `DeleteObjects` refuse it with various statuses.
-                match self.delete_together(chunk).await {
+                match self.delete_in_bulk(chunk).await {
                     Ok(()) => continue,
                     Err(error) if error.kind == RequestErrorKind::Timeout => return Err(error),
                     Err(_) => {}
@@ -149,7 +154,7 @@ impl Bucket {
         Ok(())
     }
 
-    async fn delete_together(&self, paths: &[Path]) -> Result<(), RequestError> {
+    async fn delete_in_bulk(&self, paths: &[Path]) -> Result<(), RequestError> {
         let deleted = self.client.delete_stream(stream_of(paths));
         self.request("delete", 0, deleted.try_collect::<Vec<Path>>()).await.map(drop)
     }
@@ -174,7 +179,8 @@ impl Bucket {
         bytes: u64,
         request: impl Future<Output = object_store::Result<T>>,
     ) -> Result<T, RequestError> {
-        let (began, limit) = (Instant::now(), self.time_limit(bytes));
+        let started_at = Instant::now();
+        let limit = self.time_limit(bytes);
         // The client panics on some invalid answers.
         let result = match timeout(limit, AssertUnwindSafe(Box::pin(request)).catch_unwind()).await {
             Ok(Ok(result)) => result.map_err(RequestError::from),
@@ -182,9 +188,13 @@ impl Bucket {
             Err(_) => Err(RequestError::no_answer(limit)),
         };
         let outcome = result.as_ref().map(|_| bytes).map_err(|error| error.kind.as_str());
-        telemetry::record_content_request(operation, began.elapsed(), outcome);
+        telemetry::record_content_request(operation, started_at.elapsed(), outcome);
         result
     }
+}
+
+fn build_client(builder: AmazonS3Builder) -> Result<AmazonS3, SettingsError> {
+    builder.build().map_err(|error| SettingsError::new("url", error))
 }
 
 fn stream_of(paths: &[Path]) -> BoxStream<'static, object_store::Result<Path>> {
@@ -199,7 +209,7 @@ fn region(settings: &ContentStoreSettings) -> &str {
 /// Returns the endpoint URL, and whether its host contains the bucket's name (virtual-hosted style).
 fn endpoint(bucket: &str, region: &str, url: Option<&str>) -> Result<(String, bool), SettingsError> {
     let domain = AwsPartition::of(region).domain;
-    let (url, has_bucket) = match url {
+    let (url, is_virtual_hosted) = match url {
         Some(url) => (url.to_owned(), false),
         // The certificate of Amazon S3 does not cover a name with dots.
         None if bucket.contains('.') => (format!("https://s3.{region}.{domain}"), false),
@@ -208,7 +218,7 @@ fn endpoint(bucket: &str, region: &str, url: Option<&str>) -> Result<(String, bo
     // The client signs the URL as it is given, so normalize it to the form in which it is sent.
     let url = Url::parse(&url).map_err(|error| SettingsError::new("url", error))?;
     http::Uri::try_from(url.as_str()).map_err(|error| SettingsError::new("url", error))?;
-    Ok((url.as_str().trim_end_matches('/').to_owned(), has_bucket))
+    Ok((url.as_str().trim_end_matches('/').to_owned(), is_virtual_hosted))
 }
 
 impl RequestErrorKind {
@@ -225,7 +235,8 @@ impl RequestErrorKind {
 impl From<object_store::Error> for RequestError {
     fn from(error: object_store::Error) -> Self {
         let causes = std::iter::successors(Some(&error as &dyn Error), |&error| error.source());
-        let reason = without_document(&causes.last().map(ToString::to_string).unwrap_or_default());
+        let root_cause = causes.last().map(ToString::to_string).unwrap_or_default();
+        let reason = status_and_code(&root_cause);
         let kind = match error {
             object_store::Error::NotFound { .. } => RequestErrorKind::NotFound,
             object_store::Error::PermissionDenied { .. } | object_store::Error::Unauthenticated { .. } => {
@@ -243,13 +254,14 @@ impl From<object_store::Error> for RequestError {
 
 /// Reduces an error response to its status and the S3 error code. The rest may quote the request, with its session
 /// token.
-fn without_document(text: &str) -> String {
+fn status_and_code(text: &str) -> String {
     let (status, body) = match text.strip_prefix("Server returned non-2xx status code: ") {
         Some(answer) => answer.split_at(answer.find(": ").map_or(answer.len(), |end| end + 2)),
         None => text.split_once('<').unwrap_or((text, "")),
     };
     let code = body.split_once("Code>").and_then(|(_, rest)| rest.split('<').next()).unwrap_or_default();
-    let reason: String = status.chars().chain(code.chars()).filter(|c| !c.is_control()).take(REASON_CHARS).collect();
+    let reason: String =
+        status.chars().chain(code.chars()).filter(|c| !c.is_control()).take(MAX_REASON_CHARS).collect();
     reason.trim_end_matches([':', ' ']).to_owned()
 }
 
@@ -299,22 +311,22 @@ mod tests {
 
     #[test]
     fn the_host_has_the_bucket_only_at_amazon_and_without_dots() {
-        for (bucket, region, url, expected, has_bucket) in [
+        for (bucket, region, url, expected, is_virtual_hosted) in [
             ("mail", "eu-central-1", None, "https://mail.s3.eu-central-1.amazonaws.com", true),
             ("mail.shop", "cn-north-1", None, "https://s3.cn-north-1.amazonaws.com.cn", false),
             ("mail", "us-east-1", Some("HTTPS://Store.example:443/"), "https://store.example", false),
         ] {
-            assert_eq!(endpoint(bucket, region, url).ok(), Some((expected.to_owned(), has_bucket)));
+            assert_eq!(endpoint(bucket, region, url).ok(), Some((expected.to_owned(), is_virtual_hosted)));
         }
     }
 
     #[test]
-    fn of_an_error_document_only_the_code_is_kept() {
+    fn only_the_code_of_an_error_document_is_kept() {
         let text = "Server returned non-2xx status code: 403 Forbidden: <?xml version=\"1.0\"?>\n<Error>\
                     <Code>SignatureDoesNotMatch</Code><CanonicalRequest>x-amz-security-token:secret</CanonicalRequest>";
-        assert_eq!(without_document(text), "403 Forbidden: SignatureDoesNotMatch");
+        assert_eq!(status_and_code(text), "403 Forbidden: SignatureDoesNotMatch");
         let text = "Server returned non-2xx status code: 502 Bad Gateway: {\"token\": \"secret\"}";
-        assert_eq!(without_document(text), "502 Bad Gateway");
-        assert_eq!(without_document("Connection refused"), "Connection refused");
+        assert_eq!(status_and_code(text), "502 Bad Gateway");
+        assert_eq!(status_and_code("Connection refused"), "Connection refused");
     }
 }

@@ -19,10 +19,11 @@ use crate::delivery::{CheckStep, StepResult};
 /// The log target of this module. It keeps its released name, so that existing log filters still match.
 const LOG_TARGET: &str = "postrider::content_store::health";
 
-/// The time between checks, in this order: while the store works, while its check fails, and while requests fail or are
-/// suspended.
+/// The time between checks while the store works.
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
+/// The time between checks while the check fails.
 const FAILING_INTERVAL: Duration = Duration::from_secs(10);
+/// The time between checks while requests fail or are suspended.
 const SUSPENDED_INTERVAL: Duration = Duration::from_secs(1);
 
 const CHECK_BYTES: &[u8] = b"Postrider checks its content store with this object, and deletes it.";
@@ -38,7 +39,7 @@ pub(super) struct CheckState {
     has_warned_of_versions: AtomicBool,
     /// The test object that could not be deleted. The next check overwrites it, so that failing checks do not fill the
     /// bucket.
-    left_behind: Mutex<Option<Path>>,
+    leftover_object: Mutex<Option<Path>>,
 }
 
 impl CheckState {
@@ -60,12 +61,14 @@ impl ContentStore {
         let listed = self.days().await.map(drop);
         let listed = listed.map_err(|error| RequestError::new(error.kind, format!("{folder}: {error}")));
         let mut steps = vec![step("list", &listed, &format!("{folder} was listed"))];
+
         // A denied list is still an answer: an access key without the list permission may be allowed to read.
         let unanswered = listed.err().filter(|error| error.kind != RequestErrorKind::Denied);
         match &unanswered {
             Some(error) => self.health.record_check_failure(error.clone()),
             None => self.health.record_check_success(2 * self.settings.timeout),
         }
+
         if self.settings.write {
             let failure = if unanswered.is_some() { unanswered } else { self.check_writing(&mut steps).await.err() };
             self.health.set_write_suspension(failure);
@@ -77,20 +80,21 @@ impl ContentStore {
     /// Fails unless a test object can be written and read back. An object that is left behind is removed with its day's
     /// folder.
     async fn check_writing(&self, steps: &mut Vec<CheckStep>) -> Result<(), RequestError> {
-        let new_path = || self.path_of(self.clock.now().to_utc().date(), self.new_object());
-        let path = self.checks.left_behind.lock().get_or_insert_with(new_path).clone();
+        let path = self.checks.leftover_object.lock().get_or_insert_with(|| self.new_test_path()).clone();
         let written = self.bucket.write(&path, Bytes::from_static(CHECK_BYTES).into()).await;
         steps.push(step("write", &written, "an object was written"));
         let version = written?;
 
-        let differs = || RequestError::new(RequestErrorKind::Other, "the object has other bytes");
-        let read = self.bucket.read(&path, 1..CHECK_BYTES.len() as u64).await;
-        let read = read.and_then(|bytes| if bytes == CHECK_BYTES[1..] { Ok(()) } else { Err(differs()) });
+        let read = match self.bucket.read(&path, 1..CHECK_BYTES.len() as u64).await {
+            Ok(bytes) if bytes == CHECK_BYTES[1..] => Ok(()),
+            Ok(_) => Err(RequestError::new(RequestErrorKind::Other, "the object has other bytes")),
+            Err(error) => Err(error),
+        };
         steps.push(step("read", &read, "a range of it was read"));
 
         let deleted = self.bucket.delete(vec![path]).await;
         if deleted.is_ok() {
-            *self.checks.left_behind.lock() = None;
+            *self.checks.leftover_object.lock() = None;
         }
         steps.push(match (&deleted, version) {
             // The result is inconclusive, since the access key may lack the permission to read the lifecycle rules.
@@ -100,6 +104,10 @@ impl ContentStore {
         read
     }
 
+    fn new_test_path(&self) -> Path {
+        self.path_of(self.clock.now().to_utc().date(), self.new_object())
+    }
+
     /// Checks the store, reports whether it [is up](Self::is_up), and logs if that has changed.
     pub async fn check_and_report(&self, is_up: &watch::Sender<bool>) {
         let steps = self.check().await;
@@ -107,17 +115,17 @@ impl ContentStore {
         if has_versions && !self.checks.has_warned_of_versions.swap(true, Relaxed) {
             tracing::warn!(target: LOG_TARGET, "content store: {KEEPS_VERSIONS}");
         }
-        let failed = steps.into_iter().find(|step| step.result == StepResult::Failed);
+
+        let failed_step = steps.into_iter().find(|step| step.result == StepResult::Failed);
         let works = self.is_up();
-        match (is_up.send_replace(works), failed) {
-            (true, Some(step)) => {
-                tracing::warn!(
-                    target: LOG_TARGET, step = step.name, error = step.detail,
-                    "the content store has failed its check"
-                );
-            }
-            (false, _) if works => tracing::info!(target: LOG_TARGET, "the content store works again"),
-            _ => {}
+        let was_up = is_up.send_replace(works);
+        if was_up && let Some(step) = failed_step {
+            tracing::warn!(
+                target: LOG_TARGET, step = step.name, error = step.detail,
+                "the content store has failed its check"
+            );
+        } else if !was_up && works {
+            tracing::info!(target: LOG_TARGET, "the content store works again");
         }
     }
 

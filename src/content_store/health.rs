@@ -76,7 +76,9 @@ impl Health {
         let successes = self.successful_writes.load(Relaxed);
         let result = request.await.map(drop);
         match &result {
-            Ok(()) => _ = self.successful_writes.fetch_add(1, Relaxed),
+            Ok(()) => {
+                self.successful_writes.fetch_add(1, Relaxed);
+            }
             Err(error) if self.check_writes().is_ok() => {
                 log_failure("write", error);
                 if self.successful_writes.load(Relaxed) == successes {
@@ -158,18 +160,20 @@ impl Reads {
     /// Records a failed read, and returns the error for the messages in that object. The error names the object, so
     /// that an operator can repair it.
     fn record_failure(&mut self, path: &Path, error: RequestError) -> RequestError {
-        let named = RequestError::new(error.kind, format!("{path}: {error}"));
+        let object_error = RequestError::new(error.kind, format!("{path}: {error}"));
         // A missing object says nothing about the others.
         if error.kind == RequestErrorKind::NotFound {
-            return named;
+            return object_error;
         }
+
         if self.suspension.is_none() {
-            log_failure("read", &named);
+            log_failure("read", &object_error);
         }
         self.needs_check = true;
         if let Some(since) = self.failing.get(path) {
-            return RequestError { failing_for: Some(since.elapsed()), ..named };
+            return RequestError { failing_for: Some(since.elapsed()), ..object_error };
         }
+
         // A denied read fails quickly and delays no other email, so it does not count towards a suspension.
         if error.kind != RequestErrorKind::Denied {
             self.failures = self.failures.saturating_add(1);
@@ -177,11 +181,12 @@ impl Reads {
                 self.suspension = Some(ReadSuspension::ReadsFail(error, Instant::now()));
             }
         }
+
         if self.failing.len() >= MAX_FAILING_OBJECTS {
-            return RequestError { failing_for: Some(Duration::MAX), ..named };
+            return RequestError { failing_for: Some(Duration::MAX), ..object_error };
         }
         self.failing.insert(path.clone(), Instant::now());
-        RequestError { failing_for: Some(Duration::ZERO), ..named }
+        RequestError { failing_for: Some(Duration::ZERO), ..object_error }
     }
 }
 

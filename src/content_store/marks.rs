@@ -5,7 +5,7 @@ use std::time::Duration;
 use object_store::{PutPayload, path::Path};
 use uuid::Uuid;
 
-use super::{ContentStore, RequestError};
+use super::{ContentStore, RequestError, uuid_in_filename};
 
 /// A mark in the folder.
 pub(crate) struct Mark {
@@ -22,21 +22,26 @@ impl ContentStore {
 
     /// The marks of all databases.
     pub(crate) async fn marks(&self) -> Result<Vec<Mark>, RequestError> {
-        let (folder, mut files, mut after) = (self.folder_of_marks(), Vec::new(), None);
+        let folder = self.folder_of_marks();
+        let mut files = Vec::new();
+        let mut cursor = None;
         loop {
-            let (page, last) = self.bucket.files(&folder, after.as_ref()).await?;
+            let (page, next_cursor) = self.bucket.files(&folder, cursor.as_ref()).await?;
             files.extend(page);
-            after = last;
-            if after.is_none() {
+            cursor = next_cursor;
+            if cursor.is_none() {
                 break;
             }
         }
+
         let newest = files.iter().map(|file| file.last_modified).max().unwrap_or_default();
-        let marks = files.iter().filter_map(|file| {
-            let id = Uuid::try_parse(file.location.filename()?).ok()?;
-            Some(Mark { id, age: (newest - file.last_modified).to_std().unwrap_or_default() })
-        });
-        Ok(marks.collect())
+        let mut marks = Vec::new();
+        for file in &files {
+            let Some(id) = uuid_in_filename(&file.location) else { continue };
+            let age = (newest - file.last_modified).to_std().unwrap_or_default();
+            marks.push(Mark { id, age });
+        }
+        Ok(marks)
     }
 
     pub(crate) async fn delete_marks(&self, marks: &[Mark]) -> Result<(), RequestError> {

@@ -45,7 +45,7 @@ use uploads::UploadQueue;
 const DAY_FOLDER: &[BorrowedFormatItem<'_>] = format_description!("[year][month][day]");
 
 /// Parts of an object that are at most this far apart are read by one request, with the bytes between them.
-const LARGEST_GAP: u64 = 256 * 1024;
+const MAX_GAP_BYTES: u64 = 256 * 1024;
 
 /// The store of one outbox.
 pub struct ContentStore {
@@ -64,7 +64,6 @@ pub struct ContentStore {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct RequestError {
-    /// What went wrong, for callers that handle the cases differently.
     pub kind: RequestErrorKind,
     reason: String,
     /// How long reads of this object have been failing. It is `None` if reads are suspended, if the object is missing,
@@ -72,7 +71,6 @@ pub struct RequestError {
     pub(crate) failing_for: Option<Duration>,
 }
 
-/// The kinds of failed requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RequestErrorKind {
     /// The store did not answer in time.
@@ -176,25 +174,30 @@ impl ContentStore {
     /// Returns a future for each location, in the same order. Reads of the same object share their requests.
     pub(crate) fn read(self: &Arc<Self>, locations: &[Location]) -> Vec<PartRead> {
         let mut ranges: HashMap<(Date, Uuid), Vec<Range<u64>>> = HashMap::new();
-        let mut add = |location: &Location| {
-            let of_object = ranges.entry((location.day, location.object)).or_default();
-            of_object.push(location.range.clone());
-            of_object.len() - 1
-        };
-        let positions: Vec<usize> = locations.iter().map(&mut add).collect();
-        let read_object = |((day, object), ranges)| {
-            ((day, object), self.clone().read_ranges(self.path_of(day, object), ranges).boxed().shared())
-        };
-        let objects: HashMap<_, _> = ranges.into_iter().map(read_object).collect();
-        let read_part = |(location, index): (&Location, usize)| {
-            let (parts, key) = (objects[&(location.day, location.object)].clone(), location.key);
-            async move { Ok(SealedPart { bytes: parts.await?[index].clone(), key }) }.boxed()
-        };
-        locations.iter().zip(positions).map(read_part).collect()
+        let mut indexes = Vec::with_capacity(locations.len());
+        for location in locations {
+            let object_ranges = ranges.entry((location.day, location.object)).or_default();
+            indexes.push(object_ranges.len());
+            object_ranges.push(location.range.clone());
+        }
+
+        let mut object_reads = HashMap::with_capacity(ranges.len());
+        for ((day, object), ranges) in ranges {
+            let read = self.clone().read_ranges(self.path_of(day, object), ranges);
+            object_reads.insert((day, object), read.boxed().shared());
+        }
+
+        let mut part_reads: Vec<PartRead> = Vec::with_capacity(locations.len());
+        for (location, index) in locations.iter().zip(indexes) {
+            let parts = object_reads[&(location.day, location.object)].clone();
+            let key = location.key;
+            part_reads.push(async move { Ok(SealedPart { bytes: parts.await?[index].clone(), key }) }.boxed());
+        }
+        part_reads
     }
 
     async fn read_ranges(self: Arc<Self>, path: Path, ranges: Vec<Range<u64>>) -> Result<Arc<[Bytes]>, RequestError> {
-        let request = coalesce_ranges(&ranges, |range| self.bucket.read(&path, range), LARGEST_GAP);
+        let request = coalesce_ranges(&ranges, |range| self.bucket.read(&path, range), MAX_GAP_BYTES);
         Ok(self.health.read(&path, request).await?.into())
     }
 
@@ -212,22 +215,30 @@ impl ContentStore {
         needed: &HashSet<Uuid>,
         before: OffsetDateTime,
     ) -> Result<u64, RequestError> {
-        let is_unneeded = |path: &Path| {
-            let object = path.filename().and_then(|name| Uuid::try_parse(name).ok());
-            let object = object.filter(|object| *path == self.path_of(day, *object) && !needed.contains(object));
-            object.and_then(|object| MessageId::from_uuid(object).ok()).is_some_and(|id| id.time() < before)
-        };
-        let (folder, mut after, mut deleted) = (self.folder_of(day), None, 0);
+        let folder = self.folder_of(day);
+        let mut cursor = None;
+        let mut deleted = 0;
         loop {
-            let (files, last) = self.bucket.files(&folder, after.as_ref()).await?;
-            let files: Vec<Path> = files.into_iter().map(|file| file.location).filter(is_unneeded).collect();
-            deleted += files.len() as u64;
-            self.bucket.delete(files).await?;
-            after = last;
-            if after.is_none() {
+            let (files, next_cursor) = self.bucket.files(&folder, cursor.as_ref()).await?;
+            let mut paths: Vec<Path> = files.into_iter().map(|file| file.location).collect();
+            paths.retain(|path| self.is_unneeded(path, day, needed, before));
+            deleted += paths.len() as u64;
+            self.bucket.delete(paths).await?;
+
+            cursor = next_cursor;
+            if cursor.is_none() {
                 return Ok(deleted);
             }
         }
+    }
+
+    /// Whether the file is an object of that day that was uploaded before that time and is not needed.
+    fn is_unneeded(&self, path: &Path, day: Date, needed: &HashSet<Uuid>, before: OffsetDateTime) -> bool {
+        let Some(object) = uuid_in_filename(path) else { return false };
+        if *path != self.path_of(day, object) || needed.contains(&object) {
+            return false;
+        }
+        MessageId::from_uuid(object).is_ok_and(|id| id.time() < before)
     }
 
     /// Generates a name for an object. Like a message ID, it begins with a timestamp.
@@ -246,6 +257,10 @@ impl ContentStore {
     fn path_of(&self, day: Date, object: Uuid) -> Path {
         self.folder_of(day).join(object.to_string())
     }
+}
+
+fn uuid_in_filename(path: &Path) -> Option<Uuid> {
+    Uuid::try_parse(path.filename()?).ok()
 }
 
 fn cipher(key: &PartKey) -> LessSafeKey {

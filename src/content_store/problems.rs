@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// How long a failed upload is reported as a problem. A store may pass its checks while large uploads fail.
-const UPLOAD_COUNTS_FOR: Duration = Duration::MINUTE;
+const UPLOAD_PROBLEM_LIFETIME: Duration = Duration::MINUTE;
 
 const NEXT_STEP: &str =
     "Run `postrider check-config --connect` on the machine of a process, and repair what it reports.";
@@ -29,8 +29,9 @@ impl Failures {
         *self.upload.lock() = Some((now, error.clone()));
     }
 
-    fn recent_upload(&self, now: OffsetDateTime) -> Option<RequestError> {
-        self.upload.lock().clone().filter(|(at, _)| now - *at < UPLOAD_COUNTS_FOR).map(|(_, error)| error)
+    fn recent_upload_error(&self, now: OffsetDateTime) -> Option<RequestError> {
+        let (failed_at, error) = self.upload.lock().clone()?;
+        if now - failed_at < UPLOAD_PROBLEM_LIFETIME { Some(error) } else { None }
     }
 }
 
@@ -44,7 +45,7 @@ impl ContentStore {
         if let Some(step) = self.checks.failed_step() {
             return Some(format!("Its check failed at {}: {}.", step.name, step.detail));
         }
-        let error = self.health.suspension().or_else(|| self.failures.recent_upload(now))?;
+        let error = self.health.suspension().or_else(|| self.failures.recent_upload_error(now))?;
         Some(format!("A request failed: {error}."))
     }
 }

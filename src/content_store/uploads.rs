@@ -18,8 +18,8 @@ use super::{ContentStore, Location, RequestError, RequestErrorKind, SealedPart};
 use crate::config::WhenUnavailable;
 
 /// The maximum number of parts and bytes in an object. A part above the byte limit gets an object of its own.
-const OBJECT_PARTS: usize = 128;
-const OBJECT_BYTES: usize = 4 * 1024 * 1024;
+const MAX_OBJECT_PARTS: usize = 128;
+const MAX_OBJECT_BYTES: usize = 4 * 1024 * 1024;
 
 /// The least time between two warnings about slow uploads.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
@@ -43,7 +43,7 @@ impl UploadQueue {
     }
 
     /// Returns the error for a caller that timed out after `limit`. Also logs it, at most once per warning interval.
-    fn too_slow(&self, limit: Duration) -> RequestError {
+    fn timeout_error(&self, limit: Duration) -> RequestError {
         let error = RequestError::no_answer(limit);
         let mut warned_at = self.warned_at.lock();
         if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
@@ -56,12 +56,12 @@ impl UploadQueue {
     /// Takes the parts of the next object, which all belong to one day. Parts whose callers have gone are dropped.
     fn next_object(&self) -> Vec<Upload> {
         let mut waiting = self.waiting.lock();
-        let (mut parts, mut bytes): (Vec<Upload>, usize) = (Vec::new(), 0);
+        let mut parts: Vec<Upload> = Vec::new();
+        let mut bytes = 0;
         while let Some(next) = waiting.pop_front() {
-            let fits = |first: &Upload| {
-                first.day == next.day && parts.len() < OBJECT_PARTS && bytes + next.bytes.len() <= OBJECT_BYTES
-            };
-            if !parts.first().is_none_or(fits) {
+            let is_other_day = parts.first().is_some_and(|first| first.day != next.day);
+            let is_full = parts.len() >= MAX_OBJECT_PARTS || bytes + next.bytes.len() > MAX_OBJECT_BYTES;
+            if is_other_day || (is_full && !parts.is_empty()) {
                 waiting.push_front(next);
                 break;
             }
@@ -83,26 +83,30 @@ impl ContentStore {
         part: SealedPart,
         deadline: Option<Instant>,
     ) -> Result<Location, RequestError> {
-        let (answer, answered) = oneshot::channel();
+        let (answer, receiver) = oneshot::channel();
         // The part may wait in the queue for one request timeout. A store that is slower counts as unavailable.
         let limit = self.settings.timeout + self.bucket.time_limit(part.bytes.len() as u64);
         let limit = deadline.map_or(limit, |deadline| limit.min(self.time_for_upload(deadline)));
+
         self.uploads.waiting.lock().push_back(Upload { day, bytes: part.bytes, answer });
         // Each part spawns a task, and each task takes at least one part if any is waiting, so no part is left behind.
         tokio::spawn(self.clone().upload_next());
-        let answer = timeout(limit, answered).await.map_err(|_| self.uploads.too_slow(limit))?;
-        let aborted = |_| RequestError::new(RequestErrorKind::Other, "the upload was aborted");
-        let (object, range) = answer.map_err(aborted)??;
+
+        let answer = timeout(limit, receiver).await.map_err(|_| self.uploads.timeout_error(limit))?;
+        let Ok(result) = answer else {
+            return Err(RequestError::new(RequestErrorKind::Other, "the upload was aborted"));
+        };
+        let (object, range) = result?;
         Ok(Location { day, object, range, key: part.key })
     }
 
     /// Returns how much of a call's remaining time its upload may take, in whole milliseconds. The rest is for the
     /// commit, which takes longer if it has to store the body.
     fn time_for_upload(&self, deadline: Instant) -> Duration {
-        let left = deadline.saturating_duration_since(Instant::now());
+        let remaining = deadline.saturating_duration_since(Instant::now());
         let share = match self.settings.when_unavailable {
-            WhenUnavailable::Database => left / 2,
-            WhenUnavailable::Refuse => left - left / 10,
+            WhenUnavailable::Database => remaining / 2,
+            WhenUnavailable::Refuse => remaining - remaining / 10,
         };
         Duration::new(share.as_secs(), share.subsec_millis() * 1_000_000)
     }
@@ -117,8 +121,10 @@ impl ContentStore {
         let parts = self.uploads.next_object();
         let Some(first) = parts.first() else { return };
         let object = self.new_object();
-        let (path, payload) = (self.path_of(first.day, object), parts.iter().map(|part| part.bytes.clone()).collect());
+        let path = self.path_of(first.day, object);
+        let payload = parts.iter().map(|part| part.bytes.clone()).collect();
         let written = self.health.write(self.bucket.write(&path, payload)).await;
+
         let mut offset = 0;
         for Upload { bytes, answer, .. } in parts {
             let range = offset..offset + bytes.len() as u64;
@@ -139,15 +145,16 @@ mod tests {
     fn an_object_has_limited_parts_and_bytes_of_one_day() {
         let (queue, mut callers) = (UploadQueue::new(1), Vec::new());
         let (today, tomorrow) = (date!(2026 - 12 - 01), date!(2026 - 12 - 02));
-        let small = std::iter::repeat_n((today, 1), OBJECT_PARTS + 2);
-        for (day, size) in small.chain([(tomorrow, 1), (tomorrow, OBJECT_BYTES + 1), (tomorrow, 1), (tomorrow, 1)]) {
-            let (answer, answered) = oneshot::channel();
+        let small = std::iter::repeat_n((today, 1), MAX_OBJECT_PARTS + 2);
+        for (day, size) in small.chain([(tomorrow, 1), (tomorrow, MAX_OBJECT_BYTES + 1), (tomorrow, 1), (tomorrow, 1)])
+        {
+            let (answer, receiver) = oneshot::channel();
             queue.waiting.lock().push_back(Upload { day, bytes: vec![0; size].into(), answer });
-            callers.push(answered);
+            callers.push(receiver);
         }
         // The last caller has gone.
         callers.pop();
         let objects: [usize; 6] = std::array::from_fn(|_| queue.next_object().len());
-        assert_eq!(objects, [OBJECT_PARTS, 2, 1, 1, 1, 0]);
+        assert_eq!(objects, [MAX_OBJECT_PARTS, 2, 1, 1, 1, 0]);
     }
 }
