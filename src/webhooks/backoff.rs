@@ -8,10 +8,10 @@ use super::endpoint::FailureKind;
 use crate::{backoff::doubled, config};
 
 /// After this many failures in a row, an endpoint counts as failing.
-const FAILURES_IN_A_ROW: u32 = 5;
+const FAILURE_THRESHOLD: u32 = 5;
 
 /// The longest backoff between two probes of a failing endpoint.
-const LONGEST_PROBE_DELAY: Duration = Duration::from_secs(60);
+const MAX_PROBE_DELAY: Duration = Duration::from_secs(60);
 
 /// The backoff after an event has had `attempts` attempts. `random`, from 0 to 1, adds a jitter of up to 10 % either
 /// way.
@@ -24,7 +24,7 @@ pub(super) fn retry_delay(settings: &config::Webhook, attempts: u32, random: f64
 pub(super) struct Throttle {
     concurrency: usize,
     first_delay: Duration,
-    longest_delay: Duration,
+    max_delay: Duration,
     /// Failures in a row.
     failures: u32,
     /// How many of the latest failures in a row show that the endpoint accepts no events at all.
@@ -34,7 +34,7 @@ pub(super) struct Throttle {
     probes: u32,
     next_probe: Instant,
     /// The end of the cooldown that the endpoint asked for with `Retry-After`.
-    paused_until: Instant,
+    cooldown_until: Instant,
 }
 
 impl Throttle {
@@ -42,58 +42,68 @@ impl Throttle {
         Self {
             concurrency: settings.concurrency,
             first_delay: settings.pause,
-            longest_delay: settings.ceiling.min(LONGEST_PROBE_DELAY),
+            max_delay: settings.ceiling.min(MAX_PROBE_DELAY),
             failures: 0,
             outages: 0,
             refusals: 0,
             probes: 0,
             next_probe: now,
-            paused_until: now,
+            cooldown_until: now,
         }
     }
 
     pub(super) fn is_failing(&self) -> bool {
-        self.failures >= FAILURES_IN_A_ROW
+        self.failures >= FAILURE_THRESHOLD
     }
 
     /// How many requests may be in flight.
     pub(super) fn limit(&self, now: Instant) -> usize {
-        match () {
-            () if now < self.paused_until => 0,
-            () if self.is_failing() => usize::from(now >= self.next_probe),
-            () => self.concurrency,
+        if now < self.cooldown_until {
+            0
+        } else if self.is_failing() {
+            usize::from(now >= self.next_probe)
+        } else {
+            self.concurrency
         }
     }
 
     /// How many requests may be in flight if they are first attempts. Only an outage or a cooldown limits those.
     pub(super) fn limit_of_first_attempts(&self, now: Instant) -> usize {
-        if now >= self.paused_until && self.outages < FAILURES_IN_A_ROW { self.concurrency } else { self.limit(now) }
+        if now >= self.cooldown_until && self.outages < FAILURE_THRESHOLD { self.concurrency } else { self.limit(now) }
     }
 
     /// Whether the endpoint has refused several events without accepting one, as it does with a wrong secret.
     pub(super) fn is_refusing(&self) -> bool {
-        self.refusals >= FAILURES_IN_A_ROW
+        self.refusals >= FAILURE_THRESHOLD
     }
 
     pub(super) fn record_success(&mut self) {
-        (self.failures, self.outages, self.refusals, self.probes) = (0, 0, 0, 0);
+        self.reset_failures();
+        self.refusals = 0;
+    }
+
+    fn reset_failures(&mut self) {
+        self.failures = 0;
+        self.outages = 0;
+        self.probes = 0;
     }
 
     pub(super) fn record_failure(&mut self, kind: FailureKind, retry_after: Duration, now: Instant) {
-        self.paused_until = self.paused_until.max(now + retry_after);
-        self.outages = match kind {
+        self.cooldown_until = self.cooldown_until.max(now + retry_after);
+        match kind {
             FailureKind::Refused => {
-                (self.failures, self.outages, self.probes) = (0, 0, 0);
+                self.reset_failures();
                 self.refusals = self.refusals.saturating_add(1);
                 return;
             }
-            FailureKind::Ambiguous => 0,
-            FailureKind::Unavailable | FailureKind::Gone => self.outages.saturating_add(1),
-        };
+            FailureKind::Ambiguous => self.outages = 0,
+            FailureKind::Unavailable | FailureKind::Gone => self.outages = self.outages.saturating_add(1),
+        }
+
         self.failures = self.failures.saturating_add(1);
         // Failures of requests that were already in flight when the backoff began do not extend it.
         if self.is_failing() && now >= self.next_probe {
-            self.next_probe = now + doubled(self.first_delay, self.probes).min(self.longest_delay);
+            self.next_probe = now + doubled(self.first_delay, self.probes).min(self.max_delay);
             self.probes = self.probes.saturating_add(1);
         }
     }

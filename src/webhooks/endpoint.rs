@@ -19,10 +19,10 @@ use crate::{
 };
 
 /// `Retry-After` is capped at this, so that one wrong response cannot stop a webhook for days.
-const LONGEST_RETRY_AFTER: Duration = Duration::from_hours(1);
+const MAX_RETRY_AFTER: Duration = Duration::from_hours(1);
 
 /// The time limit of [`post_json`].
-const POST_LIMIT: Duration = Duration::from_secs(15);
+const POST_TIMEOUT: Duration = Duration::from_secs(15);
 
 const NOT_PUBLIC: &str = "the host has no public address, and allow_private_addresses is not set";
 
@@ -58,7 +58,7 @@ pub(super) enum FailureKind {
 }
 
 impl FailureKind {
-    fn of(status: u16) -> Self {
+    fn from_status(status: u16) -> Self {
         match status {
             400 | 409 | 413 | 422 => Self::Refused,
             410 => Self::Gone,
@@ -88,24 +88,26 @@ impl Endpoint {
 
     /// Makes one attempt. Any status from 200 to 299 is a success.
     pub(super) async fn post(&self, event: &ClientEvent) -> Result<(), PostFailure> {
-        let end = Instant::now() + self.timeout;
-        let sent = timeout_at(end, self.request(event).send()).await.map_err(|_| RequestFailure::Timeout)?;
+        let deadline = Instant::now() + self.timeout;
+        let sent = timeout_at(deadline, self.request(event).send()).await.map_err(|_| RequestFailure::Timeout)?;
         let response = sent.map_err(|error| RequestFailure::read(&error))?;
         let status = response.status();
         // The body is read so that the connection can be used again.
-        let retry_after = ApiResponse::read(response, end).await.retry_after().unwrap_or_default();
+        let retry_after = ApiResponse::read(response, deadline).await.retry_after().unwrap_or_default();
         if status.is_success() {
             return Ok(());
         }
         Err(PostFailure {
             error: describe(status),
-            retry_after: retry_after.min(LONGEST_RETRY_AFTER),
-            kind: FailureKind::of(status.as_u16()),
+            retry_after: retry_after.min(MAX_RETRY_AFTER),
+            kind: FailureKind::from_status(status.as_u16()),
         })
     }
 
     fn request(&self, event: &ClientEvent) -> reqwest::RequestBuilder {
-        let (id, now, body) = (event.id.to_string(), self.clock.now().unix_timestamp(), payload(event).to_string());
+        let id = event.id.to_string();
+        let now = self.clock.now().unix_timestamp();
+        let body = payload(event).to_string();
         let signatures: Vec<String> =
             self.secrets.iter().map(|secret| secret.sign(&id, now, body.as_bytes())).collect();
         self.http
@@ -123,7 +125,7 @@ pub async fn post_json(url: &str, body: String) -> Result<(), String> {
     let http = http_client_builder(None).map_err(|error| error.to_string())?;
     let http = http.build().map_err(|error| error.to_string())?;
     let request = http.post(url).header(CONTENT_TYPE, "application/json").body(body);
-    let failure = match timeout_at(Instant::now() + POST_LIMIT, request.send()).await {
+    let failure = match timeout_at(Instant::now() + POST_TIMEOUT, request.send()).await {
         Ok(Ok(response)) if response.status().is_success() => return Ok(()),
         Ok(Ok(response)) => return Err(describe(response.status())),
         Ok(Err(error)) => RequestFailure::read(&error.without_url()),
@@ -157,8 +159,8 @@ struct PublicResolver;
 impl Resolve for PublicResolver {
     fn resolve(&self, name: Name) -> Resolving {
         Box::pin(async move {
-            let found = tokio::net::lookup_host((name.as_str(), 0)).await?;
-            let public: Vec<SocketAddr> = found.filter(|address| config::is_public(address.ip())).collect();
+            let addresses = tokio::net::lookup_host((name.as_str(), 0)).await?;
+            let public: Vec<SocketAddr> = addresses.filter(|address| config::is_public(address.ip())).collect();
             if public.is_empty() {
                 return Err(NOT_PUBLIC.into());
             }

@@ -54,7 +54,7 @@ pub struct WebhookWorkers(Vec<Arc<Worker>>);
 
 impl WebhookWorkers {
     fn has(&self, worker: &Arc<Worker>) -> bool {
-        self.0.iter().any(|own| Arc::ptr_eq(own, worker))
+        self.0.iter().any(|existing| Arc::ptr_eq(existing, worker))
     }
 
     fn clients(&self) -> Vec<ClientId> {
@@ -81,15 +81,20 @@ impl Webhooks {
         changes: &Changes,
         default_client: &str,
     ) -> Result<WebhookWorkers, WebhookSettingsError> {
-        let of_clients = settings.clients.iter();
-        let webhooks = of_clients
-            .map(|(name, client)| (name.as_str(), format!("clients.{name}.webhook"), &client.webhook))
-            .chain([(default_client, "events.webhook".to_owned(), &settings.events.webhook)]);
-        let (in_use, mut workers) = (self.workers.get(), Vec::new());
-        for (client, path, webhook) in webhooks.filter(|(.., webhook)| webhook.url.is_some()) {
-            let kept = in_use.0.iter().find(|worker| worker.client.as_str() == client);
-            if let Some(kept) = kept.filter(|_| !changes.affect(&path)) {
-                workers.push(kept.clone());
+        let mut webhooks = Vec::new();
+        for (name, client) in &settings.clients {
+            webhooks.push((name.as_str(), format!("clients.{name}.webhook"), &client.webhook));
+        }
+        webhooks.push((default_client, "events.webhook".to_owned(), &settings.events.webhook));
+        webhooks.retain(|(.., webhook)| webhook.url.is_some());
+
+        let in_use = self.workers.get();
+        let mut workers = Vec::new();
+        for (client, path, webhook) in webhooks {
+            if let Some(existing) = in_use.0.iter().find(|worker| worker.client.as_str() == client)
+                && !changes.affect(&path)
+            {
+                workers.push(existing.clone());
                 continue;
             }
             let endpoint = Endpoint::new(webhook, self.queue.clock().clone());
@@ -122,7 +127,7 @@ impl Webhooks {
     /// Posts webhooks until `stop` is canceled. Requests in flight then have `dispatch.drain_limit` to finish.
     pub async fn run(self, stop: CancellationToken) {
         let gauges = WebhookGauges::exported();
-        let until_overdue = async {
+        let until_cutoff = async {
             let polling = run_periodically(POLL_INTERVAL, || self.poll(self.workers.get()));
             stop.run_until_cancelled(async { tokio::join!(polling, self.maintain_regularly(&gauges)) }).await;
             sleep(self.drain_limit).await;
@@ -130,7 +135,7 @@ impl Webhooks {
         tokio::select! {
             biased;
             () = self.run_workers(&stop) => {}
-            () = Box::pin(until_overdue) => tracing::warn!("webhooks under way were cut off; they will be posted again"),
+            () = Box::pin(until_cutoff) => tracing::warn!("webhooks under way were cut off; they will be posted again"),
         }
     }
 
@@ -140,12 +145,15 @@ impl Webhooks {
         let mut stops: Vec<(Arc<Worker>, CancellationToken)> = Vec::new();
         while !stop.is_cancelled() {
             let workers = self.workers.get();
-            stops.extract_if(.., |(worker, _)| !workers.has(worker)).for_each(|(_, stop)| stop.cancel());
+            for (_, worker_stop) in stops.extract_if(.., |(worker, _)| !workers.has(worker)) {
+                worker_stop.cancel();
+            }
             for worker in &workers.0 {
                 if !stops.iter().any(|(started, _)| Arc::ptr_eq(started, worker)) {
-                    let (worker, stop) = (worker.clone(), stop.child_token());
-                    stops.push((worker.clone(), stop.clone()));
-                    running.push(async move { worker.run(&stop).await });
+                    let worker = worker.clone();
+                    let worker_stop = stop.child_token();
+                    stops.push((worker.clone(), worker_stop.clone()));
+                    running.push(async move { worker.run(&worker_stop).await });
                 }
             }
             tokio::select! {

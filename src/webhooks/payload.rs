@@ -11,7 +11,6 @@ use crate::{
 };
 
 pub(super) fn payload(stored: &ClientEvent) -> Value {
-    let time = |at: OffsetDateTime| rfc3339::exact(at).ok();
     let (kind, at, mut data) = match &stored.event {
         EventBody::Delivery(event) => (event.kind.as_str(), event.at, delivery_data(event)),
         EventBody::Status(event) => (event.kind.as_str(), event.at, status_data(event)),
@@ -21,9 +20,13 @@ pub(super) fn payload(stored: &ClientEvent) -> Value {
     data["correlation_id"] = json!(stored.correlation_id);
     data["idempotency_key"] = json!(stored.idempotency_key);
     data["copy_of"] = json!(stored.copy_of.map(|id| id.to_string()));
-    data["received_at"] = json!(time(stored.received_at));
+    data["received_at"] = json!(timestamp(stored.received_at));
     data["kind"] = json!(kind);
-    json!({ "type": format!("email.{}", kind.to_ascii_lowercase()), "timestamp": time(at), "data": data })
+    json!({ "type": format!("email.{}", kind.to_ascii_lowercase()), "timestamp": timestamp(at), "data": data })
+}
+
+fn timestamp(at: OffsetDateTime) -> Option<String> {
+    rfc3339::exact(at).ok()
 }
 
 fn delivery_data(event: &DeliveryEvent) -> Value {
@@ -39,10 +42,11 @@ fn delivery_data(event: &DeliveryEvent) -> Value {
 }
 
 fn status_data(event: &StatusEvent) -> Value {
-    json!({ "status": event.status.as_str(), "recipients": event.recipients.iter().map(recipient).collect::<Value>() })
+    let recipients: Value = event.recipients.iter().map(recipient_data).collect();
+    json!({ "status": event.status.as_str(), "recipients": recipients })
 }
 
-fn recipient(recipient: &RecipientResult) -> Value {
+fn recipient_data(recipient: &RecipientResult) -> Value {
     let verdict = recipient.verdict.as_ref();
     json!({
         "address": recipient.address,

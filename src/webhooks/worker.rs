@@ -55,13 +55,14 @@ impl Worker {
         let mut throttle = Throttle::new(&self.settings, Instant::now());
         while !(stop.is_cancelled() && requests.is_empty()) {
             let first = tokio::select! {
-                Some(ended) = requests.join_next() => Some(ended),
+                Some(finished) = requests.join_next() => Some(finished),
                 () = self.due.notified() => None,
                 () = stop.cancelled(), if requests.is_empty() => None,
             };
             // A request that has panicked has no outcome. It is retried when its lease expires.
-            let ended = first.into_iter().chain(std::iter::from_fn(|| requests.try_join_next())).flatten();
-            let outcomes: Vec<_> = ended.map(|attempt| self.outcome(attempt, &mut throttle)).collect();
+            let finished = first.into_iter().chain(std::iter::from_fn(|| requests.try_join_next())).flatten();
+            let outcomes: Vec<_> = finished.map(|attempt| self.outcome(attempt, &mut throttle)).collect();
+
             // Nothing more is claimed until the outcomes are stored.
             while let Err(error) = self.settle(&outcomes, &throttle).await {
                 log_failure(&error);
@@ -75,12 +76,14 @@ impl Worker {
 
     async fn start_requests(&self, throttle: &Throttle, requests: &mut JoinSet<Attempt>) {
         let now = Instant::now();
-        let free = |limit: usize| limit.saturating_sub(requests.len());
-        let (selection, limit) = match (free(throttle.limit(now)), free(throttle.limit_of_first_attempts(now))) {
+        let free_for_any = throttle.limit(now).saturating_sub(requests.len());
+        let free_for_first_attempts = throttle.limit_of_first_attempts(now).saturating_sub(requests.len());
+        let (selection, limit) = match (free_for_any, free_for_first_attempts) {
             (0, 0) => return,
             (0, limit) => (WebhookSelection::FirstAttempts, limit),
             (limit, _) => (WebhookSelection::Due, limit),
         };
+
         let lease = self.settings.timeout + LEASE_MARGIN;
         let claimed = self.queue.claim_webhooks(&self.client, selection, limit, lease).await;
         for ClaimedWebhook { event, attempt, lease } in claimed.inspect_err(log_failure).unwrap_or_default() {
@@ -92,7 +95,10 @@ impl Worker {
     /// Counts an attempt, updates the throttle, and decides when to retry.
     fn outcome(&self, attempt: Attempt, throttle: &mut Throttle) -> WebhookOutcome {
         let Attempt { lease, number, result } = attempt;
-        let (client, was_failing, was_refusing) = (self.client.as_str(), throttle.is_failing(), throttle.is_refusing());
+        let client = self.client.as_str();
+        let was_failing = throttle.is_failing();
+        let was_refusing = throttle.is_refusing();
+
         telemetry::count_webhook_attempts(client, result.is_ok().into(), result.is_err().into());
         match &result {
             Ok(()) => throttle.record_success(),
@@ -101,6 +107,7 @@ impl Worker {
         if was_failing && !throttle.is_failing() {
             tracing::info!(client, "webhook endpoint works again");
         }
+
         let Err(PostFailure { error, retry_after, kind }) = result else {
             return WebhookOutcome { lease, error: None, retry_delay: None };
         };
@@ -110,8 +117,10 @@ impl Worker {
         if throttle.is_refusing() && !was_refusing {
             tracing::warn!(client, error, "webhook endpoint refuses several events in a row");
         }
+
         let delay = retry_delay(&self.settings, number, rand::random()).max(retry_after);
-        WebhookOutcome { lease, error: Some(error), retry_delay: (kind != FailureKind::Gone).then_some(delay) }
+        let retry_delay = if kind == FailureKind::Gone { None } else { Some(delay) };
+        WebhookOutcome { lease, error: Some(error), retry_delay }
     }
 
     async fn settle(&self, outcomes: &[WebhookOutcome], throttle: &Throttle) -> Result<(), StoreError> {
