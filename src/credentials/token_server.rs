@@ -41,7 +41,7 @@ impl Server {
                 Err(error(ProviderSignal::Cooldown { retry_after }, "gets too many requests"))
             }
             status @ 500.. => Err(error(ProviderSignal::Failing { retry_after }, &format!("fails, {status}"))),
-            _ if response.is_broken() => {
+            _ if response.is_incomplete() => {
                 Err(CredentialError::failing(&format!("{} sent an incomplete response", self.name)))
             }
             _ => Ok(response),

@@ -64,8 +64,10 @@ impl EventSources {
     pub fn reloaded(&self, settings: &Settings, changes: &Changes) -> Result<Self, BuildError> {
         let mut providers = HashMap::new();
         for (name, provider) in &settings.providers {
-            if let Some(kept) = self.0.get(name).filter(|_| !changes.affect(&format!("providers.{name}"))) {
-                providers.insert(name.clone(), kept.clone());
+            if let Some(endpoint) = self.0.get(name)
+                && !changes.affect(&format!("providers.{name}"))
+            {
+                providers.insert(name.clone(), endpoint.clone());
             } else if let Some(source) = registry::build_event_source(name, provider)? {
                 let endpoint = ProviderEndpoint { name: ProviderName::new(name), source, warned_at: Mutex::default() };
                 providers.insert(name.clone(), Arc::new(endpoint));
@@ -77,14 +79,15 @@ impl EventSources {
     /// Starts the counters of each provider at zero, so that an alert sees the first request.
     pub fn with_metrics(self) -> Self {
         for name in self.0.keys() {
-            RESULTS.into_iter().for_each(|result| telemetry::count_event_requests(name, result, 0));
+            for result in RESULTS {
+                telemetry::count_event_requests(name, result, 0);
+            }
         }
         self
     }
 }
 
 impl EventEndpoints {
-    /// Creates the endpoints of these adapters.
     pub fn new(settings: &Settings, sources: Reloadable<EventSources>, event_log: EventLog) -> Self {
         Self {
             sources,
@@ -173,13 +176,13 @@ impl ProviderEndpoint {
     /// The status is 200 even with unreadable events, since a retry would bring the same ones.
     fn acknowledge(&self, accepted: usize, batch: &EventBatch) -> Response<String> {
         let EventBatch { ignored, unreadable, errors, .. } = batch;
-        let result = match (accepted, unreadable) {
-            (0, 0) => "ignored",
-            (_, 0) => "accepted",
-            _ => {
-                self.warn("unreadable", "some events could not be read; the response says why");
-                "unreadable"
-            }
+        let result = if *unreadable > 0 {
+            self.warn("unreadable", "some events could not be read; the response says why");
+            "unreadable"
+        } else if accepted > 0 {
+            "accepted"
+        } else {
+            "ignored"
         };
         telemetry::count_event_requests(self.name.as_str(), result, 1);
         let answer = json!({"accepted": accepted, "ignored": ignored, "unreadable": unreadable, "errors": errors});
@@ -212,14 +215,14 @@ impl ProviderEndpoint {
 }
 
 fn response(status: StatusCode, body: &Value) -> Response<String> {
-    let of_status = match status {
+    let extra_header = match status {
         // Some clients send the password of a URL only after this challenge.
         StatusCode::UNAUTHORIZED => Some((WWW_AUTHENTICATE, "Basic realm=\"events\"")),
         StatusCode::METHOD_NOT_ALLOWED => Some((ALLOW, "POST")),
         StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE => Some((RETRY_AFTER, "30")),
         _ => None,
     };
-    let headers = [(CONTENT_TYPE, "application/json")].into_iter().chain(of_status);
+    let headers = [(CONTENT_TYPE, "application/json")].into_iter().chain(extra_header);
     let mut response = Response::new(format!("{body}\n"));
     *response.status_mut() = status;
     response.headers_mut().extend(headers.map(|(name, value)| (name, HeaderValue::from_static(value))));

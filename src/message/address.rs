@@ -21,10 +21,8 @@ pub struct EmailAddress {
 /// Why a text is not an email address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
-    /// The text is empty.
     #[error("is empty")]
     Empty,
-    /// There is no "@".
     #[error("has no \"@\"")]
     NoAt,
     /// There are angle brackets, and perhaps a display name before them.
@@ -78,10 +76,10 @@ impl EmailAddress {
     /// ends, often copied from web pages and tables, are removed.
     pub fn parse(text: &str) -> Result<Self, AddressError> {
         let text = text.trim_matches(is_hidden);
-        Self::parse_whole(text).map_err(|error| cause(text, error))
+        Self::parse_trimmed(text).map_err(|error| refine_error(text, error))
     }
 
-    fn parse_whole(text: &str) -> Result<Self, AddressError> {
+    fn parse_trimmed(text: &str) -> Result<Self, AddressError> {
         if text.is_empty() {
             return Err(AddressError::Empty);
         }
@@ -112,7 +110,6 @@ impl EmailAddress {
         &self.text[self.at + 1..]
     }
 
-    /// The whole address as text.
     pub fn as_str(&self) -> &str {
         &self.text
     }
@@ -148,7 +145,6 @@ pub fn address_key(address: &str) -> String {
 pub struct Mailbox {
     /// The display name, such as `Ada Lovelace`, without quotes or encoding.
     pub name: Option<String>,
-    /// The address itself, which a header writes in angle brackets after the name.
     pub address: EmailAddress,
 }
 
@@ -159,7 +155,7 @@ impl fmt::Debug for Mailbox {
 }
 
 /// Replaces a general error by a more helpful one, where the mistake is clear.
-fn cause(text: &str, error: AddressError) -> AddressError {
+fn refine_error(text: &str, error: AddressError) -> AddressError {
     match error {
         AddressError::LocalPart | AddressError::Domain if text.ends_with('>') && text.contains('<') => {
             AddressError::AngleBrackets
@@ -170,28 +166,32 @@ fn cause(text: &str, error: AddressError) -> AddressError {
             AddressError::Several
         }
         AddressError::LocalPart | AddressError::Domain if text.contains(is_hidden) => AddressError::Space,
-        error => character(text, error).unwrap_or(error),
+        error => character_error(text, error).unwrap_or(error),
     }
 }
 
 /// The error that names the invalid character, if there is one.
-fn character(text: &str, error: AddressError) -> Option<AddressError> {
+fn character_error(text: &str, error: AddressError) -> Option<AddressError> {
     let (local, domain) = text.rsplit_once('@')?;
     let is_quoted = local.len() > 1 && local.starts_with('"') && local.ends_with('"');
-    let find = |part: &str, is_allowed: fn(char) -> bool| {
-        part.chars().find(|c| c.is_ascii_graphic() && *c != '.' && !is_allowed(*c))
-    };
     match error {
         AddressError::LocalPart if !is_quoted => {
-            let has_only_dots_wrong = local.contains(is_atext) && local.chars().all(|c| c == '.' || is_atext(c));
-            let character = find(local, is_atext).map(AddressError::LocalCharacter);
-            character.or(has_only_dots_wrong.then_some(AddressError::LocalDots))
+            if let Some(character) = find_invalid(local, is_atext) {
+                return Some(AddressError::LocalCharacter(character));
+            }
+            let has_only_misplaced_dots = local.contains(is_atext) && local.chars().all(|c| c == '.' || is_atext(c));
+            has_only_misplaced_dots.then_some(AddressError::LocalDots)
         }
         AddressError::Domain => {
-            find(domain, |c| c.is_ascii_alphanumeric() || c == '-').map(AddressError::DomainCharacter)
+            find_invalid(domain, |c| c.is_ascii_alphanumeric() || c == '-').map(AddressError::DomainCharacter)
         }
         _ => None,
     }
+}
+
+/// The first printable ASCII character, other than a dot, that is not allowed.
+fn find_invalid(part: &str, is_allowed: fn(char) -> bool) -> Option<char> {
+    part.chars().find(|&c| c.is_ascii_graphic() && c != '.' && !is_allowed(c))
 }
 
 fn parse_local(text: &str) -> Result<String, AddressError> {
@@ -208,7 +208,7 @@ fn parse_local(text: &str) -> Result<String, AddressError> {
 /// Normalizes the inside of a quoted string: without quotes if it needs none, otherwise with only the necessary
 /// backslashes.
 fn requote(inside: &str) -> Result<String, AddressError> {
-    let mut meant = String::with_capacity(inside.len());
+    let mut unescaped = String::with_capacity(inside.len());
     let mut chars = inside.chars();
     while let Some(c) = chars.next() {
         let c = match c {
@@ -216,15 +216,15 @@ fn requote(inside: &str) -> Result<String, AddressError> {
             '"' => return Err(AddressError::LocalPart),
             c => c,
         };
-        if c != ' ' && !c.is_ascii_graphic() && !is_letter_beyond_ascii(c) {
+        if c != ' ' && !c.is_ascii_graphic() && !is_visible_non_ascii(c) {
             return Err(AddressError::LocalPart);
         }
-        meant.push(c);
+        unescaped.push(c);
     }
-    if is_dot_atom(&meant) {
-        return Ok(meant);
+    if is_dot_atom(&unescaped) {
+        return Ok(unescaped);
     }
-    Ok(quoted(&meant))
+    Ok(quoted(&unescaped))
 }
 
 /// The text as a quoted string (RFC 5322, section 3.2.4), with quotes and backslashes escaped.
@@ -233,7 +233,7 @@ pub(crate) fn quoted(text: &str) -> String {
 }
 
 fn is_atext(c: char) -> bool {
-    c.is_ascii_alphanumeric() || "!#$%&'*+-/=?^_`{|}~".contains(c) || is_letter_beyond_ascii(c)
+    c.is_ascii_alphanumeric() || "!#$%&'*+-/=?^_`{|}~".contains(c) || is_visible_non_ascii(c)
 }
 
 fn is_dot_atom(text: &str) -> bool {
@@ -242,18 +242,18 @@ fn is_dot_atom(text: &str) -> bool {
 
 /// Whether a non-ASCII character is allowed in a local part. Invisible ones (spaces, joiners, direction marks, private
 /// use) are not: they would make two different addresses look the same.
-fn is_letter_beyond_ascii(c: char) -> bool {
-    let unseen = matches!(c,
+fn is_visible_non_ascii(c: char) -> bool {
+    let is_invisible = matches!(c,
         '\u{ad}' | '\u{34f}' | '\u{61c}' | '\u{115f}'..='\u{1160}' | '\u{17b4}'..='\u{17b5}' | '\u{180b}'..='\u{180f}'
         | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{3164}'
         | '\u{e000}'..='\u{f8ff}' | '\u{fe00}'..='\u{fe0f}' | '\u{feff}' | '\u{ffa0}' | '\u{fff0}'..='\u{ffff}'
         | '\u{e0000}'..='\u{10ffff}');
-    !c.is_ascii() && !c.is_control() && !c.is_whitespace() && !unseen
+    !c.is_ascii() && !c.is_control() && !c.is_whitespace() && !is_invisible
 }
 
 /// Whether a character is white space or invisible.
 fn is_hidden(c: char) -> bool {
-    c.is_whitespace() || (!c.is_ascii() && !is_letter_beyond_ascii(c))
+    c.is_whitespace() || (!c.is_ascii() && !is_visible_non_ascii(c))
 }
 
 fn parse_domain(text: &str) -> Result<String, AddressError> {
@@ -262,8 +262,7 @@ fn parse_domain(text: &str) -> Result<String, AddressError> {
     }
     // IDNA would drop invisible characters, but they are a mistake or an attempt to deceive. The two joiners are left
     // to IDNA, which allows them in scripts that need them.
-    let joiner = |c: char| matches!(c, '\u{200c}' | '\u{200d}');
-    if !text.chars().all(|c| c.is_ascii() || joiner(c) || is_letter_beyond_ascii(c)) {
+    if !text.chars().all(|c| c.is_ascii() || is_joiner(c) || is_visible_non_ascii(c)) {
         return Err(AddressError::Domain);
     }
     let domain = idna::domain_to_ascii_strict(text).map_err(|_| AddressError::Domain)?;
@@ -272,6 +271,10 @@ fn parse_domain(text: &str) -> Result<String, AddressError> {
     };
     // No top-level domain is numeric (RFC 3696, section 2): this is an IP address without brackets.
     if last.bytes().all(|b| b.is_ascii_digit()) { Err(AddressError::AddressLiteral) } else { Ok(domain) }
+}
+
+fn is_joiner(c: char) -> bool {
+    matches!(c, '\u{200c}' | '\u{200d}')
 }
 
 /// Whether a text has an at sign, plain or escaped as in a URL, HTML or JSON. Such a text is masked like an address.

@@ -34,12 +34,7 @@ const MAX_EXTENSION: usize = 20;
 /// A name under which an attachment can be saved. It is not empty, hidden or a path, and has no character that a common
 /// file system refuses, that controls a terminal, or that changes the direction of text.
 pub(crate) fn safe_filename(name: &str) -> String {
-    let is_unsafe = |c: char| {
-        c.is_control()
-            || r#"/\:*?"<>|"#.contains(c)
-            || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
-    };
-    let name = name.replace(is_unsafe, "_");
+    let name = name.replace(is_unsafe_in_filename, "_");
     let name = name.trim_start_matches(['.', ' ', '-']).trim_end_matches(['.', ' ']);
     let (stem, extension) = split_extension(name);
     match &stem[..stem.floor_char_boundary(MAX_SAVED_NAME - extension.len())] {
@@ -48,9 +43,18 @@ pub(crate) fn safe_filename(name: &str) -> String {
     }
 }
 
+fn is_unsafe_in_filename(c: char) -> bool {
+    c.is_control()
+        || r#"/\:*?"<>|"#.contains(c)
+        || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
 /// Divides a file name before the dot of its extension. The second part is empty if it has none.
 pub(crate) fn split_extension(name: &str) -> (&str, &str) {
-    name.split_at(name.rfind('.').filter(|dot| name.len() - dot <= MAX_EXTENSION).unwrap_or(name.len()))
+    match name.rfind('.') {
+        Some(dot) if name.len() - dot <= MAX_EXTENSION => name.split_at(dot),
+        _ => (name, ""),
+    }
 }
 
 /// The media type of a forwarded email.
@@ -107,7 +111,7 @@ impl MediaType {
 
     /// The value of the parameter with that lowercase name.
     pub fn parameter(&self, name: &str) -> Option<&str> {
-        self.parameters().find(|(given, _)| *given == name).map(|(_, value)| value)
+        self.parameters().find(|(key, _)| *key == name).map(|(_, value)| value)
     }
 
     /// Type and subtype in lowercase: `text/csv`.
@@ -130,10 +134,14 @@ impl MediaType {
 impl fmt::Display for MediaType {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.essence)?;
-        self.parameters().try_for_each(|(name, value)| match is_token(value) {
-            true => write!(f, "; {name}={value}"),
-            false => write!(f, "; {name}={}", quoted(value)),
-        })
+        for (name, value) in self.parameters() {
+            if is_token(value) {
+                write!(f, "; {name}={value}")?;
+            } else {
+                write!(f, "; {name}={}", quoted(value))?;
+            }
+        }
+        Ok(())
     }
 }
 
@@ -142,8 +150,7 @@ pub(crate) const MAX_CONTENT_ID: usize = 128;
 
 /// Whether attachments may have this content id.
 pub(crate) fn is_content_id(id: &str) -> bool {
-    let is_part = |c: char| c.is_ascii_alphanumeric() || "!#$%&'()*+-/=?^_`{|}~.@".contains(c);
-    id.len() <= MAX_CONTENT_ID && id.chars().all(is_part)
+    id.len() <= MAX_CONTENT_ID && id.chars().all(|c| c.is_ascii_alphanumeric() || "!#$%&'()*+-/=?^_`{|}~.@".contains(c))
 }
 
 /// A parameter of a media type: its name in lowercase, and its value.
@@ -171,7 +178,7 @@ fn parse_parameter(text: &str) -> Result<(Option<Parameter>, &str), MediaTypeErr
             (value.to_owned(), rest)
         }
     };
-    let parameter = Some((name.to_ascii_lowercase(), value)).filter(|(_, value)| !value.is_empty());
+    let parameter = if value.is_empty() { None } else { Some((name.to_ascii_lowercase(), value)) };
     Ok((parameter, rest.trim_start_matches([' ', '\t'])))
 }
 
@@ -234,11 +241,11 @@ mod tests {
             ("a/b; charset=", "a/b", &[]),
             ("a/b; charset=\"\" ;; c=d ; ", "a/b", &[("c", "d")]),
         ];
-        for (given, essence, parameters) in table {
-            let parsed = MediaType::parse(given).unwrap_or_else(|_| panic!("{given} is a media type"));
+        for (input, essence, parameters) in table {
+            let parsed = MediaType::parse(input).unwrap_or_else(|_| panic!("{input} is a media type"));
             assert_eq!(parsed.essence(), essence);
-            assert_eq!(parsed.parameters().collect::<Vec<_>>(), parameters, "{given}");
-            assert_eq!(MediaType::parse(&parsed.to_string()), Ok(parsed), "{given}");
+            assert_eq!(parsed.parameters().collect::<Vec<_>>(), parameters, "{input}");
+            assert_eq!(MediaType::parse(&parsed.to_string()), Ok(parsed), "{input}");
         }
         assert_eq!(MediaType::parse("text/csv; a=b").map(|t| t.kind().to_owned()).as_deref(), Ok("text"));
     }
@@ -271,8 +278,8 @@ mod tests {
             &long,
             &long_attribute,
         ];
-        for given in table {
-            assert_eq!(MediaType::parse(given), Err(MediaTypeError), "{given:?}");
+        for input in table {
+            assert_eq!(MediaType::parse(input), Err(MediaTypeError), "{input:?}");
         }
     }
 }

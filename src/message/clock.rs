@@ -19,7 +19,6 @@ pub struct Clock {
 }
 
 impl Clock {
-    /// The current time.
     pub fn now(&self) -> OffsetDateTime {
         OffsetDateTime::now_utc() + Duration::microseconds(self.offset_us.load(Ordering::Relaxed))
     }
@@ -33,10 +32,12 @@ impl Clock {
     /// Corrects the clock if the database's time `at` lies outside `between`, which holds this clock's readings from
     /// before and after the query. Returns by how much the clock was ahead (positive) or behind (negative).
     pub fn correct_by(&self, at: OffsetDateTime, between: RangeInclusive<OffsetDateTime>) -> Duration {
-        let wrong_by = (*between.start() - at).max(Duration::ZERO) + (*between.end() - at).min(Duration::ZERO);
-        let us = i64::try_from(wrong_by.whole_microseconds()).unwrap_or(0);
+        let ahead = (*between.start() - at).max(Duration::ZERO);
+        let behind = (*between.end() - at).min(Duration::ZERO);
+        let skew = ahead + behind;
+        let us = i64::try_from(skew.whole_microseconds()).unwrap_or(0);
         self.offset_us.fetch_sub(us, Ordering::Relaxed);
-        wrong_by
+        skew
     }
 }
 

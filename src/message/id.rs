@@ -15,10 +15,8 @@ pub struct MessageId(Uuid);
 /// Why a text is not a message id.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum MessageIdError {
-    /// The text cannot be parsed as a UUID.
     #[error("not a UUID")]
     NotAUuid,
-    /// A UUID of another version.
     #[error("not a UUID of version 7")]
     NotVersion7,
 }
@@ -31,7 +29,7 @@ impl MessageId {
         Self(Uuid::new_v7(Timestamp::from_unix(NoContext, seconds, time.nanosecond())))
     }
 
-    /// Creates an id for the email of a notice. The id carries a mark, so that any process recognises it without a
+    /// Creates an id for the email of a notice. The id carries a mark, so that any process recognizes it without a
     /// lookup: a notice may be sent while the database is down.
     pub fn for_notice(time: OffsetDateTime) -> Self {
         let mut bytes = Self::new_at(time).0.into_bytes();
@@ -56,11 +54,9 @@ impl MessageId {
 
     /// The time in the id, to the millisecond.
     pub fn time(self) -> OffsetDateTime {
-        let millis = self.0.as_u128() >> 80;
-        i128::try_from(millis)
-            .ok()
-            .and_then(|ms| OffsetDateTime::from_unix_timestamp_nanos(ms * 1_000_000).ok())
-            .unwrap_or(OffsetDateTime::UNIX_EPOCH)
+        // The first 48 bits are milliseconds since 1970.
+        let millis = (self.0.as_u128() >> 80) as i128;
+        OffsetDateTime::from_unix_timestamp_nanos(millis * 1_000_000).unwrap_or(OffsetDateTime::UNIX_EPOCH)
     }
 }
 

@@ -98,7 +98,6 @@ impl ClientId {
         Self(name.into())
     }
 
-    /// The name as text.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -115,7 +114,6 @@ impl fmt::Display for ClientId {
 pub enum Priority {
     /// A person is waiting for it.
     High,
-    /// The default.
     #[default]
     Normal,
     /// Mass mailings.
@@ -135,7 +133,6 @@ impl Priority {
         }
     }
 
-    /// The priority with that name.
     pub fn parse(word: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|p| p.as_str() == word)
     }
@@ -155,30 +152,22 @@ pub enum UnknownOutcome {
 /// later belong to the caller's trace. Both parts are empty if there was none.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TraceContext {
-    /// The header `traceparent`.
     pub traceparent: String,
-    /// The header `tracestate`.
     pub tracestate: String,
 }
 
 /// The email to send. Its fields were checked by [`crate::policy`].
 #[derive(Clone, PartialEq, Eq)]
 pub struct Email {
-    /// The header From.
     pub from: Mailbox,
-    /// The header To.
     pub to: Vec<Mailbox>,
-    /// The header Cc.
     pub cc: Vec<Mailbox>,
     /// Recipients that appear in no header.
     pub bcc: Vec<Mailbox>,
-    /// The header Reply-To.
     pub reply_to: Vec<Mailbox>,
     /// The subject, without encoding. It may be empty.
     pub subject: String,
-    /// The plain text body.
     pub text: Option<String>,
-    /// The HTML body.
     pub html: Option<String>,
     /// Files, and images shown in the HTML body.
     pub attachments: Vec<Attachment>,
@@ -235,7 +224,6 @@ impl Email {
             .map(|(index, mailbox)| (RecipientIndex(u16::try_from(index).unwrap_or(u16::MAX)), mailbox))
     }
 
-    /// The number of recipients.
     pub fn recipient_count(&self) -> usize {
         self.to.len() + self.cc.len() + self.bcc.len()
     }
@@ -249,7 +237,6 @@ impl Email {
         sizes.map(|bytes| u64::try_from(bytes).unwrap_or(u64::MAX)).fold(0, u64::saturating_add)
     }
 
-    /// The recipient with that index.
     pub fn recipient(&self, index: RecipientIndex) -> Option<&Mailbox> {
         self.to.iter().chain(&self.cc).chain(&self.bcc).nth(usize::from(index.0))
     }

@@ -12,7 +12,7 @@ use mail_parser::{
 use memchr::memmem;
 
 /// How deeply multiparts and messages may be nested. Postfix has the same limit (`mime_nesting_limit`).
-pub(super) const LIMIT: usize = 100;
+pub(super) const MAX_DEPTH: usize = 100;
 
 /// Whether and how a part can contain others.
 enum Kind {
@@ -35,8 +35,7 @@ struct Level {
 /// Why an email is not parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unreadable {
-    /// Its parts are nested too deeply.
-    #[error("its parts are nested more than {} deep", LIMIT)]
+    #[error("its parts are nested more than {} deep", MAX_DEPTH)]
     TooDeep,
     /// It has so many parts, or parts that never end, that parsing would cost far more than its size suggests.
     #[error("it has too many parts, or parts that never end")]
@@ -64,7 +63,12 @@ impl Budget {
 
     fn spend_headers(&mut self, part: &[u8]) -> Result<(), Unreadable> {
         let lines = part.split_inclusive(|byte| *byte == b'\n').take_while(|line| !line.trim_ascii().is_empty());
-        self.spend(lines.map(|line| line.len() + Self::FIELD * (1 + memchr::memchr_iter(b';', line).count())).sum())
+        let mut work = 0;
+        for line in lines {
+            let parameters = memchr::memchr_iter(b';', line).count();
+            work += line.len() + Self::FIELD * (1 + parameters);
+        }
+        self.spend(work)
     }
 
     fn spend(&mut self, work: usize) -> Result<(), Unreadable> {
@@ -73,7 +77,7 @@ impl Budget {
     }
 
     /// The position after the next delimiter of a multipart.
-    fn behind_delimiter(&mut self, email: &[u8], at: usize, level: &Level) -> Result<Option<usize>, Unreadable> {
+    fn after_delimiter(&mut self, email: &[u8], at: usize, level: &Level) -> Result<Option<usize>, Unreadable> {
         let Some(delimiter) = &level.delimiter else { return Ok(None) };
         let found = memmem::find(&email[at..], delimiter);
         self.spend(found.unwrap_or(email.len() - at))?;
@@ -86,9 +90,9 @@ pub(super) fn check(email: &[u8]) -> Result<(), Unreadable> {
     let mut budget = Budget::for_email(email);
     // The email, and the encoded messages found in it, each with the number of levels around it.
     let mut emails = vec![(Cow::Borrowed(email), 0)];
-    while let Some((email, outside)) = emails.pop() {
+    while let Some((email, outer_depth)) = emails.pop() {
         let mut decoded = Vec::new();
-        check_one(&email, outside, &mut budget, &mut decoded)?;
+        check_one(&email, outer_depth, &mut budget, &mut decoded)?;
         emails.extend(decoded);
     }
     Ok(())
@@ -96,7 +100,7 @@ pub(super) fn check(email: &[u8]) -> Result<(), Unreadable> {
 
 fn check_one(
     email: &[u8],
-    outside: usize,
+    outer_depth: usize,
     budget: &mut Budget,
     decoded: &mut Vec<(Cow<'_, [u8]>, usize)>,
 ) -> Result<(), Unreadable> {
@@ -104,8 +108,9 @@ fn check_one(
         .header_content_type(HeaderName::ContentType)
         .header_text(HeaderName::ContentTransferEncoding)
         .default_header_ignore();
-    let (mut levels, mut at) = (Vec::<Level>::new(), 0);
-    while outside + levels.len() <= LIMIT {
+    let mut levels: Vec<Level> = Vec::new();
+    let mut at = 0;
+    while outer_depth + levels.len() <= MAX_DEPTH {
         budget.spend(Budget::PART)?;
         budget.spend_headers(&email[at..])?;
         let headers = parser.parse_headers(&email[at..]);
@@ -118,7 +123,7 @@ fn check_one(
             }
             Kind::Multipart(level) => {
                 // The parser takes the first delimiter as the start of a part, even if it is the closing one.
-                if let Some(part) = budget.behind_delimiter(email, at, &level)? {
+                if let Some(part) = budget.after_delimiter(email, at, &level)? {
                     at = skip_line_end(email, part);
                     levels.push(level);
                     continue;
@@ -129,7 +134,9 @@ fn check_one(
                 let length = delimiter.and_then(|delimiter| memmem::find(&email[at..], delimiter));
                 let content = &email[at..][..length.unwrap_or(email.len() - at)];
                 budget.spend(Budget::DECODED_BYTE * content.len())?;
-                decoded.extend(decode(content).map(|content| (content.into(), outside + levels.len() + 1)));
+                if let Some(message) = decode(content) {
+                    decoded.push((message.into(), outer_depth + levels.len() + 1));
+                }
             }
             Kind::Leaf => {}
         }
@@ -147,27 +154,28 @@ fn body_offset(part: &[u8], headers: Option<&Message<'_>>) -> usize {
     let lines = part[end..].split_inclusive(|byte| *byte == b'\n');
     let skipped: usize = lines.take_while(|line| !line.trim_ascii().is_empty()).map(<[u8]>::len).sum();
     let rest = &part[end + skipped..];
-    end + skipped + rest.iter().position(|byte| *byte == b'\n').map_or(rest.len(), |line_end| line_end + 1)
+    let empty_line = rest.iter().position(|byte| *byte == b'\n').map_or(rest.len(), |line_end| line_end + 1);
+    end + skipped + empty_line
 }
 
-fn kind(headers: Option<&Message<'_>>, around: Option<&Level>) -> Kind {
+fn kind(headers: Option<&Message<'_>>, parent: Option<&Level>) -> Kind {
     let content_type = headers.and_then(|headers| headers.content_type());
     let is_message = match content_type {
         Some(declared) => declared.ctype() == "message" && matches!(declared.subtype(), Some("rfc822" | "global")),
-        None => around.is_some_and(|level| level.is_digest),
+        None => parent.is_some_and(|level| level.is_digest),
     };
     let encoding = headers.and_then(|headers| headers.content_transfer_encoding()).unwrap_or_default();
     match content_type {
         _ if is_message && encoding.eq_ignore_ascii_case("base64") => Kind::Encoded(base64_decode),
         _ if is_message && encoding.eq_ignore_ascii_case("quoted-printable") => Kind::Encoded(quoted_printable_decode),
         _ if is_message => Kind::Message,
-        Some(declared) if declared.ctype() == "multipart" => {
-            let boundary = declared.attribute("boundary").filter(|boundary| !boundary.is_empty());
-            let is_digest = declared.subtype() == Some("digest");
-            boundary.map_or(Kind::Leaf, |boundary| {
-                Kind::Multipart(Level { delimiter: Some(format!("--{boundary}").into_bytes()), is_digest })
-            })
-        }
+        Some(declared) if declared.ctype() == "multipart" => match declared.attribute("boundary") {
+            None | Some("") => Kind::Leaf,
+            Some(boundary) => Kind::Multipart(Level {
+                delimiter: Some(format!("--{boundary}").into_bytes()),
+                is_digest: declared.subtype() == Some("digest"),
+            }),
+        },
         _ => Kind::Leaf,
     }
 }
@@ -180,7 +188,7 @@ fn go_to_next_part(
     budget: &mut Budget,
 ) -> Result<bool, Unreadable> {
     while let Some(level) = levels.last() {
-        if let Some(part) = budget.behind_delimiter(email, *at, level)? {
+        if let Some(part) = budget.after_delimiter(email, *at, level)? {
             *at = skip_line_end(email, part);
             if !email[part..].starts_with(b"--") {
                 return Ok(true);
@@ -217,7 +225,11 @@ mod tests {
 
     #[test]
     fn multiparts_and_messages_count_together() {
-        for deep in [MESSAGE.repeat(LIMIT), multiparts(LIMIT), MESSAGE.repeat(LIMIT / 2) + &multiparts(LIMIT / 2)] {
+        for deep in [
+            MESSAGE.repeat(MAX_DEPTH),
+            multiparts(MAX_DEPTH),
+            MESSAGE.repeat(MAX_DEPTH / 2) + &multiparts(MAX_DEPTH / 2),
+        ] {
             assert!(!is_too_deep(format!("{deep}Subject: a\r\n\r\nb").as_bytes()));
             assert!(is_too_deep(format!("{MESSAGE}{deep}Subject: a\r\n\r\nb").as_bytes()));
         }
@@ -228,7 +240,7 @@ mod tests {
         let message = format!("--a\r\n{MESSAGE}Subject: a\r\n\r\nb\r\n");
         let multipart = "--a\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nb\r\n--b--\r\n";
         for part in [message.as_str(), multipart] {
-            let parts = part.repeat(10 * LIMIT);
+            let parts = part.repeat(10 * MAX_DEPTH);
             let email = format!("Content-Type: multipart/mixed; boundary=a\r\n\r\n{parts}--a--\r\n");
             assert!(!is_too_deep(email.as_bytes()), "{part}");
         }
@@ -239,16 +251,16 @@ mod tests {
         let ended_first = format!("Content-Type: multipart/mixed; boundary=a\r\n\r\n--a--\r\n{MESSAGE}");
         let without_headers = "Content-Type: multipart/digest; boundary=b\r\n\r\n--b\r\nno header\r\n\r\n";
         for unit in [ended_first.as_str(), without_headers] {
-            assert!(is_too_deep(unit.repeat(LIMIT).as_bytes()), "{unit}");
+            assert!(is_too_deep(unit.repeat(MAX_DEPTH).as_bytes()), "{unit}");
         }
     }
 
     #[test]
     fn messages_in_digests_and_encoded_messages_count() {
         let digest = |n| format!("Content-Type: multipart/digest; boundary=b{n}.\r\n\r\n--b{n}.\r\n\r\n");
-        assert!(is_too_deep((0..=LIMIT / 2).map(digest).collect::<String>().as_bytes()));
+        assert!(is_too_deep((0..=MAX_DEPTH / 2).map(digest).collect::<String>().as_bytes()));
 
-        let inside = MESSAGE.repeat(LIMIT) + "Subject: a\r\n\r\nb";
+        let inside = MESSAGE.repeat(MAX_DEPTH) + "Subject: a\r\n\r\nb";
         for (encoding, content) in [("base64", STANDARD.encode(&inside)), ("quoted-printable", inside)] {
             let part =
                 format!("Content-Type: message/rfc822\r\nContent-Transfer-Encoding: {encoding}\r\n\r\n{content}");

@@ -43,13 +43,17 @@ impl Email {
             Origin::Mime(original) => original.mail_from.as_ref(),
             Origin::Converted(converted) => converted.mail_from.as_ref(),
         };
-        let is_of_sender = |address: &&EmailAddress| {
-            let below = address.domain().strip_suffix(self.from.address.domain());
-            below.is_some_and(|labels| labels.is_empty() || labels.ends_with('.'))
-        };
-        // A non-ASCII `MAIL FROM` is ignored: with it, even the converted email would need SMTPUTF8.
-        mail_from.filter(|address| address.is_ascii()).filter(is_of_sender).unwrap_or(&self.from.address)
+        match mail_from {
+            // A non-ASCII `MAIL FROM` is ignored: with it, even the converted email would need SMTPUTF8.
+            Some(address) if address.is_ascii() && is_within(address.domain(), self.from.address.domain()) => address,
+            _ => &self.from.address,
+        }
     }
+}
+
+/// Whether `domain` is `parent` or a subdomain of it.
+fn is_within(domain: &str, parent: &str) -> bool {
+    domain.strip_suffix(parent).is_some_and(|labels| labels.is_empty() || labels.ends_with('.'))
 }
 
 /// The MIME email that a client submitted by SMTP, with the repairs applied.

@@ -50,10 +50,12 @@ impl HeaderKind {
     pub fn normalize(self, value: &str) -> Result<Cow<'_, str>, NotAscii> {
         match self {
             Self::Text => Ok(Cow::Borrowed(value)),
-            Self::Named => Ok(Cow::Owned(spaced(value, ""))),
-            Self::Ids if value.is_ascii() => Ok(Cow::Owned(bracketed(spaced(value, ""), " ", |id| id.contains('@')))),
+            Self::Named => Ok(Cow::Owned(collapse_whitespace(value, ""))),
+            Self::Ids if value.is_ascii() => {
+                Ok(Cow::Owned(add_brackets(collapse_whitespace(value, ""), " ", |id| id.contains('@'))))
+            }
             Self::Ids => Err(NotAscii),
-            Self::Urls => urls_in_ascii(&bracketed(spaced(value, "%20"), ", ", is_url)).map(Cow::Owned),
+            Self::Urls => urls_in_ascii(&add_brackets(collapse_whitespace(value, "%20"), ", ", is_url)).map(Cow::Owned),
         }
     }
 }
@@ -71,42 +73,52 @@ pub(super) fn split_name(value: &str) -> Option<(&str, &str)> {
 /// Inside angle brackets that white space is dropped, because it is not part of the URL (RFC 2369, section 2).
 pub fn unfold(value: &str) -> String {
     let value = value.replace("\r\n", "\n").replace('\t', " ");
-    let (mut joined, mut is_inside) = (String::with_capacity(value.len()), false);
+    let (mut joined, mut is_in_brackets) = (String::with_capacity(value.len()), false);
     for line in value.split("\n ") {
-        joined.push_str(if is_inside || joined.is_empty() { "" } else { " " });
-        joined.push_str(if is_inside { line.trim_start() } else { line });
-        is_inside = line.rfind(['<', '>']).map_or(is_inside, |at| line[at..].starts_with('<'));
+        if is_in_brackets {
+            joined.push_str(line.trim_start());
+        } else {
+            if !joined.is_empty() {
+                joined.push(' ');
+            }
+            joined.push_str(line);
+        }
+        if let Some(at) = line.rfind(['<', '>']) {
+            is_in_brackets = line[at..].starts_with('<');
+        }
     }
     joined
 }
 
 /// Collapses white space: to one space, or to `escape` inside angle brackets.
-fn spaced(value: &str, escape: &str) -> String {
-    let is_closed = value.matches('<').count() == value.matches('>').count();
-    let (mut out, mut is_inside, mut is_apart) = (String::with_capacity(value.len()), false, false);
+fn collapse_whitespace(value: &str, escape: &str) -> String {
+    let is_balanced = value.matches('<').count() == value.matches('>').count();
+    let mut out = String::with_capacity(value.len());
+    let mut is_in_brackets = false;
+    let mut needs_space = false;
     for c in value.chars() {
         if c.is_whitespace() {
-            is_apart = true;
+            needs_space = true;
             continue;
         }
-        is_apart |= c == '<' && out.ends_with(['>', ',']);
-        if is_apart && !out.is_empty() {
+        needs_space |= c == '<' && out.ends_with(['>', ',']);
+        if needs_space && !out.is_empty() {
             let is_at_bracket = c == '>' || out.ends_with('<');
-            out.push_str(match is_inside {
-                false => " ",
-                true if is_at_bracket => "",
-                true => escape,
-            });
+            if !is_in_brackets {
+                out.push(' ');
+            } else if !is_at_bracket {
+                out.push_str(escape);
+            }
         }
-        is_apart = false;
-        is_inside = if c == '<' { is_closed } else { is_inside && c != '>' };
+        needs_space = false;
+        is_in_brackets = if c == '<' { is_balanced } else { is_in_brackets && c != '>' };
         out.push(c);
     }
     out
 }
 
 /// Puts each part of the value in angle brackets, if it has none yet and every part passes `is_part`.
-fn bracketed(value: String, separator: &str, is_part: impl Fn(&str) -> bool) -> String {
+fn add_brackets(value: String, separator: &str, is_part: impl Fn(&str) -> bool) -> String {
     let parts: Vec<&str> = value.split([' ', ',']).filter(|part| !part.is_empty()).collect();
     if value.contains(['<', '>', '(', '"']) || !parts.iter().all(|part| is_part(part)) {
         return value;
@@ -120,7 +132,7 @@ fn is_url(text: &str) -> bool {
 
 /// Converts each URL to ASCII: the host to A-labels, the rest with percent-encoding.
 fn urls_in_ascii(value: &str) -> Result<String, NotAscii> {
-    let each = value.split_inclusive('>').map(|part| match part.split_once('<') {
+    let parts = value.split_inclusive('>').map(|part| match part.split_once('<') {
         _ if part.is_ascii() => Ok(part.to_owned()),
         Some((before, url)) if before.is_ascii() => {
             let url = Url::parse(url.trim_end_matches('>')).map_err(|_| NotAscii)?;
@@ -128,7 +140,7 @@ fn urls_in_ascii(value: &str) -> Result<String, NotAscii> {
         }
         _ => Err(NotAscii),
     });
-    each.collect()
+    parts.collect()
 }
 
 #[cfg(test)]
@@ -137,7 +149,7 @@ mod tests {
 
     #[test]
     fn structured_values_are_normalized() {
-        for (name, given, expected) in [
+        for (name, input, expected) in [
             ("References", " <1@a>  <2@a>\t<3@a> ", Ok("<1@a> <2@a> <3@a>")),
             ("references", "<1@a><2@a>", Ok("<1@a> <2@a>")),
             ("In-Reply-To", "<2@example.com> ", Ok("<2@example.com>")),
@@ -173,9 +185,9 @@ mod tests {
             ("X-Note", "a  b ", Ok("a  b ")),
         ] {
             assert_eq!(
-                HeaderKind::of(name).normalize(&unfold(given)).as_deref(),
+                HeaderKind::of(name).normalize(&unfold(input)).as_deref(),
                 expected.as_deref(),
-                "{name}: {given}"
+                "{name}: {input}"
             );
         }
     }

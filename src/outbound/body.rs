@@ -34,7 +34,7 @@ impl MultipartForm {
 
     pub(crate) fn field(self, name: &str, value: &str) -> Self {
         let head = format!("--{}\r\nContent-Disposition: form-data; name=\"{}\"", self.boundary, escape(name));
-        self.with(format!("{head}\r\n\r\n{value}\r\n").into(), None)
+        self.push_part(format!("{head}\r\n\r\n{value}\r\n").into(), None)
     }
 
     /// Adds a file, which is sent as it is.
@@ -43,18 +43,18 @@ impl MultipartForm {
         let boundary = &self.boundary;
         let head =
             format!("--{boundary}\r\nContent-Disposition: {disposition}\r\nContent-Type: {content_type}\r\n\r\n");
-        self.with(head.into(), Some(content))
+        self.push_part(head.into(), Some(content))
     }
 
     /// The value of Content-Type, and the body.
     pub(crate) fn finish(self) -> (HeaderValue, RequestBody) {
         let content_type = HeaderValue::from_str(&format!("multipart/form-data; boundary={}", self.boundary));
         let end = format!("--{}--\r\n", self.boundary);
-        let body = RequestBody::new(self.with(end.into(), None).pieces);
+        let body = RequestBody::new(self.push_part(end.into(), None).pieces);
         (content_type.expect("a boundary has only letters, digits and hyphens"), body)
     }
 
-    fn with(mut self, head: Bytes, content: Option<Bytes>) -> Self {
+    fn push_part(mut self, head: Bytes, content: Option<Bytes>) -> Self {
         self.pieces.push(Piece::Plain(head));
         if let Some(content) = content {
             self.pieces.extend([Piece::Plain(content), Piece::Plain(Bytes::from_static(b"\r\n"))]);
@@ -69,7 +69,7 @@ fn escape(name: &str) -> String {
 }
 
 /// How many bytes of an attachment are encoded at a time. A multiple of three, so that padding comes only at the end.
-const STEP: usize = 48 * 1024;
+const CHUNK_BYTES: usize = 48 * 1024;
 
 #[derive(Clone, Debug)]
 pub(crate) enum Piece {
@@ -144,11 +144,11 @@ impl RequestBody {
         match self.pieces.pop_front()? {
             Piece::Plain(bytes) => Some(bytes),
             Piece::Base64(mut bytes) => {
-                let step = bytes.split_to(bytes.len().min(STEP));
+                let chunk = bytes.split_to(bytes.len().min(CHUNK_BYTES));
                 if !bytes.is_empty() {
                     self.pieces.push_front(Piece::Base64(bytes));
                 }
-                Some(base64_simd::STANDARD.encode_to_string(step).into())
+                Some(base64_simd::STANDARD.encode_to_string(chunk).into())
             }
         }
     }
@@ -158,31 +158,35 @@ impl RequestBody {
 #[derive(Debug)]
 pub(crate) struct JsonAttachments {
     /// Random, so that no text of a message can contain it.
-    mark: String,
-    held: Vec<Bytes>,
+    prefix: String,
+    attachments: Vec<Bytes>,
 }
 
 impl JsonAttachments {
     pub(crate) fn new() -> Self {
-        Self { mark: format!("content-{:032x}-", rand::random::<u128>()), held: Vec::new() }
+        Self { prefix: format!("content-{:032x}-", rand::random::<u128>()), attachments: Vec::new() }
     }
 
     /// Stores the content of an attachment and returns its placeholder for the JSON.
     pub(crate) fn hold(&mut self, content: &Bytes) -> String {
-        self.held.push(content.clone());
+        self.attachments.push(content.clone());
         // Digits of a fixed length, so that no placeholder is the beginning of another.
-        format!("{}{:08}", self.mark, self.held.len() - 1)
+        format!("{}{:08}", self.prefix, self.attachments.len() - 1)
     }
 
     /// Replaces the placeholders in the JSON by the contents.
     pub(crate) fn put_into(self, json: &impl Serialize) -> serde_json::Result<RequestBody> {
         let mut json = Bytes::from(serde_json::to_vec(json)?);
         let mut pieces = Vec::new();
-        while let Some(start) = memmem::find(&json, self.mark.as_bytes()) {
+        while let Some(start) = memmem::find(&json, self.prefix.as_bytes()) {
             pieces.push(Piece::Plain(json.split_to(start)));
-            let text = json.split_to(self.mark.len() + 8);
-            let place = std::str::from_utf8(&text[self.mark.len()..]).ok().and_then(|text| text.parse::<usize>().ok());
-            pieces.extend(place.and_then(|place| self.held.get(place)).cloned().map(Piece::Base64));
+            let text = json.split_to(self.prefix.len() + 8);
+            let digits = std::str::from_utf8(&text[self.prefix.len()..]).unwrap_or_default();
+            if let Ok(index) = digits.parse::<usize>()
+                && let Some(content) = self.attachments.get(index)
+            {
+                pieces.push(Piece::Base64(content.clone()));
+            }
         }
         pieces.push(Piece::Plain(json));
         Ok(RequestBody::new(pieces))
@@ -219,8 +223,8 @@ mod tests {
 
     #[test]
     fn attachments_of_any_length_are_sent_in_base64() {
-        for len in [0, 1, 2, 3, STEP - 1, STEP, STEP + 1, 3 * STEP + 2] {
-            let content: Vec<u8> = (0..len).map(|place| (place % 251) as u8).collect();
+        for len in [0, 1, 2, 3, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 3 * CHUNK_BYTES + 2] {
+            let content: Vec<u8> = (0..len).map(|index| (index % 251) as u8).collect();
             let quote = || Piece::Plain(Bytes::from_static(b"\""));
             let mut payload = RequestBody::new(vec![quote(), Piece::Base64(content.clone().into()), quote()]);
             let announced = payload.remaining();

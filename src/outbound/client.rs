@@ -28,7 +28,7 @@ use crate::{
 
 /// How long an idle connection is kept. Common servers close theirs after 5 seconds or more, so a message seldom gets a
 /// connection that is being closed.
-const IDLE: Duration = Duration::from_secs(4);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(4);
 
 #[derive(Clone, Copy)]
 pub(crate) struct ClientOptions<'a> {
@@ -80,14 +80,14 @@ impl Client {
             .map_err(|error| SettingsError::new("HTTP client cannot be created", error))
     }
 
-    /// Sends a request and reads the response, giving up at `end`. A response with an incomplete body is not an error.
-    pub(crate) async fn exchange(&self, request: Request, end: Instant) -> Result<ApiResponse, RequestFailure> {
+    /// Sends a request and reads the response, giving up at `deadline`. A response with an incomplete body is not an error.
+    pub(crate) async fn exchange(&self, request: Request, deadline: Instant) -> Result<ApiResponse, RequestFailure> {
         let Request { method, url, headers, body, .. } = request;
         let sent = self.http.request(method, url).headers(headers).body(Body::wrap(body)).send();
-        match timeout_at(end, sent).await {
+        match timeout_at(deadline, sent).await {
             Ok(Ok(response)) => {
                 telemetry::record_stage("http.response", response.status().as_u16());
-                Ok(ApiResponse::read(response, end).await)
+                Ok(ApiResponse::read(response, deadline).await)
             }
             Ok(Err(error)) => Err(RequestFailure::read(&error)),
             Err(_) => Err(RequestFailure::Timeout),
@@ -110,7 +110,7 @@ pub(crate) fn http_client_builder(ca_file: Option<&Path>) -> Result<reqwest::Cli
         // Without this header the server may use any encoding (RFC 9110, section 12.5.3), and a refusal that cannot
         // be read may be taken for an acceptance.
         .default_headers(HeaderMap::from_iter([(ACCEPT_ENCODING, HeaderValue::from_static("identity"))]))
-        .pool_idle_timeout(IDLE)
+        .pool_idle_timeout(IDLE_TIMEOUT)
         .tcp_nodelay(true)
         .user_agent(concat!("postrider/", env!("CARGO_PKG_VERSION")));
     Ok(builder)
@@ -138,22 +138,26 @@ pub(crate) enum RequestFailure {
 
 impl RequestFailure {
     pub(crate) fn read(error: &reqwest::Error) -> Self {
-        if let Some(error) = chain(error).find_map(<dyn Error>::downcast_ref) {
+        if let Some(error) = error_chain(error).find_map(<dyn Error>::downcast_ref) {
             return Self::Proxy(proxy_failure(error));
         }
-        if let Some(failure) = chain(error).find_map(bad_certificate) {
+        if let Some(failure) = error_chain(error).find_map(bad_certificate) {
             return failure;
         }
-        let because = |cause| Some(HealthCause::new(cause));
-        let (code, cause) = match () {
-            () if error.is_dns() => ("dns", because("host name not found")),
-            () if !error.is_connect() => ("connection_lost", because("connection lost")),
-            () if error.is_timeout() => ("connect_timeout", because("no connection in time")),
-            () if chain(error).any(|cause| cause.is::<rustls::Error>()) => ("tls", because("TLS handshake failed")),
-            () => ("connect", chain(error).filter_map(of_network).last()),
+
+        let (code, cause) = if error.is_dns() {
+            ("dns", Some(HealthCause::new("host name not found")))
+        } else if !error.is_connect() {
+            ("connection_lost", Some(HealthCause::new("connection lost")))
+        } else if error.is_timeout() {
+            ("connect_timeout", Some(HealthCause::new("no connection in time")))
+        } else if error_chain(error).any(|cause| cause.is::<rustls::Error>()) {
+            ("tls", Some(HealthCause::new("TLS handshake failed")))
+        } else {
+            ("connect", error_chain(error).filter_map(io_cause).last())
         };
         // The outer errors contain the URL; the innermost has the reason.
-        let detail = chain(error).last().map(ToString::to_string).unwrap_or_default();
+        let detail = error_chain(error).last().map(ToString::to_string).unwrap_or_default();
         Self::Broken { code, detail, cause }
     }
 
@@ -167,7 +171,8 @@ impl RequestFailure {
     /// since we cannot tell how much was sent.
     pub(crate) fn outcome(self, recipients: &[RecipientIndex], progress: BodyProgress) -> Outcome {
         let failing = ProviderSignal::Failing { retry_after: None };
-        let late = ("timeout", "no answer in time".to_owned(), failing, Some(HealthCause::new("no answer in time")));
+        let timed_out =
+            ("timeout", "no answer in time".to_owned(), failing, Some(HealthCause::new("no answer in time")));
         let (code, detail, signal, cause) = match self {
             Self::BadCertificate { detail, cause } => {
                 let verdict = Verdict::new(OutcomeClass::Misconfigured, OutcomeScope::Provider, "certificate", &detail);
@@ -177,8 +182,8 @@ impl RequestFailure {
                 return Outcome::uniform(recipients, &failure.verdict(), failure.signal()).with_cause(failure.cause());
             }
             Self::Broken { code, detail, cause } => (code, detail, failing, cause),
-            Self::Timeout => late,
-            Self::Deadline if progress == BodyProgress::Something => late,
+            Self::Timeout => timed_out,
+            Self::Deadline if progress == BodyProgress::Something => timed_out,
             Self::Deadline => ("deadline", "the deadline has passed".to_owned(), ProviderSignal::Neutral, None),
         };
         let (class, scope) = match progress {
@@ -190,7 +195,7 @@ impl RequestFailure {
 }
 
 /// An error and its causes, the innermost last. Includes errors inside an I/O error, which `source` skips.
-fn chain<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+fn error_chain<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
     std::iter::successors(Some(error), |&error| {
         let wrapped = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
         wrapped.map(|wrapped| wrapped as &(dyn Error + 'static)).or_else(|| error.source())
@@ -206,17 +211,17 @@ fn bad_certificate(error: &(dyn Error + 'static)) -> Option<RequestFailure> {
 type TunnelError = <Tunnel<HttpConnector> as tower::Service<http::Uri>>::Error;
 
 fn proxy_failure(error: &TunnelError) -> ProxyFailure {
-    let reason = chain(error).last().map(ToString::to_string).unwrap_or_default();
+    let reason = error_chain(error).last().map(ToString::to_string).unwrap_or_default();
     match error {
         TunnelError::ProxyAuthRequired => ProxyFailure::CredentialsRefused,
         TunnelError::TunnelUnsuccessful => ProxyFailure::Refused(None),
-        _ if chain(error).any(|cause| bad_certificate(cause).is_some()) => ProxyFailure::Untrusted(reason),
+        _ if error_chain(error).any(|cause| bad_certificate(cause).is_some()) => ProxyFailure::Untrusted(reason),
         _ => ProxyFailure::Unreachable(reason),
     }
 }
 
 /// The standard library's text for an I/O error, such as "connection refused".
-fn of_network(error: &(dyn Error + 'static)) -> Option<HealthCause> {
+fn io_cause(error: &(dyn Error + 'static)) -> Option<HealthCause> {
     let kind = error.downcast_ref::<io::Error>()?.kind();
     HealthCause::of_code(&kind.to_string())
 }
@@ -226,7 +231,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_outcome_is_unknown_once_a_byte_was_taken() {
+    fn the_outcome_is_unknown_once_the_body_has_started() {
         use BodyProgress::{Nothing, Something};
         let broken = RequestFailure::Broken { code: "connection_lost", detail: "reset".to_owned(), cause: None };
         let expired = HealthCause::CERTIFICATE_EXPIRED;
@@ -244,12 +249,12 @@ mod tests {
             (RequestFailure::Deadline, Something, unknown, "timeout", failing),
             (untrusted, Nothing, misconfigured, "certificate", ProviderSignal::Misconfigured),
         ];
-        for (failure, progress, meaning, code, signal) in table {
+        for (failure, progress, expected, code, signal) in table {
             let outcome = failure.clone().outcome(&[RecipientIndex(0), RecipientIndex(3)], progress);
             assert_eq!(outcome.verdicts.len(), 2);
             for (_, verdict) in &outcome.verdicts {
-                let got = ((verdict.class, verdict.scope), verdict.code.as_str());
-                assert_eq!(got, (meaning, code), "{failure:?}, progress: {progress:?}");
+                let actual = ((verdict.class, verdict.scope), verdict.code.as_str());
+                assert_eq!(actual, (expected, code), "{failure:?}, progress: {progress:?}");
             }
             assert_eq!(outcome.signal, signal, "{failure:?}, progress: {progress:?}");
         }
@@ -259,10 +264,10 @@ mod tests {
     fn a_bad_certificate_is_found_behind_an_io_error() {
         let tls = rustls::Error::InvalidCertificate(rustls::CertificateError::Expired);
         let nested = io::Error::other(io::Error::new(io::ErrorKind::InvalidData, tls));
-        let found = chain(&nested).find_map(bad_certificate).map(|failure| failure.signal());
+        let found = error_chain(&nested).find_map(bad_certificate).map(|failure| failure.signal());
         assert_eq!(found, Some((ProviderSignal::Misconfigured, Some(HealthCause::CERTIFICATE_EXPIRED))));
 
         let other = io::Error::new(io::ErrorKind::InvalidData, rustls::Error::HandshakeNotComplete);
-        assert!(!chain(&other).any(|error| bad_certificate(error).is_some()));
+        assert!(!error_chain(&other).any(|error| bad_certificate(error).is_some()));
     }
 }

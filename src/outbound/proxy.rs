@@ -24,11 +24,12 @@ impl Proxy {
     pub(crate) fn new(settings: &config::Proxy) -> Result<Option<Self>, SettingsError> {
         let Some(url) = &settings.url else { return Ok(None) };
         let url = parse_url(url).map_err(|error| SettingsError::new("proxy", error))?;
-        let basic = |(username, password): (&String, &SecretString)| {
+        let mut authorization = None;
+        if let (Some(username), Some(password)) = (&settings.username, &settings.password) {
             let credentials = STANDARD.encode(format!("{username}:{}", password.expose_secret()));
-            secret_header("proxy.password", &format!("Basic {credentials}").into())
-        };
-        let authorization = settings.username.as_ref().zip(settings.password.as_ref()).map(basic).transpose()?;
+            let header = SecretString::from(format!("Basic {credentials}"));
+            authorization = Some(secret_header("proxy.password", &header)?);
+        }
         Ok(Some(Self { url, authorization }))
     }
 
@@ -45,10 +46,10 @@ impl Proxy {
 /// Refuses a URL from the environment that would bypass the proxy. URLs in the settings are checked when those are
 /// validated.
 pub(crate) fn require_https(proxy: &config::Proxy, url: &Url) -> Result<(), SettingsError> {
-    match proxy.url.is_some() && url.scheme() != "https" {
-        true => Err(SettingsError::new("proxy", format_args!("expected an https:// URL to connect to, not {url}"))),
-        false => Ok(()),
+    if proxy.url.is_some() && url.scheme() != "https" {
+        return Err(SettingsError::new("proxy", format_args!("expected an https:// URL to connect to, not {url}")));
     }
+    Ok(())
 }
 
 /// Why the proxy opened no tunnel.

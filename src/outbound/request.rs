@@ -40,8 +40,8 @@ impl Request {
 /// Appends segments to the path of a URL; each is escaped.
 pub(crate) fn url_below(base: &Url, path: &[&str]) -> Url {
     let mut url = base.clone();
-    if let Ok(mut steps) = url.path_segments_mut() {
-        steps.pop_if_empty().extend(path);
+    if let Ok(mut segments) = url.path_segments_mut() {
+        segments.pop_if_empty().extend(path);
     }
     url
 }

@@ -14,30 +14,30 @@ use tokio::time::{Instant, timeout_at};
 pub struct ApiResponse {
     pub(crate) status: u16,
     pub(crate) headers: HeaderMap,
-    /// The body, truncated at `BODY_LIMIT`; `None` if the connection broke or timed out before its end.
+    /// The body, truncated at `MAX_BODY_BYTES`; `None` if the connection broke or timed out before its end.
     pub(crate) body: Option<Vec<u8>>,
     /// When the response arrived, by the local clock.
     pub(crate) received_at: SystemTime,
 }
 
 /// How many bytes of a body are read.
-const BODY_LIMIT: usize = 64 * 1024;
+const MAX_BODY_BYTES: usize = 64 * 1024;
 
 async fn read_body(mut response: Response) -> Option<Vec<u8>> {
-    let mut read = Vec::new();
-    while read.len() < BODY_LIMIT {
+    let mut body = Vec::new();
+    while body.len() < MAX_BODY_BYTES {
         let Some(chunk) = response.chunk().await.ok()? else { break };
-        read.extend_from_slice(&chunk[..chunk.len().min(BODY_LIMIT - read.len())]);
+        body.extend_from_slice(&chunk[..chunk.len().min(MAX_BODY_BYTES - body.len())]);
     }
-    Some(read)
+    Some(body)
 }
 
 impl ApiResponse {
-    /// Reads the body until `end`.
-    pub(crate) async fn read(response: Response, end: Instant) -> Self {
+    /// Reads the body until `deadline`.
+    pub(crate) async fn read(response: Response, deadline: Instant) -> Self {
         let (status, received_at) = (response.status().as_u16(), SystemTime::now());
         let headers = response.headers().clone();
-        let body = timeout_at(end, read_body(response)).await.ok().flatten();
+        let body = timeout_at(deadline, read_body(response)).await.ok().flatten();
         Self { status, headers, body, received_at }
     }
 
@@ -56,7 +56,7 @@ impl ApiResponse {
     }
 
     /// The time of the response. Uses the provider's Date header if there is one, so that clock skew does not matter.
-    pub(crate) fn given_at(&self) -> SystemTime {
+    pub(crate) fn sent_at(&self) -> SystemTime {
         self.header("date").and_then(|date| httpdate::parse_http_date(date).ok()).unwrap_or(self.received_at)
     }
 
@@ -68,7 +68,7 @@ impl ApiResponse {
             // The text is all digits, so parsing fails only on overflow.
             Duration::from_secs(text.parse().unwrap_or(u64::MAX))
         } else {
-            httpdate::parse_http_date(text).ok()?.duration_since(self.given_at()).ok()?
+            httpdate::parse_http_date(text).ok()?.duration_since(self.sent_at()).ok()?
         };
         (!delay.is_zero()).then_some(delay)
     }
@@ -77,7 +77,7 @@ impl ApiResponse {
     /// seconds or milliseconds. No delay lasts for years, so the size of the number tells which.
     pub(crate) fn delay_in(&self, name: &str) -> Option<Duration> {
         let number: u64 = self.header(name)?.parse().ok()?;
-        let now = self.given_at().duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs();
+        let now = self.sent_at().duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs();
         let now = Duration::from_secs(now);
         let retry_after = match number {
             ..100_000_000 => Duration::from_secs(number),
@@ -88,23 +88,25 @@ impl ApiResponse {
         (!retry_after.is_zero()).then_some(retry_after)
     }
 
-    pub(crate) fn is_broken(&self) -> bool {
+    pub(crate) fn is_incomplete(&self) -> bool {
         self.body.is_none()
     }
 
     /// Whether the body is a web page. That comes from a proxy or a login portal, for example, and not from the API.
-    pub(crate) fn is_page(&self) -> bool {
-        let starts_with = |text: &[u8], word: &str| {
-            text.get(..word.len()).is_some_and(|start| start.eq_ignore_ascii_case(word.as_bytes()))
-        };
+    pub(crate) fn is_web_page(&self) -> bool {
         let content_type = self.headers.get(CONTENT_TYPE).map_or(&[][..], |value| value.as_bytes());
         let body = self.bytes().strip_prefix(b"\xef\xbb\xbf").unwrap_or(self.bytes()).trim_ascii_start();
         // Some frameworks label every response as HTML. An empty body or JSON is not a page.
         let may_be_text = !matches!(body.first(), None | Some(b'{' | b'['));
-        (may_be_text && (starts_with(content_type, "text/html") || starts_with(content_type, "application/xhtml")))
-            || starts_with(body, "<!doctype html")
-            || starts_with(body, "<html")
+        let has_html_type = starts_with_ignore_case(content_type, "text/html")
+            || starts_with_ignore_case(content_type, "application/xhtml");
+        let has_html_start = starts_with_ignore_case(body, "<!doctype html") || starts_with_ignore_case(body, "<html");
+        (may_be_text && has_html_type) || has_html_start
     }
+}
+
+fn starts_with_ignore_case(text: &[u8], prefix: &str) -> bool {
+    text.get(..prefix.len()).is_some_and(|start| start.eq_ignore_ascii_case(prefix.as_bytes()))
 }
 
 /// Reads a body as a JSON object. Lenient, since a refusal that cannot be read would be taken for an acceptance: some
@@ -141,7 +143,7 @@ mod tests {
             (&[][..], "Forbidden", false),
         ];
         for (headers, body, expected) in table {
-            assert_eq!(ApiResponse::example(200, headers, body).is_page(), expected, "{body}");
+            assert_eq!(ApiResponse::example(200, headers, body).is_web_page(), expected, "{body}");
         }
     }
 

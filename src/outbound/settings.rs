@@ -27,12 +27,13 @@ pub(crate) fn authorization_header(
     setting: &'static str,
     secret: &SecretString,
 ) -> Result<(HeaderName, HeaderValue), SettingsError> {
-    Ok((AUTHORIZATION, value(setting, secret, &format!("{scheme} {}", secret.expose_secret()))?))
+    let text = format!("{scheme} {}", secret.expose_secret());
+    Ok((AUTHORIZATION, sensitive_value(setting, secret, &text)?))
 }
 
 /// A header value that is a secret. `setting` names it in errors.
 pub(crate) fn secret_header(setting: &'static str, secret: &SecretString) -> Result<HeaderValue, SettingsError> {
-    value(setting, secret, secret.expose_secret())
+    sensitive_value(setting, secret, secret.expose_secret())
 }
 
 pub(crate) fn parse_url(text: &str) -> Result<Url, SettingsError> {
@@ -51,12 +52,12 @@ pub(crate) fn api_key(settings: &ApiProvider) -> Result<&SecretString, SettingsE
     settings.key.as_ref().ok_or_else(|| SettingsError::new("key", "is missing"))
 }
 
-fn value(setting: &'static str, secret: &SecretString, text: &str) -> Result<HeaderValue, SettingsError> {
+fn sensitive_value(setting: &'static str, secret: &SecretString, text: &str) -> Result<HeaderValue, SettingsError> {
     if secret.expose_secret().is_empty() {
         return Err(SettingsError::new(setting, "is empty"));
     }
-    let wrong = |_| SettingsError::new(setting, "contains characters that are invalid in a header");
-    let mut value = HeaderValue::from_str(text).map_err(wrong)?;
+    let mut value = HeaderValue::from_str(text)
+        .map_err(|_| SettingsError::new(setting, "contains characters that are invalid in a header"))?;
     value.set_sensitive(true);
     Ok(value)
 }

@@ -2,15 +2,15 @@
 
 use std::{fmt::Display, path::Path, time::Duration};
 
-use rustls::{CertificateError as Refused, ClientConfig, ConfigBuilder, client::WantsClientCert, pki_types::UnixTime};
-use time::OffsetDateTime;
+use rustls::{CertificateError, ClientConfig, ConfigBuilder, client::WantsClientCert, pki_types::UnixTime};
+use time::{Date, OffsetDateTime};
 
 use super::SettingsError;
 use crate::{config, delivery::HealthCause};
 
 /// TLS that trusts the public CAs, those of this machine and those in `ca_file`.
 pub(crate) fn client_config(ca_file: Option<&Path>) -> Result<ClientConfig, SettingsError> {
-    Ok(trusting(ca_file)?.with_no_client_auth())
+    Ok(builder_with_roots(ca_file)?.with_no_client_auth())
 }
 
 /// Like [`client_config`], with a client certificate (mutual TLS).
@@ -22,7 +22,7 @@ pub(crate) fn client_config_with_identity(
     let chain = config::read_certificates(certificate_file);
     let chain = chain.map_err(|reason| bad_file("certificate_file", certificate_file, &reason))?;
     let key = config::read_private_key(key_file).map_err(|reason| bad_file("key_file", key_file, &reason))?;
-    let config = trusting(ca_file)?.with_client_auth_cert(chain, key);
+    let config = builder_with_roots(ca_file)?.with_client_auth_cert(chain, key);
     config.map_err(|reason| SettingsError::new("certificate_file and key_file", reason))
 }
 
@@ -35,12 +35,16 @@ pub(crate) fn bad_file(setting: &str, path: &Path, reason: &dyn Display) -> Sett
 pub(crate) fn cause_of(error: &rustls::Error) -> Option<HealthCause> {
     let rustls::Error::InvalidCertificate(refusal) = error else { return None };
     Some(match refusal {
-        Refused::Expired | Refused::ExpiredContext { .. } => HealthCause::CERTIFICATE_EXPIRED,
-        Refused::NotValidYet | Refused::NotValidYetContext { .. } => HealthCause::CERTIFICATE_NOT_YET_VALID,
+        CertificateError::Expired | CertificateError::ExpiredContext { .. } => HealthCause::CERTIFICATE_EXPIRED,
+        CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
+            HealthCause::CERTIFICATE_NOT_YET_VALID
+        }
         // A bad signature means that the issuer has the name of a trusted CA, but another key.
-        Refused::UnknownIssuer | Refused::BadSignature => HealthCause::CERTIFICATE_ISSUER_UNKNOWN,
-        Refused::NotValidForName | Refused::NotValidForNameContext { .. } => HealthCause::CERTIFICATE_FOR_ANOTHER_NAME,
-        Refused::Revoked => HealthCause::CERTIFICATE_REVOKED,
+        CertificateError::UnknownIssuer | CertificateError::BadSignature => HealthCause::CERTIFICATE_ISSUER_UNKNOWN,
+        CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
+            HealthCause::CERTIFICATE_FOR_ANOTHER_NAME
+        }
+        CertificateError::Revoked => HealthCause::CERTIFICATE_REVOKED,
         _ if config::is_ca_certificate(error) => HealthCause::CA_CERTIFICATE,
         _ => HealthCause::CERTIFICATE_INVALID,
     })
@@ -48,20 +52,23 @@ pub(crate) fn cause_of(error: &rustls::Error) -> Option<HealthCause> {
 
 /// The text of an error, with advice where that of rustls has none.
 pub(crate) fn describe(error: &rustls::Error) -> String {
-    // rustls prints times as seconds since 1970.
-    let day = |time: &UnixTime| (OffsetDateTime::UNIX_EPOCH + Duration::from_secs(time.as_secs())).date();
     match error {
-        rustls::Error::InvalidCertificate(Refused::ExpiredContext { not_after, .. }) => {
+        rustls::Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }) => {
             format!("invalid peer certificate: certificate expired on {}", day(not_after))
         }
-        rustls::Error::InvalidCertificate(Refused::NotValidYetContext { not_before, .. }) => {
+        rustls::Error::InvalidCertificate(CertificateError::NotValidYetContext { not_before, .. }) => {
             format!("invalid peer certificate: certificate not valid yet, it begins on {}", day(not_before))
         }
         _ => config::explain_certificate(error, "ca_file").unwrap_or_else(|| error.to_string()),
     }
 }
 
-fn trusting(ca_file: Option<&Path>) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, SettingsError> {
+/// rustls prints times as seconds since 1970, so errors get the date instead.
+fn day(time: &UnixTime) -> Date {
+    (OffsetDateTime::UNIX_EPOCH + Duration::from_secs(time.as_secs())).date()
+}
+
+fn builder_with_roots(ca_file: Option<&Path>) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, SettingsError> {
     let verifier = config::ServerVerifier::with_file(config::trusted_roots(), ca_file);
     Ok(verifier.map_err(|reason| bad_file("ca_file", ca_file.unwrap_or(Path::new("")), &reason))?.into_client())
 }
@@ -73,15 +80,15 @@ mod tests {
     #[test]
     fn an_expired_certificate_is_described_with_its_last_day() {
         let not_after = UnixTime::since_unix_epoch(Duration::from_secs(1_796_126_400));
-        let error = rustls::Error::InvalidCertificate(Refused::ExpiredContext { time: not_after, not_after });
+        let error = rustls::Error::InvalidCertificate(CertificateError::ExpiredContext { time: not_after, not_after });
         assert_eq!(describe(&error), "invalid peer certificate: certificate expired on 2026-12-01");
     }
 
     #[test]
     fn only_certificate_errors_have_a_cause() {
-        let of = |error: Refused| cause_of(&rustls::Error::InvalidCertificate(error));
-        assert_eq!(of(Refused::Revoked), Some(HealthCause::CERTIFICATE_REVOKED));
-        assert_eq!(of(Refused::BadEncoding), Some(HealthCause::CERTIFICATE_INVALID));
+        let cause = |error: CertificateError| cause_of(&rustls::Error::InvalidCertificate(error));
+        assert_eq!(cause(CertificateError::Revoked), Some(HealthCause::CERTIFICATE_REVOKED));
+        assert_eq!(cause(CertificateError::BadEncoding), Some(HealthCause::CERTIFICATE_INVALID));
         assert_eq!(cause_of(&rustls::Error::HandshakeNotComplete), None);
     }
 }

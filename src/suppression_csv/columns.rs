@@ -29,7 +29,7 @@ impl Column {
         Self::Tags,
     ];
 
-    /// The header names of the column, normalized by [`letters`], with the preferred one first.
+    /// The header names of the column, as [`normalize`] returns them, with the preferred one first.
     fn names(self) -> &'static [&'static str] {
         match self {
             Self::Address => &["email", "emailaddress", "address", "recipient", "recipientemail", "contact"],
@@ -57,24 +57,25 @@ pub(super) struct Columns {
 
 impl Columns {
     fn new(names: Vec<String>) -> Self {
-        let find = |name: &&str| names.iter().position(|own| own == name);
-        let index = |column: Column| {
-            // In SendGrid's log, "event" has the reason, and "reason" the reply of the receiving server.
-            let is_log_detail = column == Column::Detail && find(&"event").is_some();
-            column.names().iter().find_map(find).or_else(|| find(&"reason").filter(|_| is_log_detail))
-        };
-        let indexes = Column::ALL.map(index);
+        let indexes = Column::ALL.map(|column| find_column(&names, column));
         Self { names, indexes }
     }
 
     /// Parses a header row. Returns `None` if it names no address column, or if it contains an address and so is data.
-    pub(super) fn named<'a>(cells: impl Iterator<Item = &'a str>) -> Option<Self> {
-        let names = cells.map(|cell| cell.rfind('@').is_none_or(|at| at == 0).then(|| letters(cell)));
-        Some(Self::new(names.collect::<Option<_>>()?)).filter(|columns| columns.index(Column::Address).is_some())
+    pub(super) fn from_header<'a>(cells: impl Iterator<Item = &'a str>) -> Option<Self> {
+        let mut names = Vec::new();
+        for cell in cells {
+            if cell.rfind('@').is_some_and(|at| at > 0) {
+                return None;
+            }
+            names.push(normalize(cell));
+        }
+        let columns = Self::new(names);
+        columns.index(Column::Address).is_some().then_some(columns)
     }
 
     /// The columns of a file without a header, in the order of Amazon SES.
-    pub(super) fn unnamed() -> Self {
+    pub(super) fn without_header() -> Self {
         Self::new(["address", "reason", "date"].map(str::to_owned).into())
     }
 
@@ -89,27 +90,44 @@ impl Columns {
     /// Whether the file has only an address column, or besides it a column called "reason" and at most a time and a
     /// detail. A file with IDs, names or times but no reasons may be a list of customers.
     pub(super) fn are_plain(&self) -> bool {
-        let is_of = |index: usize, column: Column| self.index(column) == Some(index);
-        let is_plain = |(index, name): (usize, &String)| {
-            let explains = [Column::Reason, Column::CreatedAt, Column::Detail].into_iter().any(|own| is_of(index, own));
-            name.is_empty() || is_of(index, Column::Address) || explains && self.name_reasons()
-        };
-        self.names.iter().enumerate().all(is_plain)
+        self.names.iter().enumerate().all(|(index, name)| name.is_empty() || self.is_plain(index))
+    }
+
+    fn is_plain(&self, index: usize) -> bool {
+        let explanations = [Column::Reason, Column::CreatedAt, Column::Detail];
+        let is_explanation = explanations.into_iter().any(|column| self.index(column) == Some(index));
+        self.index(Column::Address) == Some(index) || (is_explanation && self.has_explicit_reason_column())
     }
 
     /// Whether the reason column has "reason" in its name. One called "type" or "origin" may mean something else.
-    pub(super) fn name_reasons(&self) -> bool {
+    pub(super) fn has_explicit_reason_column(&self) -> bool {
         self.index(Column::Reason).is_some_and(|index| self.names[index].contains("reason"))
     }
 
     pub(super) fn has(&self, names: &[&str]) -> bool {
-        names.iter().all(|name| self.names.iter().any(|own| own == name))
+        names.iter().all(|name| self.names.iter().any(|column_name| column_name == name))
     }
 
     /// Whether each column with a name is one of these.
     pub(super) fn are_among(&self, names: &[&str]) -> bool {
-        self.names.iter().all(|own| own.is_empty() || names.contains(&own.as_str()))
+        self.names.iter().all(|column_name| column_name.is_empty() || names.contains(&column_name.as_str()))
     }
+}
+
+/// The position of a column among the normalized names of a header.
+fn find_column(names: &[String], column: Column) -> Option<usize> {
+    if let Some(index) = column.names().iter().find_map(|name| position(names, name)) {
+        return Some(index);
+    }
+    // In SendGrid's log, "event" has the reason, and "reason" the reply of the receiving server.
+    if column == Column::Detail && position(names, "event").is_some() {
+        return position(names, "reason");
+    }
+    None
+}
+
+fn position(names: &[String], wanted: &str) -> Option<usize> {
+    names.iter().position(|name| name == wanted)
 }
 
 /// What a row says about its address.
@@ -122,9 +140,9 @@ pub(super) enum RowAction {
 
 impl RowAction {
     /// The meaning of a provider's word; `None` if it is unknown.
-    pub(super) fn of_word(word: &str) -> Option<Self> {
+    pub(super) fn parse(word: &str) -> Option<Self> {
         use SuppressionReason::{Bounce, Complaint, Manual, Unsubscribe};
-        Some(match letters(word).as_str() {
+        Some(match normalize(word).as_str() {
             "bounce" | "bounced" | "hardbounce" | "invalidemail" | "bademailaddress" => Self::Suppress(Bounce),
             "complaint" | "spam" | "spamcomplaint" | "spamreport" | "contactflaggedasspam" => Self::Suppress(Complaint),
             "manual" | "manualsuppression" | "manuallydeactivated" | "adminblocked" => Self::Suppress(Manual),
@@ -138,6 +156,6 @@ impl RowAction {
 }
 
 /// A name in lower case, without spaces and punctuation: "Email Address" and "email_address" are the same.
-fn letters(name: &str) -> String {
+fn normalize(name: &str) -> String {
     name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }

@@ -12,25 +12,25 @@ use crate::{
 pub const CSV_HEADER: &str = "address,client,reason,created_at,provider,message_id,code,detail\n";
 
 /// The characters with which a formula begins, also in full width.
-const FORMULA: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
+const FORMULA_STARTS: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
 
 /// The maximum number of entries in one file. That many entries of the largest size fit into one API call.
-const PART: usize = 1_000;
+const MAX_ENTRIES_PER_FILE: usize = 1_000;
 
 /// Collects entries as CSV files that each fit into one API call. The files take less memory than the entries would.
 #[derive(Default)]
 pub struct CsvParts {
     parts: Vec<Vec<u8>>,
-    rest: Vec<SuppressionEntry>,
+    pending: Vec<SuppressionEntry>,
 }
 
 impl Extend<SuppressionEntry> for CsvParts {
     fn extend<I: IntoIterator<Item = SuppressionEntry>>(&mut self, entries: I) {
         for entry in entries {
-            if self.rest.len() == PART {
+            if self.pending.len() == MAX_ENTRIES_PER_FILE {
                 self.end_part();
             }
-            self.rest.push(entry);
+            self.pending.push(entry);
         }
     }
 }
@@ -38,15 +38,15 @@ impl Extend<SuppressionEntry> for CsvParts {
 impl CsvParts {
     /// The files, each with a header.
     pub fn into_files(mut self) -> Vec<Vec<u8>> {
-        if !self.rest.is_empty() {
+        if !self.pending.is_empty() {
             self.end_part();
         }
         self.parts
     }
 
     fn end_part(&mut self) {
-        self.parts.push([CSV_HEADER.as_bytes(), &csv_rows(&self.rest)].concat());
-        self.rest.clear();
+        self.parts.push([CSV_HEADER.as_bytes(), &csv_rows(&self.pending)].concat());
+        self.pending.clear();
     }
 }
 
@@ -74,11 +74,12 @@ pub fn csv_rows(entries: &[SuppressionEntry]) -> Vec<u8> {
 /// the escape.
 fn escape(cell: &str) -> String {
     let cell = cell.trim();
-    let (mut escaped, mut copied) = (String::from(if is_escaped_at_start(cell) { "'" } else { "" }), 0);
-    for place in inner_formulas(cell) {
-        escaped.push_str(&cell[copied..place]);
+    let mut escaped = String::from(if is_escaped_at_start(cell) { "'" } else { "" });
+    let mut copied = 0;
+    for offset in inner_formulas(cell) {
+        escaped.push_str(&cell[copied..offset]);
         escaped.push('\'');
-        copied = place;
+        copied = offset;
     }
     escaped + &cell[copied..]
 }
@@ -94,24 +95,25 @@ pub(super) fn unescape_inside(cell: &str) -> Cow<'_, str> {
         return cell.into();
     }
     let (mut text, mut copied) = (String::new(), 0);
-    for place in inner_formulas(cell).filter(|&place| cell[place..].starts_with('\'')) {
-        text.push_str(&cell[copied..place]);
-        copied = place + 1;
+    for offset in inner_formulas(cell).filter(|&offset| cell[offset..].starts_with('\'')) {
+        text.push_str(&cell[copied..offset]);
+        copied = offset + 1;
     }
     (text + &cell[copied..]).into()
 }
 
 fn is_escaped_at_start(cell: &str) -> bool {
-    cell.starts_with(FORMULA) || cell.starts_with('\'')
+    cell.starts_with(FORMULA_STARTS) || cell.starts_with('\'')
 }
 
-/// The places after a separator where a formula begins, with or without apostrophes before it. Quotation marks between
+/// The offsets after a separator where a formula begins, with or without apostrophes before it. Quotation marks between
 /// them do not count, since a spreadsheet drops those.
 fn inner_formulas(cell: &str) -> impl Iterator<Item = usize> {
     let mut may_begin = true;
-    cell.char_indices().filter_map(move |(place, c)| {
-        let is_formula = may_begin && place > 0 && cell[place..].trim_start_matches('\'').starts_with(FORMULA);
-        may_begin = matches!(c, ',' | ';' | '|') || c.is_whitespace() || c.is_control() || may_begin && c == '"';
-        is_formula.then_some(place)
+    cell.char_indices().filter_map(move |(offset, c)| {
+        let is_formula = may_begin && offset > 0 && cell[offset..].trim_start_matches('\'').starts_with(FORMULA_STARTS);
+        let is_separator = matches!(c, ',' | ';' | '|') || c.is_whitespace() || c.is_control();
+        may_begin = is_separator || (may_begin && c == '"');
+        is_formula.then_some(offset)
     })
 }

@@ -12,13 +12,13 @@ use super::{
 use crate::delivery::SuppressionReason::{self, Manual, Unsubscribe};
 
 /// How many rows are compared with a format. More than half of them have to fit.
-const SAMPLE: usize = 100;
+const SAMPLE_ROWS: usize = 100;
 
 /// The kind of a file, which decides the meaning of a row that has no known word for its reason.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum FileKind {
     /// An export of Postrider, which also names clients, providers and messages.
-    Own,
+    Postrider,
     /// A log of all events of sent emails, so a row may be a delivery.
     Log,
     /// Each row is a bounce or a block; the server's reply says which.
@@ -42,31 +42,37 @@ pub(super) struct ExportFormat {
     /// The other columns that the file may have. `None` allows any, for formats in which each row states its own
     /// reason.
     optional: Option<&'static [&'static str]>,
-    fits: fn(&CsvTable, &Row) -> bool,
+    matches_row: fn(&CsvTable, &Row) -> bool,
 }
 
 static FORMATS: [ExportFormat; 11] = [
     ExportFormat {
         name: "an export of Postrider",
-        kind: FileKind::Own,
+        kind: FileKind::Postrider,
         required: &["address", "client", "reason"],
         optional: None,
-        fits: has_known_reason,
+        matches_row: has_known_reason,
     },
-    ExportFormat { name: "Brevo's log", kind: FileKind::Log, required: &["sttext"], optional: None, fits: |_, _| true },
+    ExportFormat {
+        name: "Brevo's log",
+        kind: FileKind::Log,
+        required: &["sttext"],
+        optional: None,
+        matches_row: |_, _| true,
+    },
     ExportFormat {
         name: "a log of events",
         kind: FileKind::Log,
         required: &["event"],
         optional: None,
-        fits: |_, _| true,
+        matches_row: |_, _| true,
     },
     ExportFormat {
         name: "SendGrid's bounces or blocks",
         kind: FileKind::BouncesOrBlocks,
         required: &["email", "status", "reason"],
         optional: None,
-        fits: |table, row| match table.cell(row, Column::Code) {
+        matches_row: |table, row| match table.cell(row, Column::Code) {
             "" => has_unix_time(table, row),
             status => is_smtp_status(status),
         },
@@ -76,7 +82,7 @@ static FORMATS: [ExportFormat; 11] = [
         kind: FileKind::Bounces,
         required: &["email", "reason", "created"],
         optional: Some(&[]),
-        fits: |table, row| {
+        matches_row: |table, row| {
             let reason = table.cell(row, Column::Reason).to_lowercase();
             has_unix_time(table, row) && ["domain", "syntax", "invalid"].iter().any(|word| reason.contains(word))
         },
@@ -87,7 +93,7 @@ static FORMATS: [ExportFormat; 11] = [
         required: &["address", "code", "error"],
         optional: Some(&["createdat", "messagehash"]),
         // Codes from 600 are Mailgun's own.
-        fits: |table, row| matches!(table.cell(row, Column::Code).parse::<f32>(), Ok(400.0..700.0)),
+        matches_row: |table, row| matches!(table.cell(row, Column::Code).parse::<f32>(), Ok(400.0..700.0)),
     },
     ExportFormat {
         name: "Mailgun's unsubscribes",
@@ -95,9 +101,9 @@ static FORMATS: [ExportFormat; 11] = [
         required: &["address", "tags"],
         optional: Some(&["createdat"]),
         // The tag is `*` (all emails), or the time is written as in RFC 2822.
-        fits: |table, row| {
+        matches_row: |table, row| {
             let time = table.cell(row, Column::CreatedAt);
-            table.cell(row, Column::Tags) == "*" || time.starts_with(char::is_alphabetic) && time.ends_with("UTC")
+            table.cell(row, Column::Tags) == "*" || (time.starts_with(char::is_alphabetic) && time.ends_with("UTC"))
         },
     },
     ExportFormat {
@@ -105,21 +111,21 @@ static FORMATS: [ExportFormat; 11] = [
         kind: FileKind::Reasons,
         required: &["emailaddress", "suppressionreason"],
         optional: None,
-        fits: has_known_reason,
+        matches_row: has_known_reason,
     },
     ExportFormat {
         name: "the suppressions of Amazon SES",
         kind: FileKind::Reasons,
         required: &["emailaddress", "reason", "lastupdatetime"],
         optional: None,
-        fits: has_known_reason,
+        matches_row: has_known_reason,
     },
     ExportFormat {
         name: "Brevo's blocked contacts",
         kind: FileKind::Reasons,
         required: &["email", "reason", "blockedat"],
         optional: None,
-        fits: has_known_reason,
+        matches_row: has_known_reason,
     },
     ExportFormat {
         name: "Resend's suppressions",
@@ -127,8 +133,8 @@ static FORMATS: [ExportFormat; 11] = [
         required: &["email", "origin"],
         optional: Some(&["createdat", "id", "object", "sourceid"]),
         // In a list of customers, the origin "manual" says how they were entered.
-        fits: |table, row| {
-            let is_manual = RowAction::of_word(table.cell(row, Column::Reason)) == Some(RowAction::Suppress(Manual));
+        matches_row: |table, row| {
+            let is_manual = RowAction::parse(table.cell(row, Column::Reason)) == Some(RowAction::Suppress(Manual));
             has_known_reason(table, row) && (!is_manual || table.columns.has(&["sourceid"]))
         },
     },
@@ -147,31 +153,42 @@ static OTHER: ExportFormat = ExportFormat {
     kind: FileKind::Other,
     required: &[],
     optional: None,
-    fits: |_, _| true,
+    matches_row: |_, _| true,
 };
 
 impl ExportFormat {
-    pub(super) fn of(table: &CsvTable) -> &'static Self {
-        let sample: Vec<Row> = table.rows().take(SAMPLE).collect();
-        let is_it = |format: &&Self| {
-            table.columns.has(format.required)
-                && format.optional.is_none_or(|optional| table.columns.are_among(&[format.required, optional].concat()))
-                && (sample.is_empty()
-                    || 2 * sample.iter().filter(|row| (format.fits)(table, row)).count() > sample.len())
-        };
-        FORMATS.iter().find(is_it).unwrap_or(&OTHER)
+    pub(super) fn detect(table: &CsvTable) -> &'static Self {
+        let sample: Vec<Row> = table.rows().take(SAMPLE_ROWS).collect();
+        FORMATS.iter().find(|format| format.matches(table, &sample)).unwrap_or(&OTHER)
+    }
+
+    fn matches(&self, table: &CsvTable, sample: &[Row]) -> bool {
+        if !table.columns.has(self.required) {
+            return false;
+        }
+        if let Some(optional) = self.optional
+            && !table.columns.are_among(&[self.required, optional].concat())
+        {
+            return false;
+        }
+        let matching = sample.iter().filter(|row| (self.matches_row)(table, row)).count();
+        sample.is_empty() || 2 * matching > sample.len()
     }
 }
 
 /// The advice to append to an error if the file may be an ambiguous export: "; if it has …". Otherwise it is empty.
 pub(super) fn advice(table: &CsvTable) -> String {
-    let fits = |names: &[&str]| table.columns.has(&names[..2]) && table.columns.are_among(names);
-    let export = AMBIGUOUS.iter().find(|(names, _)| fits(names));
-    export.map(|(_, advice)| format!("; if it has {advice}")).unwrap_or_default()
+    for (names, advice) in AMBIGUOUS {
+        // The first two columns are required.
+        if table.columns.has(&names[..2]) && table.columns.are_among(names) {
+            return format!("; if it has {advice}");
+        }
+    }
+    String::new()
 }
 
 fn has_known_reason(table: &CsvTable, row: &Row) -> bool {
-    RowAction::of_word(table.cell(row, Column::Reason)).is_some()
+    RowAction::parse(table.cell(row, Column::Reason)).is_some()
 }
 
 fn has_unix_time(table: &CsvTable, row: &Row) -> bool {

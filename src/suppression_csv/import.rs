@@ -20,10 +20,10 @@ use crate::{
 };
 
 /// How many invalid rows are described.
-const PROBLEMS_LISTED: usize = 20;
+const MAX_LISTED_PROBLEMS: usize = 20;
 
 /// The maximum length of a code, and of a provider's name, in characters.
-const WORD_LIMIT: usize = 100;
+const MAX_NAME_CHARS: usize = 100;
 
 /// The defaults for what a file does not say itself.
 #[derive(Clone, Debug, Default)]
@@ -58,7 +58,7 @@ impl<Entries: Default + Extend<SuppressionEntry>> Import<Entries> {
     /// sentence "the file …".
     pub fn read(bytes: &[u8], options: ImportOptions, now: OffsetDateTime) -> Result<Self, String> {
         let table = CsvTable::read(bytes)?;
-        let format = ExportFormat::of(&table);
+        let format = ExportFormat::detect(&table);
         let mut reader = RowReader::new(&table, format.kind, options, now);
         let mut import = Self { format: format.name, ..Self::default() };
         for row in table.rows() {
@@ -71,7 +71,9 @@ impl<Entries: Default + Extend<SuppressionEntry>> Import<Entries> {
                 Err(problem) if row.is_unclosed => return Err(format!("cannot be read: {problem}")),
                 Err(problem) => {
                     import.invalid += 1;
-                    import.problems.extend((import.problems.len() < PROBLEMS_LISTED).then_some(problem));
+                    if import.problems.len() < MAX_LISTED_PROBLEMS {
+                        import.problems.push(problem);
+                    }
                 }
             }
         }
@@ -97,22 +99,18 @@ pub struct NamedEntry {
 /// Reads the addresses of a file, whatever else it says about them. The error completes the sentence "the file …".
 pub fn named_entries(bytes: &[u8]) -> Result<Vec<NamedEntry>, String> {
     let table = CsvTable::read(bytes)?;
-    let kind = ExportFormat::of(&table).kind;
+    let kind = ExportFormat::detect(&table).kind;
     let reader = RowReader::new(&table, kind, ImportOptions::default(), OffsetDateTime::UNIX_EPOCH);
-    let entry = |row: Row| {
-        let address = reader.address(&row)?.key();
-        let client = (kind == FileKind::Own).then(|| reader.parse(&row, Column::Client, client)).transpose()?;
-        Ok(NamedEntry { address, client: client.map(|name| name.map(|name| name.to_string()).unwrap_or_default()) })
-    };
-    table.rows().map(entry).collect::<Result<_, String>>().map_err(|problem| format!("cannot be read: {problem}"))
+    let entries: Result<Vec<NamedEntry>, String> = table.rows().map(|row| reader.named_entry(&row)).collect();
+    entries.map_err(|problem| format!("cannot be read: {problem}"))
 }
 
-fn date_order(table: &CsvTable) -> Option<DateOrder> {
+fn infer_date_order(table: &CsvTable) -> Option<DateOrder> {
     table.rows().find_map(|row| {
         let time = table.cell(&row, Column::CreatedAt);
         // Brevo's log has dates such as 01-02-2026.
-        let is_of_brevo = table.columns.has(&["sttext"]) && time.contains('-');
-        times::order_of(time).or(is_of_brevo.then_some(DateOrder::DayFirst))
+        let is_brevo_date = table.columns.has(&["sttext"]) && time.contains('-');
+        times::order_of(time).or(is_brevo_date.then_some(DateOrder::DayFirst))
     })
 }
 
@@ -132,7 +130,8 @@ struct RowReader<'a> {
 
 impl<'a> RowReader<'a> {
     fn new(table: &'a CsvTable, kind: FileKind, options: ImportOptions, now: OffsetDateTime) -> Self {
-        let (has_plain_columns, advice) = (table.columns.are_plain(), advice(table));
+        let has_plain_columns = table.columns.are_plain();
+        let advice = advice(table);
         Self {
             table,
             kind,
@@ -149,23 +148,35 @@ impl<'a> RowReader<'a> {
     /// The entry for a row; `None` if the row is skipped.
     fn entry(&mut self, row: &Row) -> Result<Option<SuppressionEntry>, String> {
         let address = self.address(row)?;
-        let RowAction::Suppress(reason) = self.finding(row)? else { return Ok(None) };
-        let order = || *self.date_order.get_or_init(|| self.options.date_order.or_else(|| date_order(self.table)));
-        let created_at = self.parse(row, Column::CreatedAt, |text| times::read(text, order))?;
+        let RowAction::Suppress(reason) = self.action(row)? else { return Ok(None) };
+        let created_at = self.parse(row, Column::CreatedAt, |text| times::read(text, || self.date_order()))?;
         let mut entry = SuppressionEntry {
             client: self.options.client.clone(),
-            code: self.line(self.table.cell(row, Column::Code), WORD_LIMIT),
+            code: self.line(self.table.cell(row, Column::Code), MAX_NAME_CHARS),
             detail: self.line(self.detail(row), Verdict::DETAIL_LIMIT),
             ..SuppressionEntry::new(&address, reason, created_at.unwrap_or(self.now))
         };
         // In other providers' files, columns with these names mean something else.
-        if self.kind == FileKind::Own {
-            let provider = self.line(self.table.cell(row, Column::Provider), WORD_LIMIT);
-            entry.provider = (!provider.is_empty()).then(|| ProviderName::new(&provider));
+        if self.kind == FileKind::Postrider {
+            let provider = self.line(self.table.cell(row, Column::Provider), MAX_NAME_CHARS);
+            entry.provider = if provider.is_empty() { None } else { Some(ProviderName::new(&provider)) };
             entry.client = self.parse(row, Column::Client, client)?.or(entry.client);
             entry.message_id = self.parse(row, Column::MessageId, str::parse)?;
         }
         Ok(Some(entry))
+    }
+
+    fn named_entry(&self, row: &Row) -> Result<NamedEntry, String> {
+        let address = self.address(row)?.key();
+        if self.kind != FileKind::Postrider {
+            return Ok(NamedEntry { address, client: None });
+        }
+        let name = self.parse(row, Column::Client, client)?.map(|id| id.to_string()).unwrap_or_default();
+        Ok(NamedEntry { address, client: Some(name) })
+    }
+
+    fn date_order(&self) -> Option<DateOrder> {
+        *self.date_order.get_or_init(|| self.options.date_order.or_else(|| infer_date_order(self.table)))
     }
 
     fn address(&self, row: &Row) -> Result<EmailAddress, String> {
@@ -179,7 +190,7 @@ impl<'a> RowReader<'a> {
     }
 
     fn unescaped<'c>(&self, cell: &'c str) -> Cow<'c, str> {
-        if self.kind == FileKind::Own { unescape_inside(cell) } else { cell.into() }
+        if self.kind == FileKind::Postrider { unescape_inside(cell) } else { cell.into() }
     }
 
     fn check_shape(&self, row: &Row) -> Result<(), String> {
@@ -191,39 +202,41 @@ impl<'a> RowReader<'a> {
         if others.any(|cell| cell.contains('@') && EmailAddress::parse(cell).is_ok()) {
             return Err(format!("line {line}: the row has several addresses; put each on a line of its own"));
         }
-        match row.cells().skip(columns).all(str::is_empty) {
-            true => Ok(()),
-            false => Err(format!("line {line}, column {}: the row has more cells than the header", columns + 1)),
+        if row.cells().skip(columns).any(|cell| !cell.is_empty()) {
+            return Err(format!("line {line}, column {}: the row has more cells than the header", columns + 1));
         }
+        Ok(())
     }
 
-    fn finding(&mut self, row: &Row) -> Result<RowAction, String> {
+    fn action(&mut self, row: &Row) -> Result<RowAction, String> {
         const BOUNCE: RowAction = RowAction::Suppress(SuppressionReason::Bounce);
-        let finding = match self.stated(row) {
-            Some(finding) => finding,
+        let action = match self.stated_action(row) {
+            Some(action) => action,
             None if matches!(self.kind, FileKind::Bounces | FileKind::BouncesOrBlocks) => return Ok(self.bounce(row)),
-            None => RowAction::Suppress(self.assumed(row)?),
+            None => RowAction::Suppress(self.assumed_reason(row)?),
         };
         // Providers list full mailboxes and blocks as hard bounces too.
-        let has_another_cause = finding == BOUNCE && self.kind != FileKind::Own && self.reply(row).names_another_cause;
-        Ok(if has_another_cause { RowAction::Skip } else { finding })
+        let has_another_cause =
+            action == BOUNCE && self.kind != FileKind::Postrider && self.reply(row).names_another_cause;
+        Ok(if has_another_cause { RowAction::Skip } else { action })
     }
 
-    /// The finding that the row states with a known word, if it has one.
-    fn stated(&self, row: &Row) -> Option<RowAction> {
-        let (word, code) = (self.table.cell(row, Column::Reason), self.table.cell(row, Column::Code));
+    /// The action that the row states with a known word, if it has one.
+    fn stated_action(&self, row: &Row) -> Option<RowAction> {
+        let word = self.table.cell(row, Column::Reason);
+        let code = self.table.cell(row, Column::Code);
         // SendGrid's column "reason" has the text of the receiving server, where "spam" is not a complaint.
         if self.kind == FileKind::BouncesOrBlocks && code.starts_with(['4', '5']) {
             return None;
         }
-        let finding = RowAction::of_word(word).or_else(|| RowAction::of_word(code))?;
+        let action = RowAction::parse(word).or_else(|| RowAction::parse(code))?;
         // In a list of customers, "manual" says how they were entered.
-        let is_uncertain = self.kind == FileKind::Other && finding == RowAction::Suppress(SuppressionReason::Manual);
-        (!is_uncertain || self.table.columns.name_reasons()).then_some(finding)
+        let is_uncertain = self.kind == FileKind::Other && action == RowAction::Suppress(SuppressionReason::Manual);
+        (!is_uncertain || self.table.columns.has_explicit_reason_column()).then_some(action)
     }
 
     /// The reason of a row that states none.
-    fn assumed(&self, row: &Row) -> Result<SuppressionReason, String> {
+    fn assumed_reason(&self, row: &Row) -> Result<SuppressionReason, String> {
         let is_empty = self.table.cell(row, Column::Reason).is_empty();
         let (column, cause) = match (self.kind, self.options.reason) {
             (FileKind::Log, _) => (Column::Reason, "unknown event; export the log in English"),
@@ -243,8 +256,7 @@ impl<'a> RowReader<'a> {
     }
 
     fn has_reasons(&self) -> bool {
-        let has_reason = |row: Row| !self.table.cell(&row, Column::Reason).is_empty();
-        *self.has_reasons.get_or_init(|| self.table.rows().any(has_reason))
+        *self.has_reasons.get_or_init(|| self.table.rows().any(|row| !self.table.cell(&row, Column::Reason).is_empty()))
     }
 
     /// Classifies a bounce by the reply of the receiving server.
@@ -257,8 +269,11 @@ impl<'a> RowReader<'a> {
             BounceReason::Other => self.options.reason,
             BounceReason::MailboxFull | BounceReason::Blocked | BounceReason::Content => None,
         };
-        let holds = |reason: &SuppressionReason| *reason != SuppressionReason::Bounce || !names_another_cause;
-        reason.filter(holds).map_or(RowAction::Skip, RowAction::Suppress)
+        match reason {
+            None => RowAction::Skip,
+            Some(SuppressionReason::Bounce) if names_another_cause => RowAction::Skip,
+            Some(reason) => RowAction::Suppress(reason),
+        }
     }
 
     fn reply(&mut self, row: &Row) -> ReplyClass {
@@ -269,7 +284,7 @@ impl<'a> RowReader<'a> {
     /// The column of details, or else a reason that is free text.
     fn detail<'r>(&self, row: &'r Row) -> &'r str {
         match (self.table.cell(row, Column::Detail), self.table.cell(row, Column::Reason)) {
-            ("", text) if self.kind == FileKind::BouncesOrBlocks || RowAction::of_word(text).is_none() => text,
+            ("", text) if self.kind == FileKind::BouncesOrBlocks || RowAction::parse(text).is_none() => text,
             (detail, _) => detail,
         }
     }
@@ -281,8 +296,10 @@ impl<'a> RowReader<'a> {
         column: Column,
         parse: impl FnOnce(&str) -> Result<T, E>,
     ) -> Result<Option<T>, String> {
-        let text = Some(self.table.cell(row, column)).filter(|text| !text.is_empty());
-        text.map(parse).transpose().map_err(|cause| self.problem(row, column, cause))
+        match self.table.cell(row, column) {
+            "" => Ok(None),
+            text => parse(text).map(Some).map_err(|cause| self.problem(row, column, cause)),
+        }
     }
 
     fn problem(&self, row: &Row, column: Column, cause: impl Display) -> String {
@@ -301,5 +318,5 @@ fn bare_address(text: &str) -> &str {
 }
 
 fn client(name: &str) -> Result<ClientId, &'static str> {
-    is_client_name(name).then(|| ClientId::new(name)).ok_or("expected the name of a client")
+    if is_client_name(name) { Ok(ClientId::new(name)) } else { Err("expected the name of a client") }
 }

@@ -60,7 +60,9 @@ fn named_parts(pattern: &str, address: &str) -> String {
 pub(super) fn pattern(reply: &str, address: &str) -> String {
     let mut pattern = String::with_capacity(reply.len());
     for word in reply.split(' ') {
-        if let Some((before, after)) = word.contains('@').then(|| word.split_once(address)).flatten() {
+        if word.contains('@')
+            && let Some((before, after)) = word.split_once(address)
+        {
             pattern.extend([before, "@", after]);
         } else {
             pattern.push_str(if is_id(word) { "#" } else { word });
@@ -73,11 +75,15 @@ pub(super) fn pattern(reply: &str, address: &str) -> String {
 /// Whether a word is a session ID: letters and digits alternate, and no part of it is a word. A server's error code,
 /// such as "S2017062302", has its letters only at one end.
 fn is_id(word: &str) -> bool {
-    let alternates = |part: &str| {
-        part.as_bytes().windows(2).filter(|pair| pair[0].is_ascii_digit() != pair[1].is_ascii_digit()).nth(2).is_some()
-    };
-    let parts = || word.split(|c: char| !c.is_alphanumeric());
-    word.len() >= 12
-        && parts().any(alternates)
-        && !parts().any(|part| part.len() > 2 && part.chars().all(char::is_alphabetic))
+    let parts = word.split(|c: char| !c.is_alphanumeric());
+    word.len() >= 12 && parts.clone().any(alternates_letters_and_digits) && !parts.clone().any(is_word)
+}
+
+fn alternates_letters_and_digits(part: &str) -> bool {
+    let changes = part.as_bytes().windows(2).filter(|pair| pair[0].is_ascii_digit() != pair[1].is_ascii_digit());
+    changes.count() >= 3
+}
+
+fn is_word(part: &str) -> bool {
+    part.len() > 2 && part.chars().all(char::is_alphabetic)
 }

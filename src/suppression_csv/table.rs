@@ -15,7 +15,7 @@ use crate::{
 const SEPARATORS: [u8; 4] = *b",;\t|";
 
 /// How many rows are searched for the header. A title or Excel's line `sep=;` may be above it.
-const HEADER_WITHIN: usize = 20;
+const MAX_HEADER_ROW: usize = 20;
 
 /// The magic numbers of .xlsx and .ods files (ZIP), and of .xls files (OLE).
 const WORKBOOKS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
@@ -42,6 +42,7 @@ impl CsvTable {
     /// Finds encoding, separator and header. The error completes the sentence "the file …".
     pub(super) fn read(bytes: &[u8]) -> Result<Self, String> {
         let text = decode(bytes)?;
+        // The separator that gives the most columns wins, and the first in `SEPARATORS` if several do.
         let layouts = SEPARATORS.into_iter().rev().filter_map(|separator| Some((separator, header(&text, separator)?)));
         match layouts.max_by_key(|(_, (_, columns))| columns.len()) {
             Some((separator, (header_line, columns))) => Ok(Self { text, separator, header_line, columns }),
@@ -52,11 +53,12 @@ impl CsvTable {
 
     /// The rows below the header. Further copies of the header, as in concatenated files, are skipped.
     pub(super) fn rows(&self) -> impl Iterator<Item = Row> {
-        let is_header = |row: &Row| {
-            !self.cell(row, Column::Address).contains('@')
-                && Columns::named(row.cells()).as_ref() == Some(&self.columns)
-        };
-        rows(&self.text, self.separator).filter(move |row| row.line > self.header_line && !is_header(row))
+        rows(&self.text, self.separator).filter(move |row| row.line > self.header_line && !self.is_header(row))
+    }
+
+    fn is_header(&self, row: &Row) -> bool {
+        !self.cell(row, Column::Address).contains('@')
+            && Columns::from_header(row.cells()).as_ref() == Some(&self.columns)
     }
 
     /// The text of a cell; empty if the file or the row does not have the column.
@@ -87,17 +89,21 @@ fn decode(bytes: &[u8]) -> Result<String, String> {
 fn header(text: &str, separator: u8) -> Option<(u64, Columns)> {
     let first = rows(text, separator).find(|row| !row.cells.as_slice().starts_with("sep="))?;
     if first.cells().next().is_some_and(|cell| EmailAddress::parse(cell).is_ok()) {
-        return Some((first.line - 1, Columns::unnamed()));
+        return Some((first.line - 1, Columns::without_header()));
     }
-    rows(text, separator).take(HEADER_WITHIN).find_map(|row| Some((row.line, Columns::named(row.cells())?)))
+    rows(text, separator).take(MAX_HEADER_ROW).find_map(|row| Some((row.line, Columns::from_header(row.cells())?)))
 }
 
 fn rows(text: &str, separator: u8) -> impl Iterator<Item = Row> {
     let bytes = text.as_bytes();
     let mut reader = ReaderBuilder::new().delimiter(separator).has_headers(false).flexible(true).from_reader(bytes);
     let rows = std::iter::from_fn(move || {
-        let (start, mut cells) = (reader.position().clone(), StringRecord::with_capacity(256, 8));
-        reader.read_record(&mut cells).expect("the text is UTF-8, and rows may have any length").then_some(())?;
+        let start = reader.position().clone();
+        let mut cells = StringRecord::with_capacity(256, 8);
+        if !reader.read_record(&mut cells).expect("the text is UTF-8, and rows may have any length") {
+            return None;
+        }
+
         let source = &bytes[start.byte() as usize..reader.position().byte() as usize];
         let empty_lines = source.iter().take_while(|byte| **byte == b'\n').count();
         let is_unclosed = cells.as_slice().contains('\n') && memchr::memchr_iter(b'"', source).count() % 2 == 1;

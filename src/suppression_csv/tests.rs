@@ -152,7 +152,7 @@ fn an_export_has_no_formulas_and_is_read_back() {
 }
 
 #[test]
-fn addresses_that_may_be_alive_are_not_imported() {
+fn addresses_that_may_be_deliverable_are_not_imported() {
     for (file, expected) in [
         ("Email,Type,Details\na@example.net,HardBounce,552 5.2.2 Mailbox full", (1, 0)),
         ("Email,Type,Details\na@example.net,HardBounce,550 <shop@example.com> User unknown", (1, 0)),
@@ -285,7 +285,7 @@ fn text(max: usize) -> impl Strategy<Value = String> {
 }
 
 #[test]
-fn any_file_is_read_or_refused_by_machine() {
+fn any_generated_file_is_read_or_refused() {
     let edits =
         vec((any::<usize>(), 0..12_usize, prop_oneof![text(5).prop_map(Vec::from), vec(any::<u8>(), 0..3)]), 0..5);
     generated::check(1_000, (select(EXPORTS.to_vec()), edits), |((file, ..), edits)| {
@@ -350,7 +350,7 @@ fn no_separator_turns_a_reply_into_a_formula() {
 }
 
 #[test]
-fn any_export_has_no_formula_and_is_read_back_by_machine() {
+fn any_generated_export_has_no_formula_and_is_read_back() {
     generated::check(500, entries(), |entries| {
         let file = [CSV_HEADER.as_bytes(), &csv_rows(&entries)].concat();
         let text = String::from_utf8_lossy(&file);

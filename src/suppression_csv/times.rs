@@ -37,13 +37,14 @@ const EPOCH_AS_SERIAL: f64 = 25_569.0;
 /// RFC 3339.
 pub(super) fn read(text: &str, order: impl FnOnce() -> Option<DateOrder>) -> Result<OffsetDateTime, &'static str> {
     let is_number = text.bytes().all(|byte| byte.is_ascii_digit());
-    let exact = if is_number { number(text) } else { OffsetDateTime::parse(text, &Rfc3339).ok() };
+    let exact = if is_number { parse_timestamp(text) } else { OffsetDateTime::parse(text, &Rfc3339).ok() };
     if let Some(time) = exact.filter(is_plausible) {
         return Ok(time);
     }
     let order = order();
-    let read = |fallback| read_as(text, order.unwrap_or(fallback));
-    match (read(DateOrder::DayFirst), read(DateOrder::MonthFirst)) {
+    let day_first = read_as(text, order.unwrap_or(DateOrder::DayFirst));
+    let month_first = read_as(text, order.unwrap_or(DateOrder::MonthFirst));
+    match (day_first, month_first) {
         (Some(one), Some(other)) if one != other => {
             Err("the date may begin with the day or the month; set date_order (--date-order)")
         }
@@ -61,10 +62,12 @@ pub(super) fn order_of(text: &str) -> Option<DateOrder> {
 }
 
 fn read_as(text: &str, order: DateOrder) -> Option<OffsetDateTime> {
-    let time = OffsetDateTime::parse(text, &Rfc3339).ok();
-    // A number such as 1.7E+09 has three groups of digits, like a date.
-    let time =
-        time.or_else(|| if decimal(text).is_some() { number(text) } else { written(&text.to_lowercase(), order) });
+    let time = match OffsetDateTime::parse(text, &Rfc3339) {
+        Ok(time) => Some(time),
+        // Numbers come before dates, since one such as 1.7E+09 has three groups of digits too.
+        Err(_) if decimal(text).is_some() => parse_timestamp(text),
+        Err(_) => parse_date_time(&text.to_lowercase(), order),
+    };
     time.filter(is_plausible)
 }
 
@@ -82,13 +85,14 @@ fn decimal(text: &str) -> Option<f64> {
     if let Ok(number) = text.parse() {
         return Some(number);
     }
-    let groups = || text.split([',', '.', '\'', '’', ' ', '\u{a0}', '\u{202f}']);
-    let has_thousands = groups().count() > 3 && groups().skip(1).all(|group| group.len() == 3);
-    if has_thousands { groups().collect() } else { text.replace(',', ".") }.parse().ok()
+    let groups: Vec<&str> = text.split([',', '.', '\'', '’', ' ', '\u{a0}', '\u{202f}']).collect();
+    let has_thousands = groups.len() > 3 && groups[1..].iter().all(|group| group.len() == 3);
+    let normalized = if has_thousands { groups.concat() } else { text.replace(',', ".") };
+    normalized.parse().ok()
 }
 
 /// Parses seconds or milliseconds since 1970, or a spreadsheet's days since 1900. The magnitude tells which.
-fn number(text: &str) -> Option<OffsetDateTime> {
+fn parse_timestamp(text: &str) -> Option<OffsetDateTime> {
     let number = decimal(text)?;
     let seconds = match number {
         EPOCH_AS_SERIAL..1e5 => (number - EPOCH_AS_SERIAL) * 86_400.0,
@@ -100,7 +104,7 @@ fn number(text: &str) -> Option<OffsetDateTime> {
 }
 
 /// Parses a lowercase date, with an optional time of day and zone.
-fn written(text: &str, order: DateOrder) -> Option<OffsetDateTime> {
+fn parse_date_time(text: &str, order: DateOrder) -> Option<OffsetDateTime> {
     let Some((before, _)) = text.split_once(':') else { return Some(date(text, order)?.midnight().assume_utc()) };
     let (day, rest) = text.split_at(before.trim_end_matches(|c: char| c.is_ascii_digit()).len());
     let (clock, rest) = rest.split_at(rest.find(|c| !matches!(c, '0'..='9' | ':' | '.')).unwrap_or(rest.len()));
@@ -114,7 +118,9 @@ fn written(text: &str, order: DateOrder) -> Option<OffsetDateTime> {
         Some(("pm", zone)) => (hour % 12 + 12, zone),
         _ => (hour, rest),
     };
-    Some(date(day, order)?.with_time(Time::from_hms(hour, minute, second).ok()?).assume_offset(offset(zone)?))
+    let date = date(day, order)?;
+    let time = Time::from_hms(hour, minute, second).ok()?;
+    Some(date.with_time(time).assume_offset(offset(zone)?))
 }
 
 fn date(text: &str, order: DateOrder) -> Option<Date> {
@@ -128,7 +134,9 @@ fn date(text: &str, order: DateOrder) -> Option<Date> {
         _ => return None,
     };
     let year = if year < 100 { year + 2000 } else { year };
-    Date::from_calendar_date(year.into(), Month::try_from(u8::try_from(month).ok()?).ok()?, day.try_into().ok()?).ok()
+    let month = Month::try_from(u8::try_from(month).ok()?).ok()?;
+    let day = u8::try_from(day).ok()?;
+    Date::from_calendar_date(year.into(), month, day).ok()
 }
 
 /// The month that the words of a date name. Only a day of the week may precede it, and that can look like a month:
@@ -144,9 +152,12 @@ fn named_month(text: &str, words: &[&str]) -> Option<u16> {
 
 /// The month whose name begins with this word, if there is only one.
 fn month_of(word: &str) -> Option<u16> {
-    let is_named = |names: &str| word.chars().count() >= 3 && names.split(' ').any(|name| name.starts_with(word));
-    let mut months = (1..).zip(MONTHS).filter(|(_, names)| is_named(names)).map(|(month, _)| month);
-    months.next().filter(|_| months.next().is_none())
+    if word.chars().count() < 3 {
+        return None;
+    }
+    let mut months = (1..).zip(MONTHS).filter(|(_, names)| names.split(' ').any(|name| name.starts_with(word)));
+    let (month, _) = months.next()?;
+    months.next().is_none().then_some(month)
 }
 
 /// Reads "utc", "+0100", "-05:00", "(utc+01:00)" and the like.

@@ -30,11 +30,11 @@ fn addresses_are_normalized() {
         ("\u{202a}a@example.com\u{202c}\u{feff}", "a@example.com"),
         (" \"john doe\"@example.com ", "\"john doe\"@example.com"),
     ];
-    for (given, kept) in table {
-        let parsed = EmailAddress::parse(given);
-        assert_eq!(parsed.as_ref().map(EmailAddress::as_str), Ok(kept), "{given}");
-        let again = EmailAddress::parse(kept).map(|a| a.as_str().to_owned());
-        assert_eq!(again.as_deref(), Ok(kept), "{given} is not stable");
+    for (input, expected) in table {
+        let parsed = EmailAddress::parse(input);
+        assert_eq!(parsed.as_ref().map(EmailAddress::as_str), Ok(expected), "{input}");
+        let again = EmailAddress::parse(expected).map(|a| a.as_str().to_owned());
+        assert_eq!(again.as_deref(), Ok(expected), "{input} is not stable");
     }
 }
 
@@ -96,8 +96,8 @@ fn invalid_addresses_are_refused_with_the_reason() {
         ("a@[IPv6:::1]", AddressLiteral),
         ("a@1.2.3.4", AddressLiteral),
     ];
-    for (given, reason) in table {
-        assert_eq!(EmailAddress::parse(given).map(|_| ()), Err(reason), "{given:?}");
+    for (input, reason) in table {
+        assert_eq!(EmailAddress::parse(input).map(|_| ()), Err(reason), "{input:?}");
     }
 }
 

@@ -19,7 +19,7 @@ const BASE64_LINE_BYTES: usize = BASE64_LINE / 4 * 3;
 const BASE64_LINES_PER_BLOCK: usize = 128;
 
 /// The longest line of a message, without the line end (RFC 5322, section 2.1.1).
-const LONGEST_LINE: usize = 998;
+const MAX_LINE_BYTES: usize = 998;
 
 /// Appends the header Content-Transfer-Encoding, an empty line and the encoded text, with all line ends (CRLF, LF or
 /// CR) converted to CRLF. Text is always encoded, because servers differ in what they take for a line end.
@@ -52,8 +52,8 @@ pub(super) fn write_base64(bytes: &[u8], out: &mut String) {
 pub(super) fn unencoded<'a>(content: &'a [u8], seed: &str) -> Option<Cow<'a, str>> {
     let text = std::str::from_utf8(content).ok().filter(|text| text.is_ascii() && !text.contains(['\0', '\x1a']))?;
     let text = with_crlf(text);
-    let is_plain = |line: &str| line.len() <= LONGEST_LINE && !has_unsafe_start(line);
-    (text.split("\r\n").all(is_plain) && !text.contains(seed)).then_some(text)
+    let has_safe_lines = text.split("\r\n").all(|line| line.len() <= MAX_LINE_BYTES && !has_unsafe_start(line));
+    (has_safe_lines && !text.contains(seed)).then_some(text)
 }
 
 struct QuotedPrintable<'a> {
@@ -162,16 +162,20 @@ fn has_unsafe_start(line: &str) -> bool {
 /// Converts line ends to CRLF, without a copy if they already are.
 fn with_crlf(text: &str) -> Cow<'_, str> {
     let bytes = text.as_bytes();
-    let is_bare = |&at: &usize| match bytes[at] {
-        b'\r' => bytes.get(at + 1) != Some(&b'\n'),
-        _ => at == 0 || bytes[at - 1] != b'\r',
-    };
     let (mut converted, mut from) = (String::new(), 0);
-    for at in memchr2_iter(b'\r', b'\n', bytes).filter(is_bare) {
+    for at in memchr2_iter(b'\r', b'\n', bytes).filter(|&at| is_bare_line_end(bytes, at)) {
         converted.extend([&text[from..at], "\r\n"]);
         from = at + 1;
     }
     if from == 0 { Cow::Borrowed(text) } else { Cow::Owned(converted + &text[from..]) }
+}
+
+/// Whether the CR or LF at this offset is not part of a CRLF.
+fn is_bare_line_end(bytes: &[u8], at: usize) -> bool {
+    match bytes[at] {
+        b'\r' => bytes.get(at + 1) != Some(&b'\n'),
+        _ => at == 0 || bytes[at - 1] != b'\r',
+    }
 }
 
 #[cfg(test)]
@@ -238,8 +242,8 @@ mod tests {
             (&long, &long_folded),
             (&dots, &dots_folded),
         ];
-        for (given, expected) in table {
-            assert_eq!(encode_text(given), ("quoted-printable".to_owned(), expected.to_owned()), "{given:?}");
+        for (input, expected) in table {
+            assert_eq!(encode_text(input), ("quoted-printable".to_owned(), expected.to_owned()), "{input:?}");
         }
     }
 

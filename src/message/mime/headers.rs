@@ -11,7 +11,7 @@ use super::MimeError;
 use crate::message::{HeaderKind, MAX_TOKEN, Mailbox, quoted, structured::split_name};
 
 /// The preferred maximum length of a header line (RFC 2047, section 2).
-const LINE: usize = 76;
+const LINE_LENGTH: usize = 76;
 
 /// The longest single word in a caller's header that is left unencoded: with the header's name it still fits into a
 /// line of 998 characters. Programs may have to read it, so it is not encoded just to shorten the line.
@@ -38,12 +38,13 @@ pub(super) fn write_mailboxes(out: &mut String, name: &str, mailboxes: &[Mailbox
     if let Some((first, rest)) = mailboxes.split_first() {
         write(out, name, |w| {
             write_mailbox(w, first)?;
-            rest.iter().try_for_each(|mailbox| {
+            for mailbox in rest {
                 w.write_char(',')?;
                 w.new_line()?;
                 w.space();
-                write_mailbox(w, mailbox)
-            })
+                write_mailbox(w, mailbox)?;
+            }
+            Ok(())
         });
     }
     Ok(())
@@ -52,14 +53,13 @@ pub(super) fn write_mailboxes(out: &mut String, name: &str, mailboxes: &[Mailbox
 /// Appends the subject. Words that are too long for a line are split.
 pub(super) fn write_subject(out: &mut String, subject: &str) -> Result<(), MimeError> {
     refuse_control(subject, "the subject")?;
-    write(out, "Subject", |w| write_unstructured(w, subject, LINE - "Subject: ".len()));
+    write(out, "Subject", |w| write_unstructured(w, subject, LINE_LENGTH - "Subject: ".len()));
     Ok(())
 }
 
 /// Appends a caller's header. Words are split only if they do not fit into a line.
 pub(super) fn write_custom(out: &mut String, name: &str, value: &str) -> Result<(), MimeError> {
-    let is_name = |b: u8| b.is_ascii_graphic() && b != b':';
-    if name.is_empty() || name.len() > LINE || !name.bytes().all(is_name) {
+    if name.is_empty() || name.len() > LINE_LENGTH || !name.bytes().all(|b| b.is_ascii_graphic() && b != b':') {
         return Err(MimeError::HeaderName);
     }
     refuse_control(value, "the value of a header")?;
@@ -84,11 +84,12 @@ fn write_value(w: &mut EmailWriter<'_>, name: &str, value: &str) -> fmt::Result 
     let kind = HeaderKind::of(name);
     let normalized = kind.normalize(value);
     let value = normalized.as_deref().unwrap_or(value);
-    let is_raw = |text: &str| text.bytes().all(|b| (b' '..=b'~').contains(&b));
     match (kind, split_name(value)) {
         (HeaderKind::Text, _) => write_unstructured(w, value, MAX_RAW_WORD),
-        _ if is_raw(value) && value.split(' ').all(|token| token.len() <= MAX_TOKEN) => w.folding().write_str(value),
-        (HeaderKind::Named, Some((display, identifier))) if is_raw(identifier) => {
+        _ if is_printable_ascii(value) && value.split(' ').all(|token| token.len() <= MAX_TOKEN) => {
+            w.folding().write_str(value)
+        }
+        (HeaderKind::Named, Some((display, identifier))) if is_printable_ascii(identifier) => {
             rfc2047::encode(display, w)?;
             w.space();
             w.folding().write_str(identifier)
@@ -107,10 +108,10 @@ pub(super) fn write_parameter(w: &mut EmailWriter<'_>, name: &str, value: &str) 
 
 /// Writes a file name of any script and length as a parameter (RFC 2231).
 pub(super) fn write_filename(w: &mut EmailWriter<'_>, name: &str, filename: &str) -> fmt::Result {
-    let is_plain = is_printable(filename) && !filename.contains(['"', '\\']);
+    let is_plain = needs_no_encoding(filename) && !filename.contains(['"', '\\']);
     // The encoder splits a value that does not fit into the rest of the line into sections, which not all mail clients
     // support.
-    if is_plain && name.len() + filename.len() + 4 < LINE {
+    if is_plain && name.len() + filename.len() + 4 < LINE_LENGTH {
         return write_parameter(w, name, filename);
     }
     w.write_char(';')?;
@@ -137,22 +138,21 @@ fn write_mailbox(w: &mut EmailWriter<'_>, mailbox: &Mailbox) -> fmt::Result {
     };
     // The encoder's own quoted strings are folded in the middle, and it leaves dots unquoted, which atoms must not
     // contain.
-    if is_printable(display) && display.len() <= MAX_QUOTED {
+    if needs_no_encoding(display) && display.len() <= MAX_QUOTED {
         w.write_str(&quoted(display))?;
     } else {
         rfc2047::encode(display, w)?;
     }
     w.space();
-    if w.projected_line_len() + address.len() + 2 > LINE {
+    if w.projected_line_len() + address.len() + 2 > LINE_LENGTH {
         w.new_line()?;
     }
     write!(w, "<{address}>")
 }
 
-fn write_unstructured(w: &mut EmailWriter<'_>, text: &str, longest: usize) -> fmt::Result {
+fn write_unstructured(w: &mut EmailWriter<'_>, text: &str, max_word: usize) -> fmt::Result {
     // Not all mail clients preserve leading, trailing and repeated spaces when a line is folded.
-    let carried = |word: &str| !word.is_empty() && word.len() <= longest;
-    if is_printable(text) && text.split(' ').all(carried) {
+    if needs_no_encoding(text) && text.split(' ').all(|word| !word.is_empty() && word.len() <= max_word) {
         w.folding().write_str(text)
     } else {
         rfc2047::encode(text, w)
@@ -160,6 +160,10 @@ fn write_unstructured(w: &mut EmailWriter<'_>, text: &str, longest: usize) -> fm
 }
 
 /// Whether a text needs no encoding: printable ASCII without anything that looks like an encoded word.
-fn is_printable(text: &str) -> bool {
-    text.bytes().all(|b| (b' '..=b'~').contains(&b)) && !text.contains("=?")
+fn needs_no_encoding(text: &str) -> bool {
+    is_printable_ascii(text) && !text.contains("=?")
+}
+
+fn is_printable_ascii(text: &str) -> bool {
+    text.bytes().all(|b| (b' '..=b'~').contains(&b))
 }

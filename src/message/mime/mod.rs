@@ -31,16 +31,13 @@ pub(crate) const UNDISCLOSED: &str = "To: undisclosed-recipients:;\r\n";
 /// Why a message cannot be rendered. A message that passed [`crate::policy`] always can.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MimeError {
-    /// A control character in a header.
     #[error("{0} has a control character")]
     Control(&'static str),
-    /// An invalid header name.
     #[error("the name of a header has an invalid character")]
     HeaderName,
     /// An attachment's media type is invalid, or its content must not be encoded.
     #[error("the content type of an attachment is invalid or cannot be attached")]
     ContentType,
-    /// The time of acceptance does not fit into a Date header.
     #[error("the time of acceptance does not fit into a Date header")]
     Date,
     /// A MIME email has no fields to render until it is converted.
@@ -69,24 +66,25 @@ impl MimeCache {
 /// of acceptance. A converted email keeps the client's Message-ID and Date, and has its id in X-Postrider-Id. Bcc
 /// recipients, tags and metadata appear in no header.
 pub fn render(message: &Message) -> Result<Vec<u8>, MimeError> {
-    render_naming(message, [&message.email.to, &message.email.cc, &[]])
+    render_with_recipients(message, [&message.email.to, &message.email.cc, &[]])
 }
 
 /// Like [`render`], for a provider that takes the envelope from the headers: To, Cc and Bcc list only `recipients`.
 pub fn render_for(message: &Message, recipients: &[RecipientIndex]) -> Result<Vec<u8>, MimeError> {
     let email = &message.email;
-    let mut named = email.recipients().map(|(index, _)| recipients.contains(&index));
+    // One flag for each recipient, in the order of the three lists.
+    let mut is_offered = email.recipients().map(|(index, _)| recipients.contains(&index));
     let [to, cc, bcc] = [&email.to, &email.cc, &email.bcc]
-        .map(|list| list.iter().filter(|_| named.next() == Some(true)).cloned().collect::<Vec<_>>());
-    render_naming(message, [&to, &cc, &bcc])
+        .map(|list| list.iter().filter(|_| is_offered.next() == Some(true)).cloned().collect::<Vec<_>>());
+    render_with_recipients(message, [&to, &cc, &bcc])
 }
 
-fn render_naming(message: &Message, [to, cc, bcc]: [&[Mailbox]; 3]) -> Result<Vec<u8>, MimeError> {
+fn render_with_recipients(message: &Message, [to, cc, bcc]: [&[Mailbox]; 3]) -> Result<Vec<u8>, MimeError> {
     let email = &message.email;
     if email.original().is_some() {
         return Err(MimeError::NotConverted);
     }
-    let mut out = String::with_capacity(usual_size(email));
+    let mut out = String::with_capacity(estimated_size(email));
     if email.converted().is_some() {
         out.push_str(&format!("X-Postrider-Id: {}\r\n", message.id));
     }
@@ -119,21 +117,31 @@ fn render_naming(message: &Message, [to, cc, bcc]: [&[Mailbox]; 3]) -> Result<Ve
 /// domain. It is the same whichever provider sends the message, so that a recipient's server can recognize duplicates.
 pub fn message_id_header(message: &Message) -> String {
     // Gateways rely on the form `<left@right>`, so a client's Message-ID of any other form is not used.
-    let is_whole = |id: &&String| id.matches('@').count() == 1 && !id.starts_with("<@") && !id.ends_with("@>");
-    let of_client = message.email.converted().and_then(|converted| converted.message_id.as_ref()).filter(is_whole);
-    of_client.cloned().unwrap_or_else(|| format!("<{}@{}>", message.id, message.email.from.address.domain()))
+    if let Some(converted) = message.email.converted()
+        && let Some(id) = &converted.message_id
+        && id.matches('@').count() == 1
+        && !id.starts_with("<@")
+        && !id.ends_with("@>")
+    {
+        return id.clone();
+    }
+    format!("<{}@{}>", message.id, message.email.from.address.domain())
 }
 
 /// The time in the header Date, for providers that write the header themselves.
 pub fn sent_at(message: &Message) -> OffsetDateTime {
-    let of_client = message.email.converted().and_then(|converted| converted.date.as_deref());
-    let parsed = of_client.and_then(mail_parser::DateTime::parse_rfc822).filter(mail_parser::DateTime::is_valid);
-    let time = parsed.and_then(|date| OffsetDateTime::from_unix_timestamp(date.to_timestamp()).ok());
-    time.unwrap_or(message.accepted_at)
+    client_date(message).unwrap_or(message.accepted_at)
+}
+
+/// The time in the client's Date header, if the email is converted and the header is valid.
+fn client_date(message: &Message) -> Option<OffsetDateTime> {
+    let header = message.email.converted()?.date.as_deref()?;
+    let date = mail_parser::DateTime::parse_rfc822(header).filter(mail_parser::DateTime::is_valid)?;
+    OffsetDateTime::from_unix_timestamp(date.to_timestamp()).ok()
 }
 
 /// Estimates the size of the rendered email in bytes, without encoding anything.
-fn usual_size(email: &Email) -> usize {
+fn estimated_size(email: &Email) -> usize {
     let texts = [&email.text, &email.html].into_iter().flatten().map(|text| text.len() + text.len() / 4);
     let attachments = email.attachments.iter().map(|attachment| encoded_len(attachment.content.len()) + 1_000);
     2_000 + texts.chain(attachments).sum::<usize>()
@@ -165,7 +173,7 @@ pub(crate) fn address_header(name: &str, mailboxes: &[Mailbox]) -> Result<String
 
 fn date_header(message: &Message) -> Result<String, MimeError> {
     match message.email.converted().and_then(|converted| converted.date.clone()) {
-        Some(of_client) => Ok(of_client),
+        Some(from_client) => Ok(from_client),
         None => message.accepted_at.to_offset(UtcOffset::UTC).format(&Rfc2822).map_err(|_| MimeError::Date),
     }
 }
@@ -177,10 +185,10 @@ type Part<'a> = Box<dyn Fn(&mut String) -> Result<(), MimeError> + 'a>;
 /// out. Boundaries are derived from `seed`, which must be unique to the message.
 fn body_part<'a>(email: &'a Email, seed: &'a str) -> Part<'a> {
     // Without an HTML body, images are attached like other files.
-    let shown = |a: &&Attachment| email.html.is_some() && a.content_id.is_some();
-    let (images, files): (Vec<_>, Vec<_>) = email.attachments.iter().partition(shown);
+    let (images, files): (Vec<&Attachment>, Vec<&Attachment>) =
+        email.attachments.iter().partition(|attachment| email.html.is_some() && attachment.content_id.is_some());
     let images = images.into_iter().map(|image| file(image, "inline", seed));
-    let files = files.into_iter().map(|it| file(it, "attachment", seed));
+    let files = files.into_iter().map(|attachment| file(attachment, "attachment", seed));
 
     let html = email.html.as_deref().map(|html| multipart("related", seed, once(text("html", html)).chain(images)));
     let plain = email.text.as_deref().or(if html.is_none() { Some("") } else { None });
@@ -253,13 +261,13 @@ fn file<'a>(attachment: &'a Attachment, disposition: &'static str, seed: &'a str
 fn write_content_type(
     attachment: &Attachment,
     media: &MediaType,
-    is_plain: bool,
+    is_unencoded: bool,
     out: &mut String,
 ) -> Result<(), MimeError> {
     // Multiparts and messages must not be encoded (RFC 2046, section 5). A forwarded email that needs encoding is
     // attached as an ordinary file, which mail clients open by its name.
     let essence = match media.essence() {
-        EMAIL_TYPE if !is_plain => "application/octet-stream",
+        EMAIL_TYPE if !is_unencoded => "application/octet-stream",
         essence => essence,
     };
     if matches!(media.kind(), "multipart" | "message") && media.essence() != EMAIL_TYPE {
@@ -267,8 +275,11 @@ fn write_content_type(
     }
     headers::write(out, "Content-Type", |w| {
         w.write_str(essence)?;
-        let mut given = media.parameters().filter(|(name, _)| *name != "name" && !name.contains('*'));
-        given.try_for_each(|(name, value)| headers::write_parameter(w, name, value))?;
+        for (name, value) in media.parameters() {
+            if name != "name" && !name.contains('*') {
+                headers::write_parameter(w, name, value)?;
+            }
+        }
         headers::write_filename(w, "name", &attachment.filename)
     });
     Ok(())

@@ -245,17 +245,17 @@ fn assert_reads_back(message: &Message) {
         assert!(line.len() <= 998 && !line.starts_with('.') && !line.starts_with("From "), "{line:?}");
     }
 
-    let read = MessageParser::default().parse(text.as_bytes()).expect("is a message");
-    assert_eq!(read.message_id().map(|id| format!("<{id}>")), Some(message_id_header(message)));
-    assert_eq!(read.date().map(|date| date.to_timestamp()), Some(message.accepted_at.unix_timestamp()));
-    assert_eq!(read.subject().unwrap_or_default(), email.subject);
-    assert_eq!(addresses(read.from()), expected(std::slice::from_ref(&email.from)));
-    assert_eq!(addresses(read.to()), expected(&email.to));
-    assert_eq!(addresses(read.cc()), expected(&email.cc));
-    assert_eq!(addresses(read.reply_to()), expected(&email.reply_to));
-    assert!(read.bcc().is_none());
-    assert_headers(&read, &email.headers);
-    assert_parts(&read, email);
+    let parsed = MessageParser::default().parse(text.as_bytes()).expect("is a message");
+    assert_eq!(parsed.message_id().map(|id| format!("<{id}>")), Some(message_id_header(message)));
+    assert_eq!(parsed.date().map(|date| date.to_timestamp()), Some(message.accepted_at.unix_timestamp()));
+    assert_eq!(parsed.subject().unwrap_or_default(), email.subject);
+    assert_eq!(addresses(parsed.from()), expected(std::slice::from_ref(&email.from)));
+    assert_eq!(addresses(parsed.to()), expected(&email.to));
+    assert_eq!(addresses(parsed.cc()), expected(&email.cc));
+    assert_eq!(addresses(parsed.reply_to()), expected(&email.reply_to));
+    assert!(parsed.bcc().is_none());
+    assert_headers(&parsed, &email.headers);
+    assert_parts(&parsed, email);
 }
 
 fn addresses(header: Option<&Address<'_>>) -> Vec<(Option<String>, String)> {
@@ -267,30 +267,34 @@ fn expected(mailboxes: &[Mailbox]) -> Vec<(Option<String>, String)> {
     mailboxes.iter().map(|m| (m.name.clone(), m.address.as_str().to_owned())).collect()
 }
 
-fn assert_headers(read: &mail_parser::Message<'_>, headers: &[EmailHeader]) {
-    let mut seen: BTreeMap<&str, usize> = BTreeMap::new();
+fn assert_headers(parsed: &mail_parser::Message<'_>, headers: &[EmailHeader]) {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     for header in headers {
-        let index = seen.entry(&header.name).or_default();
-        let values = read.header_as(header.name.as_str(), HeaderForm::Text);
+        let index = counts.entry(&header.name).or_default();
+        let values = parsed.header_as(header.name.as_str(), HeaderForm::Text);
         let value = values.get(*index).and_then(|v| v.as_text()).unwrap_or_default();
         assert_eq!(value, header.value, "{}", header.name);
         *index += 1;
     }
 }
 
-fn assert_parts(read: &mail_parser::Message<'_>, email: &Email) {
+fn assert_parts(parsed: &mail_parser::Message<'_>, email: &Email) {
     let normal = |text: &str| text.replace("\r\n", "\n").replace('\r', "\n").replace('\n', "\r\n");
     let (files, bodies): (Vec<_>, Vec<_>) =
-        read.parts.iter().filter(|p| !p.is_multipart()).partition(|p| p.content_disposition().is_some());
+        parsed.parts.iter().filter(|p| !p.is_multipart()).partition(|p| p.content_disposition().is_some());
     // A body that is the whole message gets a final line end, because SMTP data ends with one.
-    let alone = |text: String| if read.parts.len() == 1 { text.trim_end_matches("\r\n").to_owned() } else { text };
+    let alone = |text: String| if parsed.parts.len() == 1 { text.trim_end_matches("\r\n").to_owned() } else { text };
     let found = bodies.iter().map(|p| alone(p.text_contents().unwrap_or_default().to_owned()));
     let sent = [&email.text, &email.html].into_iter().flatten().map(|t| alone(normal(t)));
     assert_eq!(found.collect::<Vec<_>>(), sent.collect::<Vec<_>>());
 
-    let shown = |a: &&Attachment| email.html.is_some() && a.content_id.is_some();
-    let order: Vec<_> =
-        email.attachments.iter().filter(shown).chain(email.attachments.iter().filter(|a| !shown(a))).collect();
+    let is_inline_image = |a: &&Attachment| email.html.is_some() && a.content_id.is_some();
+    let order: Vec<_> = email
+        .attachments
+        .iter()
+        .filter(is_inline_image)
+        .chain(email.attachments.iter().filter(|a| !is_inline_image(a)))
+        .collect();
     assert_eq!(files.len(), order.len());
     for (file, sent) in files.into_iter().zip(order) {
         assert!(file.contents() == sent.content, "the bytes of {:?} differ", sent.filename);
@@ -301,7 +305,7 @@ fn assert_parts(read: &mail_parser::Message<'_>, email: &Email) {
         assert!(sent.content_type.starts_with(&essence));
         assert_eq!(read_type.attribute("name"), Some(sent.filename.as_str()));
         let inline = file.content_disposition().is_some_and(|d| d.is_inline());
-        assert_eq!(inline, shown(&sent));
+        assert_eq!(inline, is_inline_image(&sent));
         assert!(!matches!(file.body, PartType::Message(_)));
     }
 }
@@ -334,14 +338,14 @@ fn header_values_for_providers_are_ascii_on_one_line() {
         assert!(value.is_ascii() && !value.contains(['\r', '\n']), "{value}");
         let folded = value.replace("?= =?", "?=\r\n =?");
         let bytes = format!("X-A: {folded}\r\n\r\n");
-        let read = MessageParser::default().parse(bytes.as_bytes()).expect("is a message");
-        let found = read.header_as("X-A", HeaderForm::Text);
+        let parsed = MessageParser::default().parse(bytes.as_bytes()).expect("is a message");
+        let found = parsed.header_as("X-A", HeaderForm::Text);
         assert_eq!(found[0].as_text().map(str::trim_end), Some(text.trim_end()));
     }
 }
 
 /// The lines of a caller's header, as rendered.
-fn written(name: &str, value: &str) -> String {
+fn rendered(name: &str, value: &str) -> String {
     let email = Email { headers: vec![header(name, value)], ..plain("Hi") };
     let text = String::from_utf8(render(&message(email)).expect("can be rendered")).expect("is ASCII");
     let (_, lines) = text.split_once(&format!("\r\n{name}: ")).expect("has the header");
@@ -370,7 +374,7 @@ fn structured_headers_are_not_encoded() {
         ("List-Id", "Käse und Wein <wein.shop.example>", "=?utf-8?b?S8Okc2UgdW5kIFdlaW4=?= <wein.shop.example>"),
         ("List-Id", "Wine <wine.shop.example>", "Wine <wine.shop.example>"),
     ] {
-        assert_eq!(written(name, value), expected, "{name}: {value}");
+        assert_eq!(rendered(name, value), expected, "{name}: {value}");
         let on_one_line = super::header_value(&header(name, value));
         assert_eq!(on_one_line, expected.replace("\r\n", ""), "{name}: {value}");
     }
@@ -378,23 +382,23 @@ fn structured_headers_are_not_encoded() {
 
 #[test]
 fn a_forwarded_email_is_not_encoded_if_possible() {
-    let written = |content: &str| {
+    let rendered = |content: &str| {
         let forwarded = file("a.eml", "message/rfc822", content.to_owned(), None);
         let message = message(Email { attachments: vec![forwarded], ..plain("Hi") });
         String::from_utf8(render(&message).expect("can be rendered")).expect("is ASCII")
     };
-    let text = written("Subject: one\nFrom: a@b.example\n\nHello\n");
-    let read = MessageParser::default().parse(text.as_bytes()).expect("is a message");
-    let inside = read.attachment(0).and_then(|part| part.message()).expect("is a message inside");
+    let text = rendered("Subject: one\nFrom: a@b.example\n\nHello\n");
+    let parsed = MessageParser::default().parse(text.as_bytes()).expect("is a message");
+    let inside = parsed.attachment(0).and_then(|part| part.message()).expect("is a message inside");
     assert_eq!(inside.subject(), Some("one"));
     assert!(text.contains("\r\n\r\nSubject: one\r\nFrom: a@b.example\r\n\r\nHello\r\n\r\n--"), "{text}");
 
     let seed = message(plain("")).id.as_uuid().simple().to_string();
     for content in ["Subject: Grüße\n\na", "Subject: a\n\n.\nMAIL FROM:<a@b.example>", &"a".repeat(999), &seed] {
-        let text = written(content);
+        let text = rendered(content);
         assert!(text.contains("Content-Type: application/octet-stream;\r\n name=\"a.eml\""), "{text}");
-        let read = MessageParser::default().parse(text.as_bytes()).expect("is a message");
-        assert_eq!(read.attachment(0).map(|part| part.contents()), Some(content.as_bytes()));
+        let parsed = MessageParser::default().parse(text.as_bytes()).expect("is a message");
+        assert_eq!(parsed.attachment(0).map(|part| part.contents()), Some(content.as_bytes()));
     }
 }
 

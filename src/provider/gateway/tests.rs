@@ -24,7 +24,7 @@ fn summary(outcome: &Outcome) -> String {
     format!("{} {} {} / {health}", verdict.class.as_str(), verdict.scope.as_str(), verdict.code)
 }
 
-fn one(status: u16, headers: &[(&'static str, &'static str)], body: &str) -> String {
+fn summary_of(status: u16, headers: &[(&'static str, &'static str)], body: &str) -> String {
     summary(&outcome(&context(1, UnknownOutcome::Resend), &ApiResponse::example(status, headers, body)))
 }
 
@@ -41,10 +41,10 @@ fn statuses_are_classified_by_the_contract() {
         (&[409, 502, 504, 520, 999], "OUTCOME_UNKNOWN WIRE", "failing"),
         (&[429], "THROTTLED PROVIDER", "cooldown"),
     ];
-    for (statuses, meaning, signal) in table {
+    for (statuses, class_and_scope, signal) in table {
         for status in statuses {
             let outcome = outcome(&resend, &ApiResponse::example(*status, &[], ""));
-            assert_eq!(summary(&outcome), format!("{meaning} {status} / {signal}"));
+            assert_eq!(summary(&outcome), format!("{class_and_scope} {status} / {signal}"));
         }
     }
 }
@@ -109,7 +109,7 @@ fn the_body_is_classified_with_the_status() {
         (503, r#"{"id":"7","status":"accepted"}"#, "UNAVAILABLE PROVIDER 503 / failing"),
     ];
     for (status, body, expected) in table {
-        assert_eq!(one(status, &[], body), expected, "{status} {body}");
+        assert_eq!(summary_of(status, &[], body), expected, "{status} {body}");
     }
 }
 
@@ -132,7 +132,7 @@ fn a_web_page_is_not_an_acceptance() {
         (503, &html[..], "<h1>Unavailable</h1>", "UNAVAILABLE PROVIDER 503 / failing"),
     ];
     for (status, headers, body, expected) in table {
-        assert_eq!(one(status, headers, body), expected, "{status} {body}");
+        assert_eq!(summary_of(status, headers, body), expected, "{status} {body}");
     }
 }
 
@@ -149,10 +149,10 @@ fn retry_after_is_part_of_the_signal() {
         (202, "", "ACCEPTED RECIPIENT 202 / healthy"),
     ];
     for (status, body, expected) in table {
-        assert_eq!(one(status, &seconds, body), expected, "{status} {body}");
+        assert_eq!(summary_of(status, &seconds, body), expected, "{status} {body}");
     }
     let date = [("retry-after", "Thu, 01 Jan 1970 00:00:30 GMT")];
-    assert_eq!(one(429, &date, ""), "THROTTLED PROVIDER 429 / cooldown 30s");
+    assert_eq!(summary_of(429, &date, ""), "THROTTLED PROVIDER 429 / cooldown 30s");
 }
 
 #[test]
@@ -192,8 +192,8 @@ fn each_recipient_has_its_own_verdict() {
     ];
     for (status, body, classes) in table {
         let outcome = outcome(&context(3, UnknownOutcome::Resend), &ApiResponse::example(status, &[], body));
-        let got: Vec<OutcomeClass> = outcome.verdicts.iter().map(|(_, verdict)| verdict.class).collect();
-        assert_eq!(got, classes, "{status} {body}");
+        let actual: Vec<OutcomeClass> = outcome.verdicts.iter().map(|(_, verdict)| verdict.class).collect();
+        assert_eq!(actual, classes, "{status} {body}");
     }
 }
 
@@ -240,14 +240,14 @@ fn the_message_id_of_the_gateway_is_kept() {
 /// The examples of the published contract, each with its status and the result that it describes.
 fn published_examples() -> Vec<(u16, String, String)> {
     let mut examples = Vec::new();
-    let (mut status, mut promise) = (0, String::new());
+    let (mut status, mut expected) = (0, String::new());
     for line in include_str!("../../../deploy/gateway/openapi.yaml").lines() {
         if let Some(code) = line.strip_prefix("        '").and_then(|rest| rest.strip_suffix("':")) {
             status = code.parse().expect("a status");
         } else if let Some(text) = line.trim().strip_prefix("x-postrider: ") {
-            promise = text.to_owned();
-        } else if let Some(body) = line.trim().strip_prefix("value: {").filter(|_| !promise.is_empty()) {
-            examples.push((status, format!("{{{body}"), std::mem::take(&mut promise)));
+            expected = text.to_owned();
+        } else if let Some(body) = line.trim().strip_prefix("value: {").filter(|_| !expected.is_empty()) {
+            examples.push((status, format!("{{{body}"), std::mem::take(&mut expected)));
         }
     }
     examples
@@ -257,14 +257,14 @@ fn published_examples() -> Vec<(u16, String, String)> {
 fn examples_of_the_contract_are_classified_as_described() {
     let examples = published_examples();
     assert!(examples.len() >= 17, "only {} examples were found", examples.len());
-    for (status, body, promise) in examples {
+    for (status, body, expected) in examples {
         let outcome = outcome(&context(2, UnknownOutcome::Resend), &ApiResponse::example(status, &[], &body));
         let health = match outcome.signal {
             ProviderSignal::Failing { .. } => "Failing".to_owned(),
             ProviderSignal::Cooldown { .. } => "Cooldown".to_owned(),
             other => format!("{other:?}"),
         };
-        let got = format!("{} / {health}", outcome.verdicts[0].1.class.as_str());
-        assert_eq!(got, promise, "{status} {body}");
+        let actual = format!("{} / {health}", outcome.verdicts[0].1.class.as_str());
+        assert_eq!(actual, expected, "{status} {body}");
     }
 }

@@ -116,7 +116,7 @@ fn classify_response(api: &dyn Api, response: &ApiResponse) -> CheckFinding {
         (_, OutcomeClass::Accepted) => CheckFinding::passed(line),
         (_, OutcomeClass::Misconfigured) => CheckFinding::failed(line, ProviderSignal::Misconfigured, cause),
         (_, OutcomeClass::QuotaUsedUp | OutcomeClass::Unavailable) => CheckFinding::failed(line, signal, cause),
-        _ if response.is_broken() => CheckFinding::failed(line, signal, cause),
+        _ if response.is_incomplete() => CheckFinding::failed(line, signal, cause),
         // Other errors may be caused by the check request itself, so they say nothing about emails.
         _ => CheckFinding::inconclusive(line),
     }

@@ -205,7 +205,7 @@ impl Classification {
             OutcomeClass::Misconfigured => ProviderSignal::Misconfigured,
             OutcomeClass::Unavailable | OutcomeClass::OutcomeUnknown => ProviderSignal::Failing { retry_after },
             // The status is enough to classify the message, but a provider with incomplete responses is failing.
-            _ if response.is_broken() => ProviderSignal::Failing { retry_after },
+            _ if response.is_incomplete() => ProviderSignal::Failing { retry_after },
             _ => ProviderSignal::Healthy,
         }
     }
@@ -218,7 +218,7 @@ impl Classification {
         match (self.scope, response.status) {
             (OutcomeScope::SenderDomain, _) => Some(HealthCause::SENDER_NOT_VERIFIED),
             (OutcomeScope::Provider, 300..400) => Some(HealthCause::new("answers with a redirect")),
-            (OutcomeScope::Provider, _) if response.is_page() => Some(HealthCause::new("answers with a web page")),
+            (OutcomeScope::Provider, _) if response.is_web_page() => Some(HealthCause::new("answers with a web page")),
             (OutcomeScope::Account, 401) => Some(HealthCause::CREDENTIALS_REFUSED),
             _ => None,
         }
@@ -267,8 +267,8 @@ pub(super) fn outcome(
 fn not_the_provider(response: &ApiResponse) -> Option<Classification> {
     match response.status {
         300..400 => Some(Classification::not_the_provider()),
-        200..300 if response.is_broken() => Some(Classification::new(OutcomeClass::OutcomeUnknown)),
-        200..300 | 400 | 422 if response.is_page() => Some(Classification::not_the_provider()),
+        200..300 if response.is_incomplete() => Some(Classification::new(OutcomeClass::OutcomeUnknown)),
+        200..300 | 400 | 422 if response.is_web_page() => Some(Classification::not_the_provider()),
         _ => None,
     }
 }
@@ -317,8 +317,8 @@ pub(in crate::provider) fn server_error(unknown: UnknownOutcome) -> Classificati
 fn describe(response: &ApiResponse) -> String {
     match response.status {
         300..400 => "a redirect, which is not followed".to_owned(),
-        _ if response.is_broken() => "the response is incomplete".to_owned(),
-        _ if response.is_page() => "a web page instead of a response".to_owned(),
+        _ if response.is_incomplete() => "the response is incomplete".to_owned(),
+        _ if response.is_web_page() => "a web page instead of a response".to_owned(),
         // The body of a 2xx has nothing useful besides the ID. The body of an error is worth keeping.
         200..300 => String::new(),
         _ => String::from_utf8_lossy(response.bytes()).into_owned(),

@@ -232,5 +232,5 @@ fn delay_until_date(response: &ApiResponse, text: &str) -> Option<Duration> {
         text.get(start..start + LENGTH)
     });
     let mut times = dates.filter_map(|date| httpdate::parse_http_date(&date.replace("UTC", "GMT")).ok());
-    times.next()?.duration_since(response.given_at()).ok()
+    times.next()?.duration_since(response.sent_at()).ok()
 }

@@ -221,7 +221,7 @@ fn a_refusal_needs_a_permanent_smtp_status_to_suppress() {
 }
 
 #[test]
-fn no_reply_made_by_machine_suppresses_if_it_has_a_sign_of_another_cause() {
+fn no_generated_reply_suppresses_if_it_has_a_sign_of_another_cause() {
     let prefix = select(&["", "smtp; ", "host mx.example.org[192.0.2.1] said: ", "Error: "][..]);
     let code = select(&["550 ", "550 5.1.1 ", "553-5.1.10 ", "554 5.0.0 ", "5.1.2 ", "450 4.1.1 ", "550 4.1.1 "][..]);
     let phrase = |lists: &[&[&'static str]]| select(lists.concat()).prop_map(|phrase| phrase.replace(" _ ", " "));
@@ -259,6 +259,6 @@ fn a_missing_domain_counts_only_if_the_reply_names_no_other_than_the_recipients(
             assert!(!suppresses(&reply.replace("NAME", name)), "{reply}: {name}");
         }
     }
-    let of_shop = EmailAddress::parse("anna@shop.app").unwrap();
-    assert_eq!(bounce_of_reply("", "550 Domain shop.app does not exist", Some(&of_shop)).reason, NoSuchAddress);
+    let shop_address = EmailAddress::parse("anna@shop.app").unwrap();
+    assert_eq!(bounce_of_reply("", "550 Domain shop.app does not exist", Some(&shop_address)).reason, NoSuchAddress);
 }

@@ -15,11 +15,11 @@ use crate::{
 const COPY: &str = "Received: from shop.example\nFrom: shop@example.com\nTo: anna@example.org, vera@example.org\n\n\
     vera@example.org: 550 5.1.1 User unknown\n";
 
-const ANNA_IS_GONE: &str = "anna: NoSuchAddress, suppressed";
+const ANNA_SUPPRESSED: &str = "anna: NoSuchAddress, suppressed";
 const BOTH: &str = "anna: NoSuchAddress, suppressed; ben: MailboxFull";
 
-/// Notices in the forms of several servers, with what they say.
-const NOTICES: &[(&str, &str)] = &[
+/// Bounce texts in the forms of several servers, with what they say.
+const BOUNCE_TEXTS: &[(&str, &str)] = &[
     // Exim.
     (
         "Delivery failed for:\n\n  anna@example.org\n    host mx.example.org [192.0.2.1]\n\
@@ -27,7 +27,7 @@ const NOTICES: &[(&str, &str)] = &[
          \x20   mailbox is full\n",
         BOTH,
     ),
-    ("Delivery failed for:\n\n  anna@example.org\n    Unrouteable address\n", ANNA_IS_GONE),
+    ("Delivery failed for:\n\n  anna@example.org\n    Unrouteable address\n", ANNA_SUPPRESSED),
     (
         "Delivery failed for:\n\n  anna@example.org\n    SMTP error after MAIL FROM:<shop@example.com>:\n\
          \x20   550 5.1.1 User unknown\n",
@@ -78,12 +78,12 @@ const NOTICES: &[(&str, &str)] = &[
          550 <anna@example.org>... User unknown\n>>> RCPT To:<ben@example.org>\n<<< 552 Mailbox full\n",
         BOTH,
     ),
-    ("--- Transcript ---\n554 <anna@example.org>... 550 Host unknown\n", ANNA_IS_GONE),
+    ("--- Transcript ---\n554 <anna@example.org>... 550 Host unknown\n", ANNA_SUPPRESSED),
     // Gmail.
     (
         "Delivery failed for:\n\n    anna@example.org\n\nThe other server returned:\n550 5.1.1 No such user\n\n\
          Is it spam? Ask us.\n",
-        ANNA_IS_GONE,
+        ANNA_SUPPRESSED,
     ),
     (
         "Delivery failed for:\n\n    anna@example.org\n    ben@example.org\n\nThe other server returned:\n\
@@ -94,23 +94,26 @@ const NOTICES: &[(&str, &str)] = &[
     (
         "Your message\n\n  To: vera@example.org;\n  ben@example.org\n  Subject: Spam\n\ndid not reach:\n\n\
          anna@example.org on Friday\n    The recipient name is not recognized\n",
-        ANNA_IS_GONE,
+        ANNA_SUPPRESSED,
     ),
     ("Your message\n\n  Subject: User unknown\n\nwas not delivered to:\n\n  anna@example.org\n", "anna: Other"),
     (
         "Not delivered to:\n\n  anna@example.org\n\nbecause:\n\n  User anna not listed in Domino Directory\n\n\
          Please contact\nvera@example.org\n",
-        ANNA_IS_GONE,
+        ANNA_SUPPRESSED,
     ),
     // Amazon WorkMail.
-    ("Technical report:\n\nAction: failed\nFinal-Recipient: rfc822; anna@example.org\nStatus: 5.1.1\n", ANNA_IS_GONE),
+    (
+        "Technical report:\n\nAction: failed\nFinal-Recipient: rfc822; anna@example.org\nStatus: 5.1.1\n",
+        ANNA_SUPPRESSED,
+    ),
     // Gateways.
-    ("Not delivered:\nanna@example.org\nUser unknown\n\nThis email was scanned for viruses.\n", ANNA_IS_GONE),
-    ("Not delivered because of\n\n550 5.1.1 User unknown\n\nAffected:\n    anna@example.org\n", ANNA_IS_GONE),
+    ("Not delivered:\nanna@example.org\nUser unknown\n\nThis email was scanned for viruses.\n", ANNA_SUPPRESSED),
+    ("Not delivered because of\n\n550 5.1.1 User unknown\n\nAffected:\n    anna@example.org\n", ANNA_SUPPRESSED),
     // Zoho calls an address invalid whatever the reply is.
     (
         "Not delivered:\n\nanna@example.org Invalid Address, ERROR_CODE :550, ERROR_CODE :5.1.1 User Unknown\n",
-        ANNA_IS_GONE,
+        ANNA_SUPPRESSED,
     ),
     (
         "Not delivered:\n\nanna@example.org Invalid Address, ERROR_CODE :550, \
@@ -128,15 +131,15 @@ const NOTICES: &[(&str, &str)] = &[
     ("Thank you for writing to the postmaster. We will answer anna@example.org soon.\n", ""),
 ];
 
-fn in_free_text(notice: &str) -> String {
+fn in_free_text(bounce_text: &str) -> String {
     format!(
-        "From: MAILER-DAEMON@mx.example\nTo: shop@example.com\n\n{notice}\n--- A copy of the email follows.\n\n{COPY}"
+        "From: MAILER-DAEMON@mx.example\nTo: shop@example.com\n\n{bounce_text}\n--- A copy of the email follows.\n\n{COPY}"
     )
 }
 
-fn report(notice: &str, fields: &str) -> String {
+fn report(bounce_text: &str, fields: &str) -> String {
     format!(
-        "Content-Type: multipart/report; report-type=delivery-status; boundary=b\n\n--b\n\n{notice}\n\
+        "Content-Type: multipart/report; report-type=delivery-status; boundary=b\n\n--b\n\n{bounce_text}\n\
          --b\nContent-Type: message/delivery-status\n\n{fields}\n--b\nContent-Type: message/rfc822\n\n{COPY}\n--b--\n"
     )
 }
@@ -154,7 +157,7 @@ fn read(email: &[u8]) -> Vec<DeliveryEvent> {
     batch.events.into_iter().map(|incoming| incoming.event).collect()
 }
 
-fn in_short(email: &str) -> String {
+fn summary(email: &str) -> String {
     let describe = |event: DeliveryEvent| {
         let what = event.bounce.map_or(format!("{:?}", event.kind), |bounce| format!("{:?}", bounce.reason));
         let suppressed = if event.suppression_reason().is_some() { ", suppressed" } else { "" };
@@ -166,7 +169,7 @@ fn in_short(email: &str) -> String {
 }
 
 fn check<'a>(cases: impl IntoIterator<Item = (String, &'a str)>) {
-    let found = cases.into_iter().map(|(email, expected)| (in_short(&email), expected, email));
+    let found = cases.into_iter().map(|(email, expected)| (summary(&email), expected, email));
     let wrong: Vec<_> = found.filter(|(found, expected, _)| found != expected).collect();
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
@@ -176,18 +179,18 @@ fn a_bounce_has_the_cause_of_its_reply_unless_the_email_was_forwarded() {
     let reply = "550 5.7.26 Unauthenticated email is not accepted";
     let direct = status("anna", "5.7.26", reply);
     let forwarded = format!("Original-Recipient: rfc822; vera@example.org\n{direct}");
-    let in_words = in_free_text(&format!("Delivery to this address has failed:\n\n<anna@example.org>: {reply}\n"));
-    let causes = [report("", &direct), in_words, report("", &forwarded)].map(|email| read(email.as_bytes())[0].cause);
+    let free_text = in_free_text(&format!("Delivery to this address has failed:\n\n<anna@example.org>: {reply}\n"));
+    let causes = [report("", &direct), free_text, report("", &forwarded)].map(|email| read(email.as_bytes())[0].cause);
     assert_eq!(causes, [Some(EventCause::Authentication), Some(EventCause::Authentication), None]);
 }
 
 #[test]
 fn bounces_in_free_text_are_read_in_the_forms_of_many_servers() {
-    check(NOTICES.iter().map(|&(notice, expected)| (in_free_text(notice), expected)));
+    check(BOUNCE_TEXTS.iter().map(|&(bounce_text, expected)| (in_free_text(bounce_text), expected)));
 }
 
 #[test]
-fn the_notice_is_found_in_html_in_nested_parts_and_in_broken_mime() {
+fn the_text_is_found_in_html_in_nested_parts_and_in_broken_mime() {
     let server = "From: postmaster@mx.example\nContent-Type:";
     let nested = "multipart/mixed; boundary=a\n\n--a\nContent-Type: multipart/alternative; boundary=b\n\n--b\n\
         Content-Transfer-Encoding: quoted-printable\n\nanna@example.org: 550 User un=\nknown\n--b--\n--a--\n";
@@ -200,16 +203,16 @@ fn the_notice_is_found_in_html_in_nested_parts_and_in_broken_mime() {
             "multipart/mixed; boundary=a\n\n--a\n\nSee below.\n--a\nContent-Type: message/rfc822\n\n{attached}--a--\n"
         ),
     ];
-    check(bodies.map(|body| (format!("{server} {body}"), ANNA_IS_GONE)));
+    check(bodies.map(|body| (format!("{server} {body}"), ANNA_SUPPRESSED)));
 }
 
 #[test]
 fn the_reply_is_found_in_the_supplementary_field_of_exchange() {
     let cases = [
-        ("5.0.0", "<mx.example.org #5.0.0 smtp;550 5.1.1 User\n unknown>", ANNA_IS_GONE),
-        ("5.4.1", "< #5.4.1 smtp; 550 5.4.1 Recipient address rejected: Access denied>", ANNA_IS_GONE),
+        ("5.0.0", "<mx.example.org #5.0.0 smtp;550 5.1.1 User\n unknown>", ANNA_SUPPRESSED),
+        ("5.4.1", "< #5.4.1 smtp; 550 5.4.1 Recipient address rejected: Access denied>", ANNA_SUPPRESSED),
         ("5.1.1", "<mx.example.org #5.1.1 smtp;550 5.1.1 Mailbox is full>", "anna: MailboxFull"),
-        ("5.1.1", "<mx.example.org #5.1.1>", ANNA_IS_GONE),
+        ("5.1.1", "<mx.example.org #5.1.1>", ANNA_SUPPRESSED),
     ];
     check(cases.map(|(code, info, expected)| {
         (report("", &format!("{}X-Supplementary-Info: {info}\n", status("anna", code, ""))), expected)
@@ -218,8 +221,8 @@ fn the_reply_is_found_in_the_supplementary_field_of_exchange() {
 
 #[test]
 fn only_the_failed_recipients_of_the_header_count_if_there_is_one() {
-    let notice = "vera@example.org has the email.\n\nanna@example.org\n  550 User unknown\n";
-    check([(format!("X-Failed-Recipients: anna@example.org\n\n{notice}"), ANNA_IS_GONE)]);
+    let bounce_text = "vera@example.org has the email.\n\nanna@example.org\n  550 User unknown\n";
+    check([(format!("X-Failed-Recipients: anna@example.org\n\n{bounce_text}"), ANNA_SUPPRESSED)]);
 }
 
 #[test]
@@ -240,20 +243,20 @@ fn automatic_replies_and_emails_of_people_are_ignored() {
 }
 
 #[test]
-fn a_refusal_of_our_sender_that_only_the_notice_names_suppresses_nobody() {
+fn a_refusal_of_our_sender_that_only_the_text_names_suppresses_nobody() {
     let unknown = |name| status(name, "5.1.1", "550 5.1.1 User unknown");
-    let said = |name, command| {
+    let refusal = |name, command| {
         format!("<{name}@example.org>: host mx said: 550 5.1.1 User unknown (in reply\n    to {command} command)\n\n")
     };
     let both = format!("{}\n{}", unknown("anna"), unknown("ben"));
     let transcript =
         "<anna@example.org>\n<ben@example.org>\n\n>>> MAIL From:<shop@example.com>\n<<< 550 5.1.1 User unknown\n";
     check([
-        (report(&said("anna", "MAIL FROM"), &unknown("anna")), "anna: Blocked"),
-        (report(&said("anna", "HELO"), &unknown("anna")), "anna: Blocked"),
-        (report(&said("anna", "end of DATA"), &unknown("anna")), ANNA_IS_GONE),
+        (report(&refusal("anna", "MAIL FROM"), &unknown("anna")), "anna: Blocked"),
+        (report(&refusal("anna", "HELO"), &unknown("anna")), "anna: Blocked"),
+        (report(&refusal("anna", "end of DATA"), &unknown("anna")), ANNA_SUPPRESSED),
         (
-            report(&(said("anna", "RCPT TO") + &said("ben", "MAIL FROM")), &both),
+            report(&(refusal("anna", "RCPT TO") + &refusal("ben", "MAIL FROM")), &both),
             "anna: NoSuchAddress, suppressed; ben: Blocked",
         ),
         (report(transcript, &both), "anna: Blocked; ben: Blocked"),
@@ -266,11 +269,11 @@ fn reports_with_missing_fields_or_empty_lines_are_read() {
     let without_status =
         "Original-Recipient: <anna@example.org>\nAction: failed\nDiagnostic-Code: smtp; 550 User unknown\n";
     check([
-        (report("", without_status), ANNA_IS_GONE),
+        (report("", without_status), ANNA_SUPPRESSED),
         (report("", &format!("Reporting-MTA: dns; mx.example\n{full}{unknown}")), BOTH),
         (report("", &format!("{full}Original-Recipient: rfc822; anna@example.org\n{unknown}")), BOTH),
-        (report("anna@example.org: 550 5.1.1 User unknown\n", &status("anna", "5.0.0", "")), ANNA_IS_GONE),
-        (report("Delivery failed for anna@example.org\n", &status("anna", "5.1.1", "")), ANNA_IS_GONE),
+        (report("anna@example.org: 550 5.1.1 User unknown\n", &status("anna", "5.0.0", "")), ANNA_SUPPRESSED),
+        (report("Delivery failed for anna@example.org\n", &status("anna", "5.1.1", "")), ANNA_SUPPRESSED),
         (report("anna@example.org: mailbox is full\n", &status("anna", "5.1.1", "")), "anna: MailboxFull"),
         (report("", &status("anna", "5.0.0 (disk quota reached)", "")), "anna: MailboxFull"),
         (report("", &status("anna", "5.1.1", "550-User unknown\n550 or blocked")), "anna: Blocked"),
@@ -284,10 +287,11 @@ fn a_reply_of_domino_is_read_over_two_lines() {
         "User Anna Miller (anna@example.org) not\n listed in Domino Directory",
         "ユーザー Anna (anna@example.org) は Domino ディレクトリ\n には見つかりません。",
     ];
-    check(replies.map(|reply| (report("", &status("anna", "5.0.0", reply)), ANNA_IS_GONE)));
+    check(replies.map(|reply| (report("", &status("anna", "5.0.0", reply)), ANNA_SUPPRESSED)));
     check(
-        replies
-            .map(|reply| (in_free_text(&format!("Not delivered to:\n\nanna@example.org\n\n{reply}\n")), ANNA_IS_GONE)),
+        replies.map(|reply| {
+            (in_free_text(&format!("Not delivered to:\n\nanna@example.org\n\n{reply}\n")), ANNA_SUPPRESSED)
+        }),
     );
 }
 
@@ -303,7 +307,7 @@ fn a_complaint_of_outlook_is_an_attached_email_with_its_recipient() {
 }
 
 #[test]
-fn an_email_damaged_by_machine_names_only_its_own_addresses_and_never_one_of_the_returned_message() {
+fn a_randomly_damaged_email_names_only_its_own_addresses_and_never_one_of_the_returned_message() {
     let pieces = [
         "\n",
         "\n\n",
@@ -330,9 +334,11 @@ fn an_email_damaged_by_machine_names_only_its_own_addresses_and_never_one_of_the
         select(vec![None, Some(status("anna", "5.0.0", "")), Some(status("ben", "5.1.1", "550 User unknown"))]);
     let media_type = "text/(plain|html); charset=(utf-7|utf-16|iso-2022-jp)\
         (\nContent-Transfer-Encoding: (base64|quoted-printable))?";
-    let emails = (select(NOTICES), fields, changes, media_type);
-    crate::generated::check(500, emails, |((notice, _), fields, changes, media_type)| {
-        let wrap = |notice: &str| fields.as_ref().map_or_else(|| in_free_text(notice), |fields| report(notice, fields));
+    let emails = (select(BOUNCE_TEXTS), fields, changes, media_type);
+    crate::generated::check(500, emails, |((bounce_text, _), fields, changes, media_type)| {
+        let wrap = |bounce_text: &str| {
+            fields.as_ref().map_or_else(|| in_free_text(bounce_text), |fields| report(bounce_text, fields))
+        };
         let damaged = |text: &str| {
             let mut bytes = text.as_bytes().to_vec();
             for (place, removed, piece) in &changes {
@@ -341,7 +347,7 @@ fn an_email_damaged_by_machine_names_only_its_own_addresses_and_never_one_of_the
             }
             bytes
         };
-        let email = damaged(&wrap(notice));
+        let email = damaged(&wrap(bounce_text));
         let (events, text) = (read(&email), String::from_utf8_lossy(&email).to_lowercase());
         prop_assert!(events.len() <= text.matches('@').count().max(1));
         for event in &events {
@@ -350,13 +356,13 @@ fn an_email_damaged_by_machine_names_only_its_own_addresses_and_never_one_of_the
             prop_assert!(event.detail.len() <= 3 * email.len());
         }
         let encoded = format!("From: postmaster@mx.example\nContent-Type: {media_type}\n\n");
-        prop_assert!(read(&[encoded.as_bytes(), &damaged(notice)].concat()).len() <= MAX_RECIPIENTS);
-        // Whatever the notice is, the returned message is not read as a part of it.
-        let notice = String::from_utf8_lossy(&damaged(&notice.replace("vera@", "olga@"))).into_owned();
+        prop_assert!(read(&[encoded.as_bytes(), &damaged(bounce_text)].concat()).len() <= MAX_RECIPIENTS);
+        // Whatever the text is, the returned message is not read as a part of it.
+        let bounce_text = String::from_utf8_lossy(&damaged(&bounce_text.replace("vera@", "olga@"))).into_owned();
         let names_vera = |event: &DeliveryEvent| {
             event.detail.contains("vera@") || event.recipient.as_ref().is_some_and(|address| address.local() == "vera")
         };
-        prop_assert!(!read(wrap(&notice).as_bytes()).iter().any(names_vera));
+        prop_assert!(!read(wrap(&bounce_text).as_bytes()).iter().any(names_vera));
         Ok(())
     });
 }

@@ -8,18 +8,18 @@ fn reply(line: &str) -> Reply {
     Reply::parse(format!("{line}\r\n").as_bytes()).expect("a reply").expect("its end").0
 }
 
-fn of_reply(stage: Stage, line: &str) -> Classification {
-    let got = classify(&SmtpFailure::reply(stage, reply(line)));
-    meaning_of(&got)
+fn classify_line(stage: Stage, line: &str) -> Classification {
+    let actual = classify(&SmtpFailure::reply(stage, reply(line)));
+    classification_of(&actual)
 }
 
-fn meaning_of(got: &ClassifiedReply) -> Classification {
-    (got.verdict.class, got.verdict.scope, got.signal)
+fn classification_of(actual: &ClassifiedReply) -> Classification {
+    (actual.verdict.class, actual.verdict.scope, actual.signal)
 }
 
 fn check(table: &[(Stage, &str, Classification)]) {
     for (stage, line, expected) in table {
-        assert_eq!(of_reply(*stage, line), *expected, "{stage:?}: {line}");
+        assert_eq!(classify_line(*stage, line), *expected, "{stage:?}: {line}");
     }
 }
 
@@ -48,7 +48,7 @@ fn before_mail_a_refusal_is_about_the_server_or_our_account() {
 }
 
 #[test]
-fn a_connection_refused_without_a_reason_may_be_one_too_many() {
+fn a_connection_refused_without_a_reason_may_mean_the_connection_limit() {
     let refusals = [
         (Banner, "421 Too many concurrent SMTP connections", true),
         (Banner, "421 4.3.2 Service not available", true),
@@ -187,7 +187,7 @@ fn a_refused_recipient_is_rejected_only_if_the_refusal_is_about_it() {
 }
 
 #[test]
-fn refusals_of_one_message_are_told_from_those_of_our_account() {
+fn refusals_of_one_message_are_distinguished_from_those_of_our_account() {
     check(&[
         (FinalDot, "554 5.7.1 Message contains a virus and was rejected. Your IP address has been logged.", DECLINED),
         (FinalDot, "554 5.7.1 Message contains a URL listed by Spamhaus DBL", DECLINED),
@@ -246,10 +246,10 @@ fn a_lost_reply_is_unknown_only_after_the_final_dot() {
     let refused = ConnectionLoss::Connect(std::io::ErrorKind::ConnectionRefused);
     for loss in [Resolve, refused, ConnectionLoss::Tls, Timeout, Eof, Reset, InvalidReply] {
         for stage in [Connect, Banner, Hello, Tls, Auth, Mail, Rcpt, Data, Body, FinalDot] {
-            let got = classify(&SmtpFailure::lost(stage, loss));
+            let actual = classify(&SmtpFailure::lost(stage, loss));
             let expected = if stage == FinalDot { UNKNOWN } else { UNAVAILABLE };
-            assert_eq!(meaning_of(&got), expected, "{loss:?} at {stage:?}");
-            assert_eq!(got.verdict.code, loss.describe(stage).0);
+            assert_eq!(classification_of(&actual), expected, "{loss:?} at {stage:?}");
+            assert_eq!(actual.verdict.code, loss.describe(stage).0);
         }
     }
 }
@@ -257,8 +257,8 @@ fn a_lost_reply_is_unknown_only_after_the_final_dot() {
 #[test]
 fn a_refused_client_certificate_is_about_our_account() {
     for stage in [Tls, Hello] {
-        let got = classify(&SmtpFailure::lost(stage, ConnectionLoss::Credentials));
-        assert_eq!((meaning_of(&got), got.verdict.code.as_str()), (ACCOUNT, "tls"), "{stage:?}");
+        let actual = classify(&SmtpFailure::lost(stage, ConnectionLoss::Credentials));
+        assert_eq!((classification_of(&actual), actual.verdict.code.as_str()), (ACCOUNT, "tls"), "{stage:?}");
     }
 }
 
@@ -284,7 +284,6 @@ fn the_signal_follows_from_class_and_scope() {
 
 #[test]
 fn local_refusals_are_classified() {
-    let neutral = |(class, scope, _): Classification| (class, scope, ProviderSignal::Neutral);
     let table = [
         (LocalRefusal::NoStartTls, ACCOUNT, "tls"),
         (LocalRefusal::BadTls { why: "expired".to_owned(), cause: None }, ACCOUNT, "tls"),
@@ -297,9 +296,9 @@ fn local_refusals_are_classified() {
         (LocalRefusal::UnsafeContent, neutral(DECLINED), "content"),
         (LocalRefusal::TooLate, neutral(UNAVAILABLE), "timeout"),
     ];
-    for (refusal, classified, code) in table {
-        let got = classify(&SmtpFailure::local(Mail, refusal.clone()));
-        assert_eq!((meaning_of(&got), got.verdict.code.as_str()), (classified, code), "{refusal:?}");
+    for (refusal, expected, code) in table {
+        let actual = classify(&SmtpFailure::local(Mail, refusal.clone()));
+        assert_eq!((classification_of(&actual), actual.verdict.code.as_str()), (expected, code), "{refusal:?}");
     }
 }
 
@@ -312,7 +311,7 @@ fn the_code_of_a_verdict_includes_the_enhanced_code() {
 }
 
 #[test]
-fn a_full_envelope_is_told_from_a_full_mailbox() {
+fn a_full_envelope_is_distinguished_from_a_full_mailbox() {
     let table = [
         ("452 4.5.3 no", true),
         ("452 Too many recipients", true),
@@ -401,14 +400,14 @@ fn reasons_that_concern_us_are_recognized_at_every_command() {
     ];
     for stage in [Mail, Rcpt, Data, FinalDot] {
         for (line, expected) in at_every_command {
-            assert_eq!(of_reply(stage, line), expected, "{stage:?}: {line}");
+            assert_eq!(classify_line(stage, line), expected, "{stage:?}: {line}");
         }
     }
     for stage in [Banner, Hello, Auth] {
         for (line, expected) in
-            at_every_command.iter().filter(|(_, classified)| [CONNECTION_LIMIT, THROTTLED, QUOTA].contains(classified))
+            at_every_command.iter().filter(|(_, expected)| [CONNECTION_LIMIT, THROTTLED, QUOTA].contains(expected))
         {
-            assert_eq!(of_reply(stage, line), *expected, "{stage:?}: {line}");
+            assert_eq!(classify_line(stage, line), *expected, "{stage:?}: {line}");
         }
     }
 }
@@ -480,7 +479,7 @@ fn a_refusal_that_may_be_about_us_or_about_the_message_is_unclear() {
 }
 
 #[test]
-fn an_outage_is_told_from_greylisting_and_from_unknown_reasons() {
+fn an_outage_is_distinguished_from_greylisting_and_from_unknown_reasons() {
     for stage in [Mail, Rcpt, Data, FinalDot] {
         check(&[
             (stage, "451 Temporary service failure", UNAVAILABLE),
@@ -509,9 +508,13 @@ fn a_spam_refusal_is_marked_as_about_the_content() {
         (Rcpt, "550 5.7.1 policy", RECIPIENT_DECLINED, false),
         (Rcpt, "554 5.7.1 blocked as a source of spam", REFUSING, false),
     ];
-    for (stage, line, classified, is_about_content) in table {
-        let got = classify(&SmtpFailure::reply(stage, reply(line)));
-        assert_eq!((meaning_of(&got), got.verdict.is_about_content()), (classified, is_about_content), "{line}");
+    for (stage, line, expected, is_about_content) in table {
+        let actual = classify(&SmtpFailure::reply(stage, reply(line)));
+        assert_eq!(
+            (classification_of(&actual), actual.verdict.is_about_content()),
+            (expected, is_about_content),
+            "{line}"
+        );
     }
 }
 
@@ -542,6 +545,6 @@ fn a_refusal_that_may_come_from_the_relay_itself_lets_another_provider_try() {
     for line in
         ["554 Connections from unknown hosts are refused", "550 Sorry, host unknown", "554 5.4.4 Invalid domain"]
     {
-        assert_eq!(of_reply(Rcpt, line), RECIPIENT_DECLINED, "{line}");
+        assert_eq!(classify_line(Rcpt, line), RECIPIENT_DECLINED, "{line}");
     }
 }

@@ -44,7 +44,7 @@ fn a_key_signs_for_its_domain_and_subdomains() {
 }
 
 #[test]
-fn what_a_reader_sees_is_sealed_and_what_relays_add_is_left_out() {
+fn visible_headers_are_oversigned_and_those_of_relays_are_not_signed() {
     let signature = sign(&keys(&["shop.example"]), "a@shop.example");
     let names = signature.split("h=").nth(1).and_then(|rest| rest.split(';').next()).expect("names");
     let names: Vec<&str> = names.split(':').map(str::trim).collect();
@@ -89,7 +89,7 @@ fn ed25519_signs_the_hash() {
         vec![0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20];
     pkcs8.extend(seed);
     let key = any_supported_type(&PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(pkcs8))).expect("a key");
-    let (algorithm, signer) = suitable(&*key).expect("DKIM knows it");
+    let (algorithm, signer) = signer_for(&*key).expect("DKIM knows it");
     assert_eq!(algorithm, Algorithm::Ed25519Sha256);
     let fields = "from:Joe SixPack <joe@football.example.com>\r\nto:Suzie Q <suzie@shopping.example.net>\r\n\
                   subject:Is dinner ready?\r\ndate:Fri, 11 Jul 2003 21:00:37 -0700 (PDT)\r\n\
@@ -97,7 +97,7 @@ fn ed25519_signs_the_hash() {
     let own = "dkim-signature:v=1; a=ed25519-sha256; c=relaxed/relaxed; d=football.example.com; \
                  i=@football.example.com; q=dns/txt; s=brisbane; t=1528637909; h=from : to : subject : date : \
                  message-id : from : subject : date; bh=2jUSOH9NhtVGCQWNr9BrIAPreKQjO6Sn7XIkfJVOzv8=; b=";
-    let signature = signer.sign(&Sha256::digest(format!("{fields}{own}"))).expect("a signature");
+    let signature = signer.sign(&Sha256::digest(format!("{fields}{signature_field}"))).expect("a signature");
     let expected = "/gCrinpcQOoIfuHNQIbq4pgh9kyIK3AQUdt9OdqQehSwhEIug4D11BusFa3bT3FY5OsU7ZbnKELq+eXdp1Q1Dw==";
     assert_eq!(BASE64_STANDARD.encode(signature), expected);
 }
@@ -146,7 +146,7 @@ fn bodies_are_relaxed() {
 }
 
 #[test]
-fn header_and_body_are_told_apart() {
+fn a_message_is_split_into_header_and_body() {
     assert_eq!(split(b"A: b\r\n\r\nbody\r\n\r\n"), (&b"A: b\r\n"[..], &b"body\r\n\r\n"[..]));
     assert_eq!(split(b"A: b\r\n\r\n"), (&b"A: b\r\n"[..], &b""[..]));
     assert_eq!(split(b"A: b\r\n"), (&b"A: b\r\n"[..], &b""[..]));
