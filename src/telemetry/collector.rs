@@ -57,8 +57,9 @@ impl Signal {
         let (variable, url) = self.option("ENDPOINT", |name| env::var(name).ok().filter(|url| !url.is_empty()))?;
         let insecure = self.option("INSECURE", |name| env::var(name).ok());
         match url.split_once("://") {
-            Some((scheme, _)) => scheme.eq_ignore_ascii_case("https").then(|| (variable, url.clone())),
-            None if insecure.is_some_and(|(_, word)| word.eq_ignore_ascii_case("true")) => None,
+            Some((scheme, _)) if scheme.eq_ignore_ascii_case("https") => Some((variable, url)),
+            Some(_) => None,
+            None if insecure.is_some_and(|(_, value)| value.eq_ignore_ascii_case("true")) => None,
             None => Some((variable, format!("https://{url}"))),
         }
     }
@@ -70,16 +71,19 @@ impl Signal {
 
     /// Reads the file that an option names. An error names the variable.
     fn read_file<T, E: Display>(self, option: &str, read: impl Fn(&Path) -> Result<T, E>) -> Result<Option<T>, String> {
-        let named = self.option(option, |name| env::var_os(name).filter(|file| !file.is_empty()));
-        named.map(|(name, file)| read(file.as_ref()).map_err(|error| format!("{name}: {error}"))).transpose()
+        let Some((name, file)) = self.option(option, |name| env::var_os(name).filter(|file| !file.is_empty())) else {
+            return Ok(None);
+        };
+        read(file.as_ref()).map(Some).map_err(|error| format!("{name}: {error}"))
     }
 }
 
 /// Creates the exporter of spans; opens no connection.
 pub(super) fn span_exporter(protocol: OtlpProtocol, warnings: &mut Vec<String>) -> Result<SpanExporter, String> {
-    let (tls, builder) = (Tls::read(Signal::TRACES, warnings)?, SpanExporter::builder());
+    let tls = Tls::read(Signal::TRACES, warnings)?;
+    let builder = SpanExporter::builder();
     let exporter = match protocol {
-        OtlpProtocol::Grpc => tls.secure(Signal::TRACES, builder.with_tonic())?.build(),
+        OtlpProtocol::Grpc => tls.configure_grpc(Signal::TRACES, builder.with_tonic())?.build(),
         OtlpProtocol::HttpProtobuf => {
             builder.with_http().with_protocol(HttpBinary).with_http_client(Http::new(Signal::TRACES, tls)?).build()
         }
@@ -89,9 +93,10 @@ pub(super) fn span_exporter(protocol: OtlpProtocol, warnings: &mut Vec<String>) 
 
 /// Creates the exporter of metrics; opens no connection.
 pub(super) fn metric_exporter(protocol: OtlpProtocol, warnings: &mut Vec<String>) -> Result<MetricExporter, String> {
-    let (tls, builder) = (Tls::read(Signal::METRICS, warnings)?, MetricExporter::builder());
+    let tls = Tls::read(Signal::METRICS, warnings)?;
+    let builder = MetricExporter::builder();
     let exporter = match protocol {
-        OtlpProtocol::Grpc => tls.secure(Signal::METRICS, builder.with_tonic())?.build(),
+        OtlpProtocol::Grpc => tls.configure_grpc(Signal::METRICS, builder.with_tonic())?.build(),
         OtlpProtocol::HttpProtobuf => {
             builder.with_http().with_protocol(HttpBinary).with_http_client(Http::new(Signal::METRICS, tls)?).build()
         }
@@ -115,10 +120,9 @@ struct ClientCertificate {
 impl Tls {
     /// A client certificate that cannot be used is only a warning, since the collector may not ask for one.
     fn read(signal: Signal, warnings: &mut Vec<String>) -> Result<Self, String> {
-        let trusting = |file: Option<&Path>| ServerVerifier::with_file(config::trusted_roots(), file);
-        let verifier = match signal.read_file("CERTIFICATE", |file| trusting(Some(file)))? {
+        let verifier = match signal.read_file("CERTIFICATE", |file| server_verifier(Some(file)))? {
             Some(verifier) => verifier,
-            None => trusting(None).map_err(|error| error.to_string())?,
+            None => server_verifier(None).map_err(|error| error.to_string())?,
         };
         let client = ClientCertificate::read(signal).unwrap_or_else(|error| {
             warnings.push(format!("{} are exported without a client certificate: {error}", signal.items));
@@ -129,15 +133,15 @@ impl Tls {
 
     /// Builds the channel of a gRPC exporter if the endpoint uses TLS, since the exporter itself accepts no custom
     /// verifier.
-    fn secure<B: WithTonicConfig>(self, signal: Signal, builder: B) -> Result<B, String> {
+    fn configure_grpc<B: WithTonicConfig>(self, signal: Signal, builder: B) -> Result<B, String> {
         let Some((variable, url)) = signal.endpoint_with_tls() else { return Ok(builder) };
         let config = match self.client {
             Some(client) => ClientTlsConfig::new().identity(client.for_grpc),
             None => ClientTlsConfig::new(),
         };
-        let endpoint =
-            Endpoint::from_shared(url).and_then(|it| it.tls_config_with_verifier(config, Arc::new(self.verifier)));
-        let endpoint = endpoint.map_err(|error| format!("{variable}: invalid endpoint: {}", innermost(&error)))?;
+        let endpoint = Endpoint::from_shared(url)
+            .and_then(|endpoint| endpoint.tls_config_with_verifier(config, Arc::new(self.verifier)))
+            .map_err(|error| format!("{variable}: invalid endpoint: {}", root_cause(&error)))?;
         Ok(builder.with_channel(endpoint.timeout(signal.timeout()).connect_lazy()))
     }
 
@@ -148,6 +152,11 @@ impl Tls {
             None => config.with_no_client_auth(),
         }
     }
+}
+
+/// Trusts the same CAs as for providers, and the certificates in `file`.
+fn server_verifier(file: Option<&Path>) -> Result<ServerVerifier, config::CertificateError> {
+    ServerVerifier::with_file(config::trusted_roots(), file)
 }
 
 impl ClientCertificate {
@@ -196,13 +205,13 @@ impl HttpClient for Http {
         let response = self.runtime.spawn(async move { client.send_bytes(request).await }).await?;
         if let Err(error) = &response {
             // The exporter reports only "network error". This target makes the exporter's rate limit apply to the line.
-            tracing::warn!(target: HTTP_LOG_TARGET, error = %innermost(&**error), "the collector does not answer");
+            tracing::warn!(target: HTTP_LOG_TARGET, error = %root_cause(&**error), "the collector does not answer");
         }
         response
     }
 }
 
-/// Returns the root cause of an error. The outer errors contain the URL.
-fn innermost<'a>(error: &'a (dyn Error + 'static)) -> &'a dyn Error {
-    error.source().map_or(error, innermost)
+/// The outer errors contain the URL.
+fn root_cause<'a>(error: &'a (dyn Error + 'static)) -> &'a dyn Error {
+    error.source().map_or(error, root_cause)
 }

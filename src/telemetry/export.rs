@@ -21,7 +21,7 @@ use uuid::Uuid;
 use super::{collector, export_settings::ExportSettings, metrics};
 
 /// Whether metrics are exported or kept for scraping.
-static IS_READ: AtomicBool = AtomicBool::new(false);
+static HAS_READERS: AtomicBool = AtomicBool::new(false);
 
 /// Distinguishes this process from the others of the service, whose series would otherwise overwrite each other.
 static INSTANCE_ID: LazyLock<Uuid> = LazyLock::new(|| uuid::Builder::from_random_bytes(rand::random()).into_uuid());
@@ -30,25 +30,29 @@ static INSTANCE_ID: LazyLock<Uuid> = LazyLock::new(|| uuid::Builder::from_random
 pub(super) struct Exporters {
     spans: Option<SpanExporter>,
     metrics: Option<MetricExporter>,
-    runtime: Option<OwnRuntime>,
+    runtime: Option<ExportRuntime>,
 }
 
 impl Exporters {
     /// Creates what the settings ask for. What cannot be created adds a warning and does not affect the rest.
     pub(super) fn new(settings: &mut ExportSettings) -> Self {
         let ExportSettings { warnings, .. } = settings;
-        let is_wanted = settings.spans.is_some() || settings.metrics.is_some();
-        let runtime =
-            is_wanted.then(OwnRuntime::start).and_then(|started| or_warn(started, "nothing is exported", warnings));
-        let inside = runtime.as_ref().and_then(OwnRuntime::enter);
-        let spans = settings.spans.filter(|_| inside.is_some()).and_then(|protocol| {
+        if settings.spans.is_none() && settings.metrics.is_none() {
+            return Self { spans: None, metrics: None, runtime: None };
+        }
+        let Some(runtime) = or_warn(ExportRuntime::start(), "nothing is exported", warnings) else {
+            return Self { spans: None, metrics: None, runtime: None };
+        };
+
+        let context = runtime.enter();
+        let spans = settings.spans.and_then(|protocol| {
             or_warn(collector::span_exporter(protocol, warnings), "no spans are exported", warnings)
         });
-        let metrics = settings.metrics.filter(|_| inside.is_some()).and_then(|protocol| {
+        let metrics = settings.metrics.and_then(|protocol| {
             or_warn(collector::metric_exporter(protocol, warnings), "no metrics are exported", warnings)
         });
-        drop(inside);
-        Self { spans, metrics, runtime }
+        drop(context);
+        Self { spans, metrics, runtime: Some(runtime) }
     }
 }
 
@@ -57,23 +61,22 @@ pub(super) struct Pipeline {
     pub(super) spans: Option<SdkTracerProvider>,
     metrics: Option<SdkMeterProvider>,
     /// Dropping this would stop the exporter's runtime.
-    _runtime: Option<OwnRuntime>,
+    _runtime: Option<ExportRuntime>,
 }
 
 /// A separate runtime for the connection to the collector, so that the last spans can be exported while the service's
 /// runtime is busy or has ended.
-struct OwnRuntime(Option<Runtime>);
+struct ExportRuntime(Option<Runtime>);
 
-impl OwnRuntime {
+impl ExportRuntime {
     fn start() -> std::io::Result<Self> {
-        let mut builder = runtime::Builder::new_multi_thread();
-        builder
+        let runtime = runtime::Builder::new_multi_thread()
             .worker_threads(1)
             .max_blocking_threads(1)
             .thread_name("otlp")
             .enable_all()
-            .build()
-            .map(|own| Self(Some(own)))
+            .build()?;
+        Ok(Self(Some(runtime)))
     }
 
     fn enter(&self) -> Option<EnterGuard<'_>> {
@@ -81,7 +84,7 @@ impl OwnRuntime {
     }
 }
 
-impl Drop for OwnRuntime {
+impl Drop for ExportRuntime {
     fn drop(&mut self) {
         // Dropping a runtime waits for its thread, which is not allowed inside another runtime.
         if let Some(runtime) = self.0.take() {
@@ -94,11 +97,13 @@ impl Pipeline {
     /// Starts what the settings ask for. What cannot be started adds a warning and does not affect the rest.
     pub(super) fn start(settings: &mut ExportSettings) -> Self {
         let Exporters { spans, metrics, runtime } = Exporters::new(settings);
-        let _inside = runtime.as_ref().and_then(OwnRuntime::enter);
-        let scraped = settings.scraped.then(metrics::reader);
-        let scraped =
-            scraped.and_then(|made| or_warn(made, "there are no metrics at /metrics", &mut settings.warnings));
-        Self { spans: spans.map(tracers), metrics: meters(metrics, scraped), _runtime: runtime }
+        let _context = runtime.as_ref().and_then(ExportRuntime::enter);
+        let reader = if settings.scraped {
+            or_warn(metrics::reader(), "there are no metrics at /metrics", &mut settings.warnings)
+        } else {
+            None
+        };
+        Self { spans: spans.map(tracer_provider), metrics: meter_provider(metrics, reader), _runtime: runtime }
     }
 
     /// Flushes the remaining spans and metrics, within `limit`.
@@ -115,17 +120,17 @@ impl Pipeline {
     }
 }
 
-/// Turns a failure into a warning. `without` describes the consequence.
-fn or_warn<T>(made: Result<T, impl fmt::Display>, without: &str, warnings: &mut Vec<String>) -> Option<T> {
-    made.map_err(|error| warnings.push(format!("{without}: {error}"))).ok()
+/// Turns a failure into a warning that begins with its consequence.
+fn or_warn<T>(result: Result<T, impl fmt::Display>, consequence: &str, warnings: &mut Vec<String>) -> Option<T> {
+    result.map_err(|error| warnings.push(format!("{consequence}: {error}"))).ok()
 }
 
-fn tracers(exporter: SpanExporter) -> SdkTracerProvider {
+fn tracer_provider(exporter: SpanExporter) -> SdkTracerProvider {
     SdkTracerProvider::builder().with_batch_exporter(exporter).with_resource(resource()).build()
 }
 
 /// Creates the meter provider if metrics are exported or scraped. One set of instruments serves both.
-fn meters(exporter: Option<MetricExporter>, reader: Option<PrometheusExporter>) -> Option<SdkMeterProvider> {
+fn meter_provider(exporter: Option<MetricExporter>, reader: Option<PrometheusExporter>) -> Option<SdkMeterProvider> {
     if exporter.is_none() && reader.is_none() {
         return None;
     }
@@ -138,22 +143,22 @@ fn meters(exporter: Option<MetricExporter>, reader: Option<PrometheusExporter>) 
     }
     let meters = meters.build();
     global::set_meter_provider(meters.clone());
-    IS_READ.store(true, Ordering::Relaxed);
+    HAS_READERS.store(true, Ordering::Relaxed);
     metrics::observe_process();
     Some(meters)
 }
 
 /// Whether metrics are exported or kept for scraping. If not, skip the statements that only feed metrics.
 pub fn has_readers() -> bool {
-    IS_READ.load(Ordering::Relaxed)
+    HAS_READERS.load(Ordering::Relaxed)
 }
 
 /// Ends the export of metrics. The shutdown has no timeout of its own, so it runs in a thread that is abandoned after
 /// `limit`. Losing the last values is acceptable.
 fn close_metrics(metrics: SdkMeterProvider, limit: Duration) {
-    let (closed, is_closed) = mpsc::channel();
-    let closing = thread::spawn(move || closed.send(metrics.shutdown().is_ok()));
-    match is_closed.recv_timeout(limit) {
+    let (sender, receiver) = mpsc::channel();
+    let closing = thread::spawn(move || sender.send(metrics.shutdown().is_ok()));
+    match receiver.recv_timeout(limit) {
         Ok(true) => drop(closing.join()),
         Ok(false) | Err(_) => tracing::debug!("the last metrics were not exported"),
     }
@@ -162,15 +167,15 @@ fn close_metrics(metrics: SdkMeterProvider, limit: Duration) {
 /// Identifies the process: `postrider` with this version and a random ID, unless the environment says otherwise.
 fn resource() -> Resource {
     let name = std::env::var("OTEL_SERVICE_NAME").ok().filter(|name| !name.is_empty());
-    let ours = Resource::builder().with_attributes([
+    let defaults = Resource::builder().with_attributes([
         KeyValue::new("service.name", "postrider"),
         KeyValue::new("service.version", env!("CARGO_PKG_VERSION")),
         KeyValue::new("service.instance.id", INSTANCE_ID.to_string()),
     ]);
-    let asked_for = ours.with_detector(Box::new(EnvResourceDetector::new()));
+    let builder = defaults.with_detector(Box::new(EnvResourceDetector::new()));
     match name {
-        Some(name) => asked_for.with_service_name(name).build(),
-        None => asked_for.build(),
+        Some(name) => builder.with_service_name(name).build(),
+        None => builder.build(),
     }
 }
 
@@ -189,8 +194,8 @@ impl TelemetryGuard {
 
     /// Exports the last spans without blocking the runtime. Call it last, when nothing creates spans any more.
     pub async fn shutdown(mut self) {
-        let (pipeline, limit) = (self.pipeline.take(), self.limit);
-        if let Some(pipeline) = pipeline
+        let limit = self.limit;
+        if let Some(pipeline) = self.pipeline.take()
             && let Err(error) = tokio::task::spawn_blocking(move || pipeline.close(limit)).await
         {
             tracing::warn!(%error, "the last spans were not exported");

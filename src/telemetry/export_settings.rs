@@ -25,20 +25,22 @@ impl ExportSettings {
         let mut warnings = Vec::new();
         let spans = protocol(Signal::TRACES, &variable, &mut warnings);
         let metrics = protocol(Signal::METRICS, &variable, &mut warnings);
-        refuse("OTEL_LOGS_EXPORTER", &words(variable("OTEL_LOGS_EXPORTER"), "none"), &["none"], &mut warnings);
-        let propagators = words(variable("OTEL_PROPAGATORS"), "tracecontext");
-        refuse("OTEL_PROPAGATORS", &propagators, &["tracecontext", "baggage", "none"], &mut warnings);
-        let propagate = propagators.iter().any(|word| word == "tracecontext");
+        let log_exporters = split_list(variable("OTEL_LOGS_EXPORTER"), "none");
+        warn_unsupported("OTEL_LOGS_EXPORTER", &log_exporters, &["none"], &mut warnings);
+        let propagators = split_list(variable("OTEL_PROPAGATORS"), "tracecontext");
+        warn_unsupported("OTEL_PROPAGATORS", &propagators, &["tracecontext", "baggage", "none"], &mut warnings);
+        let propagate = propagators.iter().any(|value| value == "tracecontext");
         let scraped = web.listen.is_some() && !is_disabled(&variable);
-        if web.listen.is_none() && words(variable("OTEL_METRICS_EXPORTER"), "").iter().any(|word| word == "prometheus")
-        {
+        let wants_prometheus =
+            split_list(variable("OTEL_METRICS_EXPORTER"), "").iter().any(|value| value == "prometheus");
+        if wants_prometheus && web.listen.is_none() {
             warnings.push("OTEL_METRICS_EXPORTER: prometheus needs web.listen, which is not set".to_owned());
         }
         Self { spans, metrics, scraped, propagate, warnings }
     }
 
     /// Whether spans or metrics are needed at all.
-    pub(super) fn anything(&self) -> bool {
+    pub(super) fn is_enabled(&self) -> bool {
         self.spans.is_some() || self.metrics.is_some() || self.scraped
     }
 }
@@ -60,10 +62,10 @@ fn protocol(
     let has_endpoint = signal.option("ENDPOINT", variable).is_some();
     // Export is off unless an endpoint or the exporter is set. Otherwise a missing collector would be logged every
     // minute.
-    let exporters = words(variable(&exporter), if has_endpoint { "otlp" } else { "none" });
+    let exporters = split_list(variable(&exporter), if has_endpoint { "otlp" } else { "none" });
     let known: &[&str] = if signal == Signal::METRICS { &["otlp", "prometheus", "none"] } else { &["otlp", "none"] };
-    refuse(&exporter, &exporters, known, warnings);
-    if !exporters.iter().any(|word| word == "otlp") {
+    warn_unsupported(&exporter, &exporters, known, warnings);
+    if !exporters.iter().any(|value| value == "otlp") {
         return None;
     }
     // The default is gRPC. The specification prefers HTTP, except where that would break existing setups.
@@ -72,20 +74,20 @@ fn protocol(
         "grpc" => Some(OtlpProtocol::Grpc),
         "http/protobuf" => Some(OtlpProtocol::HttpProtobuf),
         _ => {
-            let what = signal.items;
-            warnings.push(format!("{name}={value}: expected grpc or http/protobuf, so no {what} are exported"));
+            let items = signal.items;
+            warnings.push(format!("{name}={value}: expected grpc or http/protobuf, so no {items} are exported"));
             None
         }
     }
 }
 
-fn words(value: Option<String>, default: &str) -> Vec<String> {
-    value.as_deref().unwrap_or(default).split(',').map(|word| word.trim().to_owned()).collect()
+fn split_list(list: Option<String>, default: &str) -> Vec<String> {
+    list.as_deref().unwrap_or(default).split(',').map(|value| value.trim().to_owned()).collect()
 }
 
-fn refuse(name: &str, words: &[String], known: &[&str], warnings: &mut Vec<String>) {
-    for word in words.iter().filter(|word| !known.contains(&word.as_str())) {
-        warnings.push(format!("{name}: {word} is not supported and is ignored"));
+fn warn_unsupported(name: &str, values: &[String], known: &[&str], warnings: &mut Vec<String>) {
+    for value in values.iter().filter(|value| !known.contains(&value.as_str())) {
+        warnings.push(format!("{name}: {value} is not supported and is ignored"));
     }
 }
 
@@ -119,8 +121,12 @@ mod tests {
             (&[("OTEL_TRACES_EXPORTER", "otlp")], true),
             (&[ENDPOINT, ("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc")], true),
         ] {
-            let got = read(variables);
-            assert_eq!((got.spans.is_some(), got.propagate, got.warnings), (export, true, vec![]), "{variables:?}");
+            let settings = read(variables);
+            assert_eq!(
+                (settings.spans.is_some(), settings.propagate, settings.warnings),
+                (export, true, vec![]),
+                "{variables:?}"
+            );
         }
     }
 
@@ -150,41 +156,41 @@ mod tests {
             (&[ENDPOINT, ("OTEL_METRICS_EXPORTER", "otlp,prometheus")], true, true),
             (&[ENDPOINT, ("OTEL_SDK_DISABLED", "true")], false, false),
         ] {
-            let got = read_with(&web, variables);
+            let settings = read_with(&web, variables);
             assert_eq!(
-                (got.metrics.is_some(), got.scraped, got.warnings),
+                (settings.metrics.is_some(), settings.scraped, settings.warnings),
                 (exported, scraped, vec![]),
                 "{variables:?}"
             );
         }
         let without = read(&[("OTEL_METRICS_EXPORTER", "prometheus")]);
-        assert!(!without.anything() && without.warnings[0].contains("web.listen"), "{without:?}");
+        assert!(!without.is_enabled() && without.warnings[0].contains("web.listen"), "{without:?}");
     }
 
     #[test]
     fn the_protocol_is_grpc_unless_a_variable_of_the_signal_or_of_all_names_another() {
         let (grpc, http) = (Some(OtlpProtocol::Grpc), Some(OtlpProtocol::HttpProtobuf));
-        let of_all = ("OTEL_EXPORTER_OTLP_PROTOCOL", "HTTP/protobuf");
+        let general = ("OTEL_EXPORTER_OTLP_PROTOCOL", "HTTP/protobuf");
         for (variables, expected) in [
             (&[ENDPOINT][..], (grpc, grpc)),
-            (&[ENDPOINT, of_all], (http, http)),
-            (&[ENDPOINT, of_all, ("OTEL_EXPORTER_OTLP_METRICS_PROTOCOL", "grpc")], (http, grpc)),
-            (&[of_all], (None, None)),
+            (&[ENDPOINT, general], (http, http)),
+            (&[ENDPOINT, general, ("OTEL_EXPORTER_OTLP_METRICS_PROTOCOL", "grpc")], (http, grpc)),
+            (&[general], (None, None)),
         ] {
-            let got = read(variables);
-            assert_eq!((got.spans, got.metrics), expected, "{variables:?}");
+            let settings = read(variables);
+            assert_eq!((settings.spans, settings.metrics), expected, "{variables:?}");
         }
     }
 
     #[test]
     fn unsupported_settings_cause_warnings() {
-        let got = read(&[
+        let settings = read(&[
             ENDPOINT,
             ("OTEL_EXPORTER_OTLP_PROTOCOL", "http/json"),
             ("OTEL_LOGS_EXPORTER", "otlp"),
             ("OTEL_PROPAGATORS", "b3"),
         ]);
-        assert_eq!((got.anything(), got.propagate), (false, false));
+        assert_eq!((settings.is_enabled(), settings.propagate), (false, false));
         assert_eq!(
             got.warnings,
             [

@@ -30,7 +30,7 @@ use super::printable::printable;
 use crate::config::LogFormat;
 
 /// The fields of a span that log lines carry, each with its name in the log.
-const SUBJECTS: [(&str, &str); 6] = [
+const CONTEXT_FIELDS: [(&str, &str); 6] = [
     ("trace_id", "trace_id"),
     ("postrider.correlation_id", "correlation_id"),
     ("messaging.message.id", "message_id"),
@@ -44,9 +44,9 @@ pub(super) struct SpanFields;
 
 impl<'a> FormatFields<'a> for SpanFields {
     fn format_fields<R: RecordFields>(&self, writer: Writer<'a>, fields: R) -> fmt::Result {
-        let mut visitor = FieldWriter(writer, Ok(()));
+        let mut visitor = FieldWriter { writer, result: Ok(()) };
         fields.record(&mut visitor);
-        visitor.1
+        visitor.result
     }
 
     fn add_fields(&self, span: &'a mut FormattedFields<Self>, fields: &tracing::span::Record<'_>) -> fmt::Result {
@@ -54,22 +54,29 @@ impl<'a> FormatFields<'a> for SpanFields {
     }
 }
 
-struct FieldWriter<'a>(Writer<'a>, fmt::Result);
+struct FieldWriter<'a> {
+    writer: Writer<'a>,
+    /// The first error, after which nothing more is written.
+    result: fmt::Result,
+}
 
 impl Visit for FieldWriter<'_> {
     fn record_str(&mut self, field: &Field, value: &str) {
-        if let Some((_, name)) = SUBJECTS.iter().find(|(known, _)| *known == field.name()) {
-            // Take a fast path: most values need no escaping, and most spans never get a log line.
-            let is_plain = value.bytes().all(|byte| byte >= b' ' && byte != b'"' && byte != b'\\');
-            self.1 = self.1.and_then(|()| match is_plain {
-                true => self.0.write_str(&[name, "=\"", value, "\"\n"].concat()),
-                false => writeln!(self.0, "{name}={}", Value::from(value)),
-            });
+        let Some((_, name)) = CONTEXT_FIELDS.iter().find(|(known, _)| *known == field.name()) else { return };
+        if self.result.is_err() {
+            return;
         }
+        // Take a fast path: most values need no escaping, and most spans never get a log line.
+        let is_plain = value.bytes().all(|byte| byte >= b' ' && byte != b'"' && byte != b'\\');
+        self.result = if is_plain {
+            self.writer.write_str(&[name, "=\"", value, "\"\n"].concat())
+        } else {
+            writeln!(self.writer, "{name}={}", Value::from(value))
+        };
     }
 
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        if SUBJECTS.iter().any(|(known, _)| *known == field.name()) {
+        if CONTEXT_FIELDS.iter().any(|(known, _)| *known == field.name()) {
             self.record_str(field, &format!("{value:?}"));
         }
     }
@@ -88,35 +95,35 @@ where
     fn format_event(&self, ctx: &FmtContext<'_, S, SpanFields>, writer: Writer<'_>, event: &Event<'_>) -> fmt::Result {
         let mut event_fields = EventFields::default();
         event.record(&mut event_fields);
-        let EventFields { message, from, mut fields } = event_fields;
-        add_subjects(&mut fields, ctx);
+        let EventFields { message, log_target, mut fields } = event_fields;
+        add_span_fields(&mut fields, ctx);
         let level = event.metadata().level();
-        let target = from.as_deref().unwrap_or(event.metadata().target());
+        let target = log_target.as_deref().unwrap_or(event.metadata().target());
         match self.0 {
-            LogFormat::Human => for_people(writer, level, target, &message, &fields),
-            LogFormat::Json => as_json(writer, level, target, &message, &fields),
+            LogFormat::Human => write_human(writer, level, target, &message, &fields),
+            LogFormat::Json => write_json(writer, level, target, &message, &fields),
         }
     }
 }
 
 /// Adds the fields of the spans around the event, unless it has them itself. The innermost span takes precedence.
-fn add_subjects<S>(fields: &mut Fields, ctx: &FmtContext<'_, S, SpanFields>)
+fn add_span_fields<S>(fields: &mut Fields, ctx: &FmtContext<'_, S, SpanFields>)
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
 {
-    let has = |fields: &Fields, name: &str| fields.iter().any(|(known, _)| *known == name);
     for span in ctx.event_scope().into_iter().flatten() {
         let extensions = span.extensions();
         let Some(span_fields) = extensions.get::<FormattedFields<SpanFields>>() else { continue };
         for (name, value) in span_fields.fields.lines().filter_map(|line| line.split_once('=')) {
-            let name = SUBJECTS.iter().find(|(_, known)| *known == name).map(|(_, known)| *known);
-            if let Some(name) = name.filter(|name| !has(fields, name)) {
+            if let Some(&(_, name)) = CONTEXT_FIELDS.iter().find(|(_, known)| *known == name)
+                && !has_field(fields, name)
+            {
                 fields.push((name, serde_json::from_str(value).unwrap_or_default()));
             }
         }
     }
     // If spans are exported, the trace ID is not a field: it is in the span's OpenTelemetry context.
-    if !has(fields, "trace_id")
+    if !has_field(fields, "trace_id")
         && let Some(span) = ctx.lookup_current()
         && let Some(context) = dispatcher::get_default(|dispatch| get_otel_context(&span.id(), dispatch))
         && context.span().span_context().is_valid()
@@ -125,16 +132,14 @@ where
     }
 }
 
+fn has_field(fields: &Fields, name: &str) -> bool {
+    fields.iter().any(|(known, _)| *known == name)
+}
+
 /// Writes a line for people to read, such as `2026-12-01T13:01:47.473120Z WARN
 /// postrider::chain::managed_provider::health_log: circuit opened provider=primary for_ms=5000`.
-fn for_people(mut writer: Writer<'_>, level: &Level, target: &str, message: &str, fields: &Fields) -> fmt::Result {
-    let (colour, end) = match (writer.has_ansi_escapes(), *level) {
-        (false, _) => ("", ""),
-        (true, Level::ERROR) => ("\x1b[31m", "\x1b[0m"),
-        (true, Level::WARN) => ("\x1b[33m", "\x1b[0m"),
-        (true, Level::INFO) => ("\x1b[32m", "\x1b[0m"),
-        (true, _) => ("\x1b[34m", "\x1b[0m"),
-    };
+fn write_human(mut writer: Writer<'_>, level: &Level, target: &str, message: &str, fields: &Fields) -> fmt::Result {
+    let (colour, end) = if writer.has_ansi_escapes() { (ansi_colour(*level), "\x1b[0m") } else { ("", "") };
     let mut line = format!("{target}: {message}");
     for (name, value) in fields {
         match value.as_str().filter(|text| is_one_word(text)) {
@@ -145,9 +150,19 @@ fn for_people(mut writer: Writer<'_>, level: &Level, target: &str, message: &str
     writeln!(writer, "{} {colour}{level:>5}{end} {}", now(), printable(&line))
 }
 
+fn ansi_colour(level: Level) -> &'static str {
+    match level {
+        Level::ERROR => "\x1b[31m",
+        Level::WARN => "\x1b[33m",
+        Level::INFO => "\x1b[32m",
+        _ => "\x1b[34m",
+    }
+}
+
 /// Writes a line as one flat JSON object.
-fn as_json(mut writer: Writer<'_>, level: &Level, target: &str, message: &str, fields: &Fields) -> fmt::Result {
-    let (target, message) = (Value::from(target), Value::from(message));
+fn write_json(mut writer: Writer<'_>, level: &Level, target: &str, message: &str, fields: &Fields) -> fmt::Result {
+    let target = Value::from(target);
+    let message = Value::from(message);
     let mut line = format!(r#"{{"timestamp":"{}","level":"{level}","message":{message},"target":{target}"#, now());
     for (name, value) in fields {
         write!(line, ",{}:{value}", Value::from(*name))?;
@@ -171,7 +186,7 @@ fn is_one_word(text: &str) -> bool {
 struct EventFields {
     message: String,
     /// The real target of an event that a library logged through the `log` crate.
-    from: Option<String>,
+    log_target: Option<String>,
     fields: Fields,
 }
 
@@ -179,7 +194,7 @@ impl EventFields {
     fn add(&mut self, field: &Field, value: impl Into<Value>) {
         match (field.name(), value.into()) {
             ("message", Value::String(text)) => self.message = text,
-            ("log.target", Value::String(text)) => self.from = Some(text),
+            ("log.target", Value::String(text)) => self.log_target = Some(text),
             (name, _) if name.starts_with("log.") => {}
             // Drop the full SQL text. Its first words are in the field `summary`.
             ("db.statement", _) => {}
@@ -215,7 +230,7 @@ impl Visit for EventFields {
 }
 
 /// How often the exporter's own warnings are logged. An unreachable collector causes one every few seconds.
-const COMPLAINT_INTERVAL: Duration = Duration::from_secs(60);
+const EXPORTER_WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Selects only Postrider's own spans for export. Spans of the exporter's connection would cause more spans with each
 /// export, and spans of libraries may hold data that ours leave out.
@@ -238,7 +253,7 @@ pub(super) struct RateLimitFilter {
 impl RateLimitFilter {
     fn is_due(&self, now: Instant) -> bool {
         let mut last = self.last.lock();
-        let due = last.is_none_or(|last| now.duration_since(last) >= COMPLAINT_INTERVAL);
+        let due = last.is_none_or(|last| now.duration_since(last) >= EXPORTER_WARNING_INTERVAL);
         if due {
             *last = Some(now);
         }
@@ -246,11 +261,11 @@ impl RateLimitFilter {
     }
 }
 
-fn is_exporters(metadata: &Metadata<'_>) -> bool {
+fn is_from_exporter(metadata: &Metadata<'_>) -> bool {
     metadata.target().starts_with("opentelemetry")
 }
 
-fn is_complaint(metadata: &Metadata<'_>) -> bool {
+fn is_warning(metadata: &Metadata<'_>) -> bool {
     *metadata.level() <= Level::WARN && !metadata.name().starts_with("Export.Failed")
 }
 
@@ -258,10 +273,12 @@ fn is_complaint(metadata: &Metadata<'_>) -> bool {
 /// would call the filter for every frame.
 impl<S> Filter<S> for RateLimitFilter {
     fn callsite_enabled(&self, metadata: &'static Metadata<'static>) -> Interest {
-        match (is_exporters(metadata), is_complaint(metadata)) {
-            (false, _) => Interest::always(),
-            (true, true) => Interest::sometimes(),
-            (true, false) => Interest::never(),
+        if !is_from_exporter(metadata) {
+            Interest::always()
+        } else if is_warning(metadata) {
+            Interest::sometimes()
+        } else {
+            Interest::never()
         }
     }
 
@@ -270,11 +287,11 @@ impl<S> Filter<S> for RateLimitFilter {
     }
 
     fn enabled(&self, metadata: &Metadata<'_>, _: &Context<'_, S>) -> bool {
-        !is_exporters(metadata) || is_complaint(metadata)
+        !is_from_exporter(metadata) || is_warning(metadata)
     }
 
     fn event_enabled(&self, event: &Event<'_>, _: &Context<'_, S>) -> bool {
-        !is_exporters(event.metadata()) || self.is_due(Instant::now())
+        !is_from_exporter(event.metadata()) || self.is_due(Instant::now())
     }
 }
 
@@ -286,11 +303,11 @@ mod tests {
     fn values_cannot_look_like_other_fields_or_lines() {
         let mut line = String::new();
         let fields = vec![("a", "word".into()), ("b", "x\ny=1".into()), ("c", 7.into()), ("d", "".into())];
-        for_people(Writer::new(&mut line), &Level::WARN, "postrider", "it is so", &fields).unwrap();
+        write_human(Writer::new(&mut line), &Level::WARN, "postrider", "it is so", &fields).unwrap();
         assert!(line.ends_with("Z  WARN postrider: it is so a=word b=\"x\\ny=1\" c=7 d=\"\"\n"), "{line}");
 
         let mut line = String::new();
-        as_json(Writer::new(&mut line), &Level::INFO, "postrider", "\"so\"", &fields).unwrap();
+        write_json(Writer::new(&mut line), &Level::INFO, "postrider", "\"so\"", &fields).unwrap();
         let read: Value = serde_json::from_str(&line).unwrap();
         assert_eq!((read["message"].as_str(), read["b"].as_str()), (Some("\"so\""), Some("x\ny=1")));
         assert!(line.starts_with("{\"timestamp\":\"2") && line.ends_with("}\n"), "{line}");
@@ -300,12 +317,12 @@ mod tests {
     fn lines_contain_no_terminal_control_characters() {
         let (message, fields) = ("a\u{9b}31m", vec![("b", "c\u{202e}d".into()), ("e", "\u{7f} f".into())]);
         let mut line = String::new();
-        for_people(Writer::new(&mut line), &Level::WARN, "postrider", message, &fields).unwrap();
+        write_human(Writer::new(&mut line), &Level::WARN, "postrider", message, &fields).unwrap();
         let shown = "Z  WARN postrider: a\\u009b31m b=c\\u202ed e=\"\\u007f f\"\n";
         assert!(line.ends_with(shown), "{line:?}");
 
         let mut line = String::new();
-        as_json(Writer::new(&mut line), &Level::WARN, "postrider", message, &fields).unwrap();
+        write_json(Writer::new(&mut line), &Level::WARN, "postrider", message, &fields).unwrap();
         assert!(!line.contains(['\u{7f}', '\u{9b}', '\u{202e}']), "{line:?}");
         let read: Value = serde_json::from_str(&line).unwrap();
         assert_eq!((&read["message"], &read["b"], &read["e"]), (&message.into(), &fields[0].1, &fields[1].1));
@@ -313,10 +330,10 @@ mod tests {
 
     #[test]
     fn the_exporters_warnings_are_let_through_once_per_interval() {
-        let (seldom, start) = (RateLimitFilter::default(), Instant::now());
-        assert!(seldom.is_due(start));
-        assert!(!seldom.is_due(start + COMPLAINT_INTERVAL / 2));
-        assert!(seldom.is_due(start + COMPLAINT_INTERVAL));
-        assert!(!seldom.is_due(start + COMPLAINT_INTERVAL));
+        let (filter, start) = (RateLimitFilter::default(), Instant::now());
+        assert!(filter.is_due(start));
+        assert!(!filter.is_due(start + EXPORTER_WARNING_INTERVAL / 2));
+        assert!(filter.is_due(start + EXPORTER_WARNING_INTERVAL));
+        assert!(!filter.is_due(start + EXPORTER_WARNING_INTERVAL));
     }
 }

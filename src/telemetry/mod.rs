@@ -90,16 +90,13 @@ fn log_panics() {
 #[derive(Debug, thiserror::Error)]
 pub enum InitError {
     /// The filter for log lines is invalid.
-    #[error("{name} = {value:?}: {wrong}")]
+    #[error("{name} = {value:?}: {cause}")]
     Filter {
-        /// The name of the variable or setting that holds the filter.
+        /// The variable or setting that holds the filter.
         name: &'static str,
-        /// The filter as it was given.
         value: String,
-        /// What is wrong with it.
-        wrong: String,
+        cause: String,
     },
-    /// Logs were already set up in this process.
     #[error("logs are set up already")]
     AlreadyDone,
 }
@@ -125,7 +122,7 @@ fn init_with(
 ) -> Result<TelemetryGuard, InitError> {
     let filter = filter(settings)?;
     let mut export = ExportSettings::read(web, |name| env::var(name).ok());
-    let pipeline = export.anything().then(|| Pipeline::start(&mut export));
+    let pipeline = export.is_enabled().then(|| Pipeline::start(&mut export));
     let spans = pipeline.as_ref().and_then(|pipeline| pipeline.spans.as_ref());
     let traces = spans.map(|spans| {
         tracing_opentelemetry::layer()
@@ -141,7 +138,7 @@ fn init_with(
     let (filter, level) = reload::Layer::new(filter);
     tracing_subscriber::registry()
         .with(
-            lines(settings.log_format, output)
+            log_layer(settings.log_format, output)
                 .with_filter(filter.and(RateLimitFilter::default()).and(without_retries())),
         )
         .with(traces)
@@ -149,7 +146,9 @@ fn init_with(
         .map_err(|_| InitError::AlreadyDone)?;
     LEVEL.get_or_init(|| level);
     traces::configure(is_exported, export.propagate);
-    export.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
+    for warning in &export.warnings {
+        tracing::warn!("{warning}");
+    }
     Ok(TelemetryGuard::new(pipeline, settings.flush_limit))
 }
 
@@ -158,10 +157,10 @@ static LEVEL: OnceLock<reload::Handle<EnvFilter, Registry>> = OnceLock::new();
 
 /// Changes the log level to that of the settings. If the filter is invalid, the previous one stays active.
 pub fn change_level(settings: &config::Telemetry) -> Result<(), InitError> {
-    let new = filter(settings)?;
-    let log_level = new.to_string();
+    let new_filter = filter(settings)?;
+    let log_level = new_filter.to_string();
     if let Some(level) = LEVEL.get()
-        && let Err(error) = level.reload(new)
+        && let Err(error) = level.reload(new_filter)
     {
         tracing::warn!(%error, "changing the log level failed; the previous level stays");
     }
@@ -184,10 +183,10 @@ fn filter(settings: &config::Telemetry) -> Result<EnvFilter, InitError> {
         Ok(value) if !value.is_empty() => ("RUST_LOG", value),
         _ => ("telemetry.log_level", settings.log_level.clone()),
     };
-    config::read_log_filter(&value).map_err(|wrong| InitError::Filter { name, value, wrong })
+    config::read_log_filter(&value).map_err(|cause| InitError::Filter { name, value, cause })
 }
 
-fn lines<S>(format: LogFormat, output: BoxMakeWriter) -> impl Layer<S>
+fn log_layer<S>(format: LogFormat, output: BoxMakeWriter) -> impl Layer<S>
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
 {

@@ -11,9 +11,10 @@ pub fn printable(text: &str) -> Cow<'_, str> {
     }
     let mut printable = String::with_capacity(text.len() + 16);
     for c in text.chars() {
-        match is_terminal_control(c) {
-            true => printable.push_str(&format!("\\u{:04x}", u32::from(c))),
-            false => printable.push(c),
+        if is_terminal_control(c) {
+            printable.push_str(&format!("\\u{:04x}", u32::from(c)));
+        } else {
+            printable.push(c);
         }
     }
     Cow::Owned(printable)
@@ -32,7 +33,7 @@ mod tests {
     use super::*;
 
     /// Every character that a terminal interprets: C0 without the line end, DEL and C1, and those of Unicode.
-    fn obeyed() -> impl Iterator<Item = char> {
+    fn control_characters() -> impl Iterator<Item = char> {
         let ranges = ['\0'..='\t', '\u{b}'..='\u{1f}', '\u{7f}'..='\u{9f}', '\u{200e}'..='\u{200f}'];
         let more = ['\u{61c}'..='\u{61c}', '\u{2028}'..='\u{202e}', '\u{2066}'..='\u{206f}'];
         ranges.into_iter().chain(more).flatten()
@@ -40,7 +41,7 @@ mod tests {
 
     #[test]
     fn terminal_control_characters_are_escaped_as_in_json_and_toml() {
-        let text: String = obeyed().collect();
+        let text: String = control_characters().collect();
         assert!(printable(&text).chars().all(|c| c.is_ascii_graphic()), "{}", printable(&text));
         let json = serde_json::Value::from(text.as_str()).to_string();
         let printed = printable(&json);

@@ -46,8 +46,10 @@ fn is_propagated() -> bool {
 /// so that every message can be found by a trace ID. Call it once per call, within the call's span.
 pub fn accept_context(headers: &HeaderMap) -> TraceContext {
     let call = Span::current();
-    let context =
-        span_context(&call).or_else(|| caller_context(headers)).map_or_else(fresh, |context| to_store(&context));
+    let context = match span_context(&call).or_else(|| caller_context(headers)) {
+        Some(context) => to_store(&context),
+        None => generate_context(),
+    };
     call.record("trace_id", logged_trace(&context));
     context
 }
@@ -82,11 +84,11 @@ fn span_context(span: &Span) -> Option<SpanContext> {
 
 /// Parses a context. A `tracestate` that is invalid or too long is left out, as the standard says.
 fn parse(context: &TraceContext) -> Option<SpanContext> {
-    let (trace, span, flags) = parts(&context.traceparent)?;
-    let state = Some(&context.tracestate)
-        .filter(|state| !state.is_empty() && state.len() <= TRACESTATE_LIMIT)
-        .and_then(|state| TraceState::from_str(state).ok())
-        .unwrap_or_default();
+    let (trace, span, flags) = split_traceparent(&context.traceparent)?;
+    let state = match context.tracestate.len() {
+        1..=TRACESTATE_LIMIT => TraceState::from_str(&context.tracestate).unwrap_or_default(),
+        _ => TraceState::default(),
+    };
     let context = SpanContext::new(
         TraceId::from_hex(trace).ok()?,
         SpanId::from_hex(span).ok()?,
@@ -98,14 +100,17 @@ fn parse(context: &TraceContext) -> Option<SpanContext> {
 }
 
 /// Splits a `traceparent` into trace ID, span ID and flags. Versions after 00 may have more fields.
-fn parts(traceparent: &str) -> Option<(&str, &str, &str)> {
-    let hex = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit() || (b'a'..=b'f').contains(&byte));
+fn split_traceparent(traceparent: &str) -> Option<(&str, &str, &str)> {
     let mut fields = traceparent.split('-');
     let (version, trace, span, flags) = (fields.next()?, fields.next()?, fields.next()?, fields.next()?);
-    let sized = (version.len(), trace.len(), span.len(), flags.len()) == (2, 32, 16, 2);
-    let digits = [version, trace, span, flags].into_iter().all(hex);
-    let known = version != "ff" && (version != "00" || fields.next().is_none());
-    (sized && digits && known).then_some((trace, span, flags))
+    let is_well_formed = is_hex(version, 2) && is_hex(trace, 32) && is_hex(span, 16) && is_hex(flags, 2);
+    let is_valid_version = version != "ff" && (version != "00" || fields.next().is_none());
+    if is_well_formed && is_valid_version { Some((trace, span, flags)) } else { None }
+}
+
+/// Whether the text consists of exactly this many hexadecimal digits in lower case.
+fn is_hex(text: &str, digits: usize) -> bool {
+    text.len() == digits && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
 }
 
 /// The header `traceparent` for a context.
@@ -124,7 +129,7 @@ fn to_store(context: &SpanContext) -> TraceContext {
 
 /// Generates a context that belongs to no span. It has the sampled flag, so that a gateway that honours the flag
 /// records the trace.
-fn fresh() -> TraceContext {
+fn generate_context() -> TraceContext {
     let (trace, span) = (rand::random::<u128>().max(1), rand::random::<u64>().max(1));
     TraceContext { traceparent: format!("00-{trace:032x}-{span:016x}-01"), tracestate: String::new() }
 }
@@ -199,7 +204,7 @@ pub fn dispatch_span(message: &Message, chain: &str) -> Span {
 
 /// The span of one attempt, a child of its round.
 pub fn attempt_span(message: &Message, provider: &ProviderName) -> Span {
-    let is_alone = Span::current().is_none();
+    let has_no_parent = Span::current().is_none();
     let span = tracing::info_span!(
         "attempt",
         otel.kind = "client",
@@ -213,7 +218,7 @@ pub fn attempt_span(message: &Message, provider: &ProviderName) -> Span {
         code = field::Empty,
         trace_id = logged_trace(&message.trace),
     );
-    if is_alone {
+    if has_no_parent {
         continue_trace(&span, message);
     }
     span
@@ -247,22 +252,22 @@ pub fn end_attempt(span: &Span, outcome: &Outcome) {
     let Some(verdict) = outcome.overall_verdict() else { return };
     span.record("outcome", verdict.class.as_str());
     span.record("code", verdict.code.as_str());
-    fail(span, verdict.class);
+    mark_if_error(span, verdict.class);
 }
 
 /// Records how the current round ended: by the class of its last attempt, so that a successful failover is not an
 /// error. If no provider could be used, records why each was skipped.
 pub fn end_dispatch(round: &Round) {
     let span = Span::current();
-    match round.attempts.last().map(|attempt| attempt.outcome.overall_verdict()) {
-        Some(verdict) => verdict.into_iter().for_each(|verdict| fail(&span, verdict.class)),
-        None => record_skips(&span, &round.skipped),
+    let Some(last_attempt) = round.attempts.last() else { return record_skips(&span, &round.skipped) };
+    if let Some(verdict) = last_attempt.outcome.overall_verdict() {
+        mark_if_error(&span, verdict.class);
     }
 }
 
 /// Marks a span as an error if the provider, or our account with it, failed. A refused or deferred recipient or message
 /// is a normal answer: there is nothing to repair.
-fn fail(span: &Span, class: OutcomeClass) {
+fn mark_if_error(span: &Span, class: OutcomeClass) {
     let is_error = match class {
         OutcomeClass::Unavailable
         | OutcomeClass::Throttled
@@ -295,9 +300,9 @@ pub fn traceparent(span: &Span, message: &Message) -> String {
 
 /// Makes a span part of the trace in which the message was accepted.
 fn continue_trace(span: &Span, message: &Message) {
-    if let Some(brought_by) = parse(&message.trace) {
-        span.add_link(brought_by.clone());
-        set_remote_parent(span, brought_by);
+    if let Some(parent) = parse(&message.trace) {
+        span.add_link(parent.clone());
+        set_remote_parent(span, parent);
     }
 }
 
@@ -317,26 +322,25 @@ mod tests {
     const PARENT: &str = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 
     fn headers(pairs: &[(&'static str, &str)]) -> HeaderMap {
-        let pair = |&(name, value): &(&'static str, &str)| {
-            (HeaderName::from_static(name), HeaderValue::from_str(value).unwrap())
-        };
-        pairs.iter().map(pair).fold(HeaderMap::new(), |mut map, (name, value)| {
-            map.append(name, value);
-            map
-        })
+        let mut headers = HeaderMap::new();
+        for &(name, value) in pairs {
+            headers.append(HeaderName::from_static(name), HeaderValue::from_str(value).unwrap());
+        }
+        headers
     }
 
     #[test]
     fn a_callers_context_is_kept_as_it_came() {
-        let kept = accept_context(&headers(&[("traceparent", PARENT), ("tracestate", "a=1"), ("tracestate", "b=2")]));
-        assert_eq!(kept, TraceContext { traceparent: PARENT.into(), tracestate: "a=1,b=2".into() });
-        assert_eq!(trace_id(&kept), Some("0af7651916cd43dd8448eb211c80319c"));
+        let context =
+            accept_context(&headers(&[("traceparent", PARENT), ("tracestate", "a=1"), ("tracestate", "b=2")]));
+        assert_eq!(context, TraceContext { traceparent: PARENT.into(), tracestate: "a=1,b=2".into() });
+        assert_eq!(trace_id(&context), Some("0af7651916cd43dd8448eb211c80319c"));
     }
 
     #[test]
     fn unknown_fields_of_later_versions_are_ignored() {
-        let kept = accept_context(&headers(&[("traceparent", &format!("cc{}-more", &PARENT[2..]))]));
-        assert_eq!(kept.traceparent, PARENT);
+        let context = accept_context(&headers(&[("traceparent", &format!("cc{}-more", &PARENT[2..]))]));
+        assert_eq!(context.traceparent, PARENT);
     }
 
     #[test]
@@ -353,24 +357,24 @@ mod tests {
             "00-+af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
             "00-f7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
         ] {
-            let kept = accept_context(&headers(&[("traceparent", parent), ("tracestate", "a=1")]));
-            let id = trace_id(&kept).unwrap_or_else(|| panic!("{parent:?} gave {kept:?}"));
+            let context = accept_context(&headers(&[("traceparent", parent), ("tracestate", "a=1")]));
+            let id = trace_id(&context).unwrap_or_else(|| panic!("{parent:?} gave {context:?}"));
             assert_ne!(id, "0af7651916cd43dd8448eb211c80319c", "{parent:?}");
-            assert_eq!(kept.tracestate, "", "{parent:?}");
+            assert_eq!(context.tracestate, "", "{parent:?}");
         }
     }
 
     #[test]
     fn two_traceparent_headers_are_ignored() {
-        let kept = accept_context(&headers(&[("traceparent", PARENT), ("traceparent", PARENT)]));
-        assert_ne!(trace_id(&kept), Some("0af7651916cd43dd8448eb211c80319c"));
+        let context = accept_context(&headers(&[("traceparent", PARENT), ("traceparent", PARENT)]));
+        assert_ne!(trace_id(&context), Some("0af7651916cd43dd8448eb211c80319c"));
     }
 
     #[test]
     fn a_tracestate_that_is_not_valid_or_too_long_is_left_out() {
         for state in ["no equals sign".to_owned(), format!("a={}", "x".repeat(600))] {
-            let kept = accept_context(&headers(&[("traceparent", PARENT), ("tracestate", &state)]));
-            assert_eq!(kept, TraceContext { traceparent: PARENT.into(), tracestate: String::new() });
+            let context = accept_context(&headers(&[("traceparent", PARENT), ("tracestate", &state)]));
+            assert_eq!(context, TraceContext { traceparent: PARENT.into(), tracestate: String::new() });
         }
     }
 

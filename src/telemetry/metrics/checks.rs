@@ -17,23 +17,23 @@ pub struct CheckGauges {
 
 /// Exports the gauges. `read` is called at each export.
 pub fn observe_checks(read: impl Fn() -> CheckGauges + Clone + Send + Sync + 'static) {
-    let by_state = |key: &'static str| {
-        move |(name, state, value): (String, &'static str, u64)| {
-            (value, [KeyValue::new(key, name), KeyValue::new("state", state)])
-        }
-    };
     let (conditions, chains) = (read.clone(), read.clone());
     let description = "Whether each provider is known to work: 1 for the current state.";
     gauge_by("postrider.provider.condition", description, "{provider}", move || {
-        conditions().conditions.into_iter().map(by_state("provider"))
+        conditions().conditions.into_iter().map(|row| state_series("provider", row))
     });
     let description = "The providers of each chain, by whether they are known to work.";
     gauge_by("postrider.chain.providers", description, "{provider}", move || {
-        chains().chains.into_iter().map(by_state("chain"))
+        chains().chains.into_iter().map(|row| state_series("chain", row))
     });
     let description = "The time since a provider last passed a check or accepted an email.";
     gauge_by("postrider.provider.success.age", description, "s", move || {
         let ages = read().seconds_since_success.into_iter();
         ages.map(|(provider, seconds)| (seconds, [KeyValue::new("provider", provider)]))
     });
+}
+
+/// The series of a provider or a chain in one state. `key` is the attribute for its name.
+fn state_series(key: &'static str, (name, state, value): (String, &'static str, u64)) -> (u64, [KeyValue; 2]) {
+    (value, [KeyValue::new(key, name), KeyValue::new("state", state)])
 }

@@ -7,10 +7,10 @@ use opentelemetry::{
     metrics::{Counter, Histogram},
 };
 
-use super::{SHORT, counter, gauge, seconds};
+use super::{CALL_BUCKETS, counter, gauge, seconds};
 
 static REQUESTS: LazyLock<Histogram<f64>> = LazyLock::new(|| {
-    seconds("postrider.content_store.request.duration", "How long requests take, with their retries.", SHORT)
+    seconds("postrider.content_store.request.duration", "How long requests take, with their retries.", CALL_BUCKETS)
 });
 
 static TRANSFERRED: LazyLock<Counter<u64>> =

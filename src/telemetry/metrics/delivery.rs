@@ -10,28 +10,33 @@ use opentelemetry::{
     metrics::{Counter, Histogram},
 };
 
-use super::{OF_ATTEMPTS, OF_MESSAGES, SHORT, counter, gauge, gauge_by, seconds, sizes};
+use super::{ATTEMPT_BUCKETS, CALL_BUCKETS, MESSAGE_BUCKETS, counter, gauge, gauge_by, seconds, sizes};
 use crate::{
     delivery::{Outcome, ProviderName},
     message::Priority,
 };
 
 static CALLS: LazyLock<Histogram<f64>> =
-    LazyLock::new(|| seconds("rpc.server.call.duration", "How long calls take, by method and answer.", SHORT));
+    LazyLock::new(|| seconds("rpc.server.call.duration", "How long calls take, by method and answer.", CALL_BUCKETS));
 
 /// Records the duration of a call exactly once. If it is dropped before `end`, the call counts as cancelled by the
 /// caller.
 pub struct CallTimer {
     system: &'static str,
     method: KeyValue,
-    began: Instant,
-    is_over: bool,
+    started_at: Instant,
+    is_recorded: bool,
 }
 
 impl CallTimer {
     /// Starts the measurement. `system` is the protocol, and `method` the full name.
     pub fn begin(system: &'static str, method: &std::sync::Arc<str>) -> Self {
-        Self { system, method: KeyValue::new("rpc.method", method.clone()), began: Instant::now(), is_over: false }
+        Self {
+            system,
+            method: KeyValue::new("rpc.method", method.clone()),
+            started_at: Instant::now(),
+            is_recorded: false,
+        }
     }
 
     /// Records that the call was answered with this code, and whether the server caused an error.
@@ -40,21 +45,22 @@ impl CallTimer {
     }
 
     fn record(&mut self, code: &'static str, is_server_error: bool) {
-        self.is_over = true;
+        self.is_recorded = true;
         let attributes = [
             KeyValue::new("rpc.system.name", self.system),
             self.method.clone(),
             KeyValue::new("rpc.response.status_code", code),
             KeyValue::new("error.type", code),
         ];
-        let known = if is_server_error { &attributes[..] } else { &attributes[..3] };
-        CALLS.record(self.began.elapsed().as_secs_f64(), known);
+        // Only an error of the server has `error.type`.
+        let attributes = if is_server_error { &attributes[..] } else { &attributes[..3] };
+        CALLS.record(self.started_at.elapsed().as_secs_f64(), attributes);
     }
 }
 
 impl Drop for CallTimer {
     fn drop(&mut self) {
-        if !self.is_over {
+        if !self.is_recorded {
             self.record("CANCELLED", false);
         }
     }
@@ -82,7 +88,7 @@ static LATE_OUTCOMES: LazyLock<Counter<u64>> = LazyLock::new(|| {
 
 static MESSAGES: LazyLock<Histogram<f64>> = LazyLock::new(|| {
     let description = "The time from when a message is due until it is sent.";
-    seconds("postrider.message.duration", description, OF_MESSAGES)
+    seconds("postrider.message.duration", description, MESSAGE_BUCKETS)
 });
 
 /// Counts the messages that one commit accepted.
@@ -111,22 +117,23 @@ pub fn count_late_outcome() {
 }
 
 /// Records a sent message, and how long after its due time it was sent.
-pub fn count_sent(priority: Priority, took: Duration) {
-    MESSAGES.record(took.as_secs_f64(), &[KeyValue::new("priority", priority.as_str())]);
+pub fn count_sent(priority: Priority, duration: Duration) {
+    MESSAGES.record(duration.as_secs_f64(), &[KeyValue::new("priority", priority.as_str())]);
 }
 
 /// Exports how many messages are being sent, and how many can be.
-pub fn observe_send_slots(all: usize, in_use: impl Fn() -> usize + Send + Sync + 'static) {
+pub fn observe_send_slots(total: usize, in_use: impl Fn() -> usize + Send + Sync + 'static) {
     // Start the counters at zero, so that the first event shows as an increase.
-    [&LEASES_LOST, &LATE_OUTCOMES].into_iter().for_each(|counter| counter.add(0, &[]));
+    LEASES_LOST.add(0, &[]);
+    LATE_OUTCOMES.add(0, &[]);
     gauge("postrider.dispatch.sends", "Messages that are being sent.", "{message}", move || Some(in_use() as u64));
     let description = "How many messages may be sent at a time.";
-    gauge("postrider.dispatch.concurrency", description, "{message}", move || Some(all as u64));
+    gauge("postrider.dispatch.concurrency", description, "{message}", move || Some(total as u64));
 }
 
 static ATTEMPTS: LazyLock<Histogram<f64>> = LazyLock::new(|| {
     let description = "How long providers take, by class of outcome.";
-    seconds("postrider.provider.attempt.duration", description, OF_ATTEMPTS)
+    seconds("postrider.provider.attempt.duration", description, ATTEMPT_BUCKETS)
 });
 
 static CIRCUIT_CHANGES: LazyLock<Counter<u64>> = LazyLock::new(|| {
@@ -142,7 +149,6 @@ static FAILOVERS: LazyLock<Counter<u64>> = LazyLock::new(|| {
 /// The state of a provider.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProviderGauges {
-    /// The provider's name in the settings.
     pub provider: ProviderName,
     /// Each state of the circuit breaker, with whether it is the current one.
     pub circuit: Vec<(&'static str, bool)>,
@@ -153,61 +159,65 @@ pub struct ProviderGauges {
 }
 
 /// Records the outcome and the duration of an attempt.
-pub fn record_attempt(provider: &ProviderName, outcome: &Outcome, took: Duration) {
+pub fn record_attempt(provider: &ProviderName, outcome: &Outcome, duration: Duration) {
     if let Some(verdict) = outcome.overall_verdict() {
-        let attributes = [named(provider), KeyValue::new("outcome", verdict.class.as_str())];
-        ATTEMPTS.record(took.as_secs_f64(), &attributes);
+        let attributes = [provider_label(provider), KeyValue::new("outcome", verdict.class.as_str())];
+        ATTEMPTS.record(duration.as_secs_f64(), &attributes);
     }
 }
 
 /// Starts the counters for these circuit states at zero, so that the first change shows as an increase.
 pub fn start_circuit_changes(provider: &ProviderName, states: impl IntoIterator<Item = &'static str>) {
-    states.into_iter().for_each(|state| CIRCUIT_CHANGES.add(0, &[named(provider), KeyValue::new("state", state)]));
+    for state in states {
+        CIRCUIT_CHANGES.add(0, &[provider_label(provider), KeyValue::new("state", state)]);
+    }
 }
 
 /// Counts a change of a provider's circuit to this state.
 pub fn count_circuit_change(provider: &ProviderName, state: &'static str) {
-    CIRCUIT_CHANGES.add(1, &[named(provider), KeyValue::new("state", state)]);
+    CIRCUIT_CHANGES.add(1, &[provider_label(provider), KeyValue::new("state", state)]);
 }
 
 /// Counts a failover: the provider `by` accepted a message after `failed`, the first of the chain, did not.
 pub fn count_failover(chain: &str, failed: &ProviderName, by: &ProviderName) {
     let attributes =
-        [KeyValue::new("chain", chain.to_owned()), named(failed), KeyValue::new("by", by.as_str().to_owned())];
+        [KeyValue::new("chain", chain.to_owned()), provider_label(failed), KeyValue::new("by", by.as_str().to_owned())];
     FAILOVERS.add(1, &attributes);
 }
 
 /// Exports the state of each provider. States that do not apply are exported as zero, so that an alert can tell them
 /// from missing data.
-pub fn observe_providers(figures: impl Fn() -> Vec<ProviderGauges> + Clone + Send + Sync + 'static) {
-    let (circuits, demotions) = (figures.clone(), figures.clone());
+pub fn observe_providers(read: impl Fn() -> Vec<ProviderGauges> + Clone + Send + Sync + 'static) {
+    let (circuits, demotions) = (read.clone(), read.clone());
     let description = "The state of each provider's circuit breaker: 1 for the current one.";
     gauge_by("postrider.provider.circuit", description, "{provider}", move || {
-        circuits().into_iter().flat_map(|gauges| applying(named(&gauges.provider), "state", gauges.circuit))
+        circuits().into_iter().flat_map(|gauges| flag_series(provider_label(&gauges.provider), "state", gauges.circuit))
     });
     let description = "Why a provider is not used: 1 for each reason that applies.";
     gauge_by("postrider.provider.out", description, "{provider}", move || {
-        figures().into_iter().flat_map(|gauges| applying(named(&gauges.provider), "reason", gauges.out))
+        read().into_iter().flat_map(|gauges| flag_series(provider_label(&gauges.provider), "reason", gauges.out))
     });
     let description = "The demotions of each provider, by what they apply to and why.";
     gauge_by("postrider.provider.demotions", description, "{demotion}", move || {
         demotions().into_iter().flat_map(|ProviderGauges { provider, demotions, .. }| {
             demotions.into_iter().map(move |(scope, reason, count)| {
-                (count, [named(&provider), KeyValue::new("scope", scope), KeyValue::new("reason", reason)])
+                (count, [provider_label(&provider), KeyValue::new("scope", scope), KeyValue::new("reason", reason)])
             })
         })
     });
 }
 
 /// Builds a series for each label value: 1 if it applies to the provider, and 0 otherwise.
-fn applying(
+fn flag_series(
     provider: KeyValue,
     attribute: &'static str,
-    words: Vec<(&'static str, bool)>,
+    labels: Vec<(&'static str, bool)>,
 ) -> impl Iterator<Item = (u64, [KeyValue; 2])> {
-    words.into_iter().map(move |(word, applies)| (applies.into(), [provider.clone(), KeyValue::new(attribute, word)]))
+    labels
+        .into_iter()
+        .map(move |(label, applies)| (applies.into(), [provider.clone(), KeyValue::new(attribute, label)]))
 }
 
-fn named(provider: &ProviderName) -> KeyValue {
+fn provider_label(provider: &ProviderName) -> KeyValue {
     KeyValue::new("provider", provider.shared())
 }

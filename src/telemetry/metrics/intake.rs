@@ -47,7 +47,6 @@ pub fn count_submission_reply(code: &'static str, reason: &'static str, count: u
 /// The last observed state of a source: a database that the SQL intake reads.
 #[derive(Clone, Debug)]
 pub struct SourceGauges {
-    /// The source's name in the settings.
     pub source: String,
     /// Each possible problem, and whether the source has it.
     pub problems: Vec<(&'static str, bool)>,
@@ -61,18 +60,17 @@ pub struct SourceGauges {
 pub fn observe_sources(read: impl Fn() -> Vec<SourceGauges> + Clone + Send + Sync + 'static) {
     let export = |name, description, unit, value: fn(&SourceGauges) -> u64| {
         let read = read.clone();
-        let series = move |seen: SourceGauges| (value(&seen), [KeyValue::new("source", seen.source)]);
+        let series = move |gauges: SourceGauges| (value(&gauges), [KeyValue::new("source", gauges.source)]);
         gauge_by(name, description, unit, move || read().into_iter().map(series));
     };
-    export("postrider.source.oldest", "Age of the oldest request in the table.", "s", |seen| seen.oldest_seconds);
-    export("postrider.source.retained", "Write-ahead log that the slot retains.", "By", |seen| seen.retained_bytes);
-    let series = |SourceGauges { source, problems, .. }| {
-        problems.into_iter().map(move |(reason, is_so)| {
-            (u64::from(is_so), [KeyValue::new("source", source.clone()), KeyValue::new("reason", reason)])
-        })
-    };
+    export("postrider.source.oldest", "Age of the oldest request in the table.", "s", |gauges| gauges.oldest_seconds);
+    export("postrider.source.retained", "Write-ahead log that the slot retains.", "By", |gauges| gauges.retained_bytes);
     let description = "1 while a source has the problem.";
-    gauge_by("postrider.source.problem", description, "{problem}", move || read().into_iter().flat_map(series));
+    gauge_by("postrider.source.problem", description, "{problem}", move || read().into_iter().flat_map(problem_series));
+}
+
+fn problem_series(SourceGauges { source, problems, .. }: SourceGauges) -> impl Iterator<Item = (u64, [KeyValue; 2])> {
+    problems.into_iter().map(move |(reason, applies)| (u64::from(applies), source_labels(&source, reason)))
 }
 
 /// Counts messages in a source's write-ahead log that have the prefix of requests, but were not written by
@@ -90,7 +88,9 @@ static SOURCE_REFUSALS: LazyLock<Counter<u64>> = LazyLock::new(|| {
 
 /// Starts the counters of a source at zero, so that its first refusals show as an increase.
 pub fn observe_intake_refusals(source: &str, reasons: &[&'static str]) {
-    reasons.iter().for_each(|reason| SOURCE_REFUSALS.add(0, &source_labels(source, reason)));
+    for reason in reasons {
+        SOURCE_REFUSALS.add(0, &source_labels(source, reason));
+    }
 }
 
 /// Counts a refused request of a source.

@@ -56,21 +56,21 @@ pub use settings::{count_reload, observe_reloads, record_provider_added, record_
 pub use webhooks::{WebhookBacklog, WebhookGauges, count_webhook_attempts};
 
 /// Histogram buckets for calls and statements: from half a millisecond to a minute.
-const SHORT: &[f64] =
+const CALL_BUCKETS: &[f64] =
     &[0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0];
 
 /// Histogram buckets for attempts. RFC 5321 lets a relay take ten minutes for its reply to the final dot.
-const OF_ATTEMPTS: &[f64] =
+const ATTEMPT_BUCKETS: &[f64] =
     &[0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0, 300.0, 600.0];
 
 /// Histogram buckets for the time until a message is sent: from milliseconds to the three days that it may wait.
-const OF_MESSAGES: &[f64] = &[
+const MESSAGE_BUCKETS: &[f64] = &[
     0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 15.0, 60.0, 300.0, 900.0, 3600.0, 14400.0, 86400.0,
     259_200.0,
 ];
 
 /// Histogram buckets for batch sizes. The first one counts empty batches.
-const SIZES: &[f64] = &[0.0, 1.0, 2.0, 5.0, 10.0, 20.0, 50.0, 100.0, 200.0, 500.0, 1000.0];
+const SIZE_BUCKETS: &[f64] = &[0.0, 1.0, 2.0, 5.0, 10.0, 20.0, 50.0, 100.0, 200.0, 500.0, 1000.0];
 
 fn meter() -> &'static Meter {
     static METER: LazyLock<Meter> = LazyLock::new(|| global::meter("postrider"));
@@ -84,7 +84,7 @@ fn seconds(name: &'static str, description: &'static str, boundaries: &[f64]) ->
 
 fn sizes(name: &'static str, description: &'static str) -> Histogram<u64> {
     let histogram = meter().u64_histogram(name).with_description(description).with_unit("{message}");
-    histogram.with_boundaries(SIZES.to_vec()).build()
+    histogram.with_boundaries(SIZE_BUCKETS.to_vec()).build()
 }
 
 fn counter(name: &'static str, description: &'static str, unit: &'static str) -> Counter<u64> {
@@ -109,16 +109,19 @@ fn gauge_by<T: IntoIterator<Item = (u64, [KeyValue; N])>, const N: usize>(
     values: impl Fn() -> T + Send + Sync + 'static,
 ) {
     let gauge = meter().u64_observable_gauge(name).with_description(description).with_unit(unit);
-    let observe = move |gauge: &dyn AsyncInstrument<u64>| {
-        values().into_iter().for_each(|(value, attributes)| gauge.observe(value, &attributes));
-    };
-    gauge.with_callback(observe).build();
+    gauge
+        .with_callback(move |instrument: &dyn AsyncInstrument<u64>| {
+            for (value, attributes) in values() {
+                instrument.observe(value, &attributes);
+            }
+        })
+        .build();
 }
 
 /// Exports the resource usage of the process. Most of it is read from `/proc`, so it exists on Linux only.
 pub(super) fn observe_process() {
-    let began = Instant::now();
-    gauge("process.uptime", "How long the process has run.", "s", move || Some(began.elapsed().as_secs()));
+    let started_at = Instant::now();
+    gauge("process.uptime", "How long the process has run.", "s", move || Some(started_at.elapsed().as_secs()));
     gauge("process.memory.usage", "Memory in use.", "By", resident_bytes);
     let description = "Files and connections that are open.";
     gauge("process.open_file_descriptor.count", description, "{file_descriptor}", open_files);

@@ -9,7 +9,7 @@ use std::{
 use opentelemetry::{KeyValue, metrics::Histogram};
 use parking_lot::RwLock;
 
-use super::{SHORT, gauge, gauge_by, meter, seconds};
+use super::{CALL_BUCKETS, gauge, gauge_by, meter, seconds};
 use crate::{delivery::Status, message::Priority};
 
 /// How long the counts of waiting messages stay valid. A stale value is worse than none: it suggests that nothing
@@ -39,7 +39,6 @@ struct Values {
 pub struct UnreportedMessages {
     /// The provider that accepted them.
     pub provider: String,
-    /// How many there are.
     pub messages: u64,
     /// How long ago the oldest was sent; zero if there is none.
     pub oldest: Duration,
@@ -57,6 +56,14 @@ impl Values {
     fn waiting(&self) -> Option<&Waiting> {
         self.waiting.as_ref().filter(|waiting| waiting.counted_at.elapsed() < STALE_AFTER)
     }
+
+    /// The counts of unreported messages; empty if they are missing or stale.
+    fn unreported(&self) -> &[UnreportedMessages] {
+        match &self.unreported {
+            Some((counts, counted_at)) if counted_at.elapsed() < STALE_AFTER => counts,
+            _ => &[],
+        }
+    }
 }
 
 impl OutboxGauges {
@@ -65,31 +72,34 @@ impl OutboxGauges {
         let gauges = Self::default();
         gauges.observe_messages();
         gauges.observe_unreported();
-        let each = |name, description, unit, value: fn(&Values) -> Option<u64>| {
+        let register = |name, description, unit, value: fn(&Values) -> Option<u64>| {
             let values = gauges.clone();
             gauge(name, description, unit, move || value(&values.read()));
         };
-        let lanes_paused = |values: &Values| values.waiting().map(|waiting| waiting.lanes_paused);
-        each("postrider.outbox.lanes_paused", "Lanes that an operator has paused.", "{lane}", lanes_paused);
-        each("postrider.outbox.dispatchers", "Processes that send.", "{process}", |values| values.dispatchers);
-        each("postrider.outbox.days_ahead", "Days after today that have tables.", "{day}", |values| values.days_ahead);
+        register("postrider.outbox.lanes_paused", "Lanes that an operator has paused.", "{lane}", |values| {
+            Some(values.waiting()?.lanes_paused)
+        });
+        register("postrider.outbox.dispatchers", "Processes that send.", "{process}", |values| values.dispatchers);
+        register("postrider.outbox.days_ahead", "Days after today that have tables.", "{day}", |values| {
+            values.days_ahead
+        });
         let description = "Expired days that are kept because most of their messages are still needed.";
-        each("postrider.outbox.days_postponed", description, "{day}", |values| values.days_postponed);
+        register("postrider.outbox.days_postponed", description, "{day}", |values| values.days_postponed);
         let description = "Finished messages that are overdue for removal because a transaction holds their day.";
-        each("postrider.outbox.retention.overdue", description, "{message}", |values| values.overdue);
+        register("postrider.outbox.retention.overdue", description, "{message}", |values| values.overdue);
         let description = "How long ago the oldest day that is kept began.";
-        each("postrider.outbox.retention.oldest", description, "s", |values| values.oldest);
+        register("postrider.outbox.retention.oldest", description, "s", |values| values.oldest);
         let description = "When the last successful clean-up ended, in seconds since 1970.";
-        each("postrider.outbox.retention.last_run", description, "s", |values| values.cleaned_up_at);
+        register("postrider.outbox.retention.last_run", description, "s", |values| values.cleaned_up_at);
         gauges
     }
 
     fn observe_messages(&self) {
         let values = self.clone();
-        let of_status = |(status, count): &(Status, u64)| (*count, [KeyValue::new("status", status.as_str())]);
         gauge_by("postrider.outbox.messages", "Messages that are kept, by status.", "{message}", move || {
             let values = values.read();
-            values.waiting().into_iter().flat_map(|waiting| &waiting.messages).map(of_status).collect::<Vec<_>>()
+            let counts = values.waiting().into_iter().flat_map(|waiting| &waiting.messages);
+            counts.map(|(status, count)| (*count, [KeyValue::new("status", status.as_str())])).collect::<Vec<_>>()
         });
         let values = self.clone();
         meter()
@@ -105,20 +115,20 @@ impl OutboxGauges {
     }
 
     fn observe_unreported(&self) {
-        let each = |name, description, unit, value: fn(&UnreportedMessages) -> u64| {
+        let register = |name, description, unit, value: fn(&UnreportedMessages) -> u64| {
             let values = self.clone();
             gauge_by(name, description, unit, move || {
                 let values = values.read();
-                let fresh = values.unreported.iter().filter(|(_, counted_at)| counted_at.elapsed() < STALE_AFTER);
-                let by_provider =
-                    |count: &UnreportedMessages| (value(count), [KeyValue::new("provider", count.provider.clone())]);
-                fresh.flat_map(|(counts, _)| counts).map(by_provider).collect::<Vec<_>>()
+                let counts = values.unreported().iter();
+                counts
+                    .map(|count| (value(count), [KeyValue::new("provider", count.provider.clone())]))
+                    .collect::<Vec<_>>()
             });
         };
         let description = "Sent messages that their provider has not reported on in time.";
-        each("postrider.outbox.unreported", description, "{message}", |count| count.messages);
+        register("postrider.outbox.unreported", description, "{message}", |count| count.messages);
         let description = "How long ago the oldest unreported message was sent.";
-        each("postrider.outbox.oldest_unreported", description, "s", |count| count.oldest.as_secs());
+        register("postrider.outbox.oldest_unreported", description, "s", |count| count.oldest.as_secs());
     }
 
     /// Sets the unreported messages of each provider that is expected to report.
@@ -150,7 +160,10 @@ impl OutboxGauges {
 
     /// Sets how many finished messages are overdue for removal, and the age of the oldest day.
     pub fn set_kept(&self, overdue: u64, oldest: Duration) {
-        self.write(|values| (values.overdue, values.oldest) = (Some(overdue), Some(oldest.as_secs())));
+        self.write(|values| {
+            values.overdue = Some(overdue);
+            values.oldest = Some(oldest.as_secs());
+        });
     }
 
     /// Sets when the last successful clean-up ended, as the time since 1970.
@@ -169,17 +182,17 @@ impl OutboxGauges {
 
 static STATEMENTS: LazyLock<Histogram<f64>> = LazyLock::new(|| {
     let description = "How long statements take, by what they do, the wait for a connection included.";
-    seconds("db.client.operation.duration", description, SHORT)
+    seconds("db.client.operation.duration", description, CALL_BUCKETS)
 });
 
 /// Records the duration of a statement by its name, with the kind of error if it failed. There are few kinds.
-pub fn record_statement(operation: &'static str, took: Duration, error: Option<Cow<'static, str>>) {
-    let known = [KeyValue::new("db.system.name", "postgresql"), KeyValue::new("db.operation.name", operation)];
+pub fn record_statement(operation: &'static str, duration: Duration, error: Option<Cow<'static, str>>) {
+    let attributes = [KeyValue::new("db.system.name", "postgresql"), KeyValue::new("db.operation.name", operation)];
     match error {
-        None => STATEMENTS.record(took.as_secs_f64(), &known),
+        None => STATEMENTS.record(duration.as_secs_f64(), &attributes),
         Some(kind) => {
-            let [system, operation] = known;
-            STATEMENTS.record(took.as_secs_f64(), &[system, operation, KeyValue::new("error.type", kind)]);
+            let [system, operation] = attributes;
+            STATEMENTS.record(duration.as_secs_f64(), &[system, operation, KeyValue::new("error.type", kind)]);
         }
     }
 }
@@ -187,14 +200,14 @@ pub fn record_statement(operation: &'static str, took: Duration, error: Option<C
 /// Exports each possible fault of the database, with whether it applies: 1 or 0.
 pub fn observe_database(faults: impl Fn() -> Vec<(&'static str, bool)> + Send + Sync + 'static) {
     let description = "Why the database accepts no emails: 1 for the reason that applies.";
-    let by_reason = |(reason, applies): (_, bool)| (applies.into(), [KeyValue::new("reason", reason)]);
-    gauge_by("postrider.database.fault", description, "{database}", move || faults().into_iter().map(by_reason));
+    gauge_by("postrider.database.fault", description, "{database}", move || {
+        faults().into_iter().map(|(reason, applies)| (u64::from(applies), [KeyValue::new("reason", reason)]))
+    });
 }
 
 /// The connections of a pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PoolUsage {
-    /// Connections in use.
     pub used: usize,
     /// Open connections that are not in use.
     pub idle: usize,

@@ -21,7 +21,9 @@ static REMOVED_PROVIDERS: Mutex<BTreeSet<Arc<str>>> = Mutex::new(BTreeSet::new()
 /// Exports whether the last reload failed, so that the process still uses its previous settings.
 pub fn observe_reloads(has_failed: impl Fn() -> bool + Send + Sync + 'static) {
     // Start the counters at zero, so that the first reload shows as an increase.
-    ["applied", "failed"].into_iter().for_each(|result| RELOADS.add(0, &[KeyValue::new("result", result)]));
+    for result in ["applied", "failed"] {
+        RELOADS.add(0, &[KeyValue::new("result", result)]);
+    }
     let description = "1 while the process keeps its previous settings because a reload has failed.";
     gauge("postrider.settings.reload_failed", description, "{process}", move || Some(has_failed().into()));
 }

@@ -10,11 +10,9 @@ use super::{counter, gauge_by};
 /// The size of a client's webhook queue.
 #[derive(Clone, Debug, Default)]
 pub struct WebhookBacklog {
-    /// The client's name in the settings.
     pub client: String,
     /// The webhooks that are still to be posted.
     pub waiting: u64,
-    /// The webhooks that were given up.
     pub given_up: u64,
     /// How long the oldest waiting one has been queued.
     pub oldest_seconds: u64,
@@ -40,7 +38,6 @@ impl WebhookGauges {
         gauges
     }
 
-    /// Replaces the counts.
     pub fn set(&self, backlogs: Vec<WebhookBacklog>) {
         *self.0.lock() = backlogs;
     }
