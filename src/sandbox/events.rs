@@ -16,12 +16,12 @@ use super::{SandboxError, inbox::Mail};
 use crate::{backoff::doubled, config::WebhookSecret, rfc3339};
 
 /// The capacity of the event queue. Events that do not fit are dropped.
-const MAX_WAITING: usize = 20_000;
+const QUEUE_CAPACITY: usize = 20_000;
 
 const MAX_PER_REQUEST: usize = 500;
 
 /// The delay after a request, during which events accumulate for the next batch.
-const COLLECT_FOR: Duration = Duration::from_millis(100);
+const BATCH_DELAY: Duration = Duration::from_millis(100);
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -45,16 +45,16 @@ pub struct EventEndpoint {
 impl EventEndpoint {
     /// The endpoint of this provider at Postrider's event listener. The secret has the form `whsec_…`.
     pub fn new(listener: SocketAddr, provider: &str, secret: &str) -> Result<Self, SandboxError> {
-        let secret = Arc::new(WebhookSecret::parse(secret).map_err(not_posted)?);
+        let secret = Arc::new(WebhookSecret::parse(secret).map_err(events_error)?);
         // No TLS is used, but the client cannot be built without settings for it.
         let tls = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_safe_default_protocol_versions()
-            .map_err(not_posted)?
+            .map_err(events_error)?
             .with_root_certificates(RootCertStore::empty())
             .with_no_client_auth();
         let client = reqwest::Client::builder().tls_backend_preconfigured(tls).no_proxy().timeout(REQUEST_TIMEOUT);
         Ok(Self {
-            client: client.build().map_err(not_posted)?,
+            client: client.build().map_err(events_error)?,
             url: format!("http://{listener}/events/{provider}"),
             secret,
         })
@@ -69,7 +69,7 @@ impl EventEndpoint {
             }
             sleep(doubled(FIRST_DELAY, retry)).await;
         }
-        self.post_once(&id, body).await.map_err(not_posted)
+        self.post_once(&id, body).await.map_err(events_error)
     }
 
     async fn post_once(&self, id: &str, body: Bytes) -> reqwest::Result<()> {
@@ -85,20 +85,20 @@ impl EventEndpoint {
     }
 }
 
-fn not_posted(reason: impl ToString) -> SandboxError {
+fn events_error(reason: impl ToString) -> SandboxError {
     SandboxError::Events(reason.to_string())
 }
 
 /// Posts the events of one provider in the background, until it is dropped.
 pub(super) struct EventReporter {
-    waiting: mpsc::Sender<Value>,
+    queue: mpsc::Sender<Value>,
     _posting: AbortOnDropHandle<()>,
 }
 
 impl EventReporter {
     pub(super) fn start(endpoint: EventEndpoint) -> Self {
-        let (waiting, events) = mpsc::channel(MAX_WAITING);
-        Self { waiting, _posting: AbortOnDropHandle::new(tokio::spawn(post_all(endpoint, events))) }
+        let (queue, events) = mpsc::channel(QUEUE_CAPACITY);
+        Self { queue, _posting: AbortOnDropHandle::new(tokio::spawn(post_all(endpoint, events))) }
     }
 
     /// Queues the events for each recipient. A duplicate email gets the same event IDs as the original.
@@ -123,20 +123,20 @@ impl EventReporter {
             event["recipient"] = recipient.into();
             event["occurred_at"] = rfc3339::exact(OffsetDateTime::now_utc()).ok().into();
             // A full queue must not delay emails.
-            drop(self.waiting.try_send(event));
+            drop(self.queue.try_send(event));
         }
     }
 }
 
-async fn post_all(endpoint: EventEndpoint, mut waiting: mpsc::Receiver<Value>) {
+async fn post_all(endpoint: EventEndpoint, mut queue: mpsc::Receiver<Value>) {
     let mut events = Vec::new();
-    while waiting.recv_many(&mut events, MAX_PER_REQUEST).await > 0 {
+    while queue.recv_many(&mut events, MAX_PER_REQUEST).await > 0 {
         if let Err(error) = endpoint.post(json!({ "events": events }).to_string().into()).await {
             tracing::warn!(%error, events = events.len(), "a test provider dropped delivery events");
         }
         events.clear();
-        if waiting.is_empty() {
-            sleep(COLLECT_FOR).await;
+        if queue.is_empty() {
+            sleep(BATCH_DELAY).await;
         }
     }
 }

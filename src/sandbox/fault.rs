@@ -61,7 +61,6 @@ impl AddressPattern {
         Self(pattern.trim().to_lowercase())
     }
 
-    /// Whether the address matches.
     pub fn matches(&self, address: &str) -> bool {
         let address = address.to_lowercase();
         let mut parts = self.0.split('*');

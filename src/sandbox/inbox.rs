@@ -35,7 +35,6 @@ impl Default for Inbox {
 }
 
 impl Inbox {
-    /// An empty inbox.
     pub fn new(limits: InboxLimits) -> Self {
         Self { shared: Arc::new(Shared { limits, store: Mutex::default(), arrived: Notify::new() }) }
     }
@@ -72,9 +71,9 @@ impl Inbox {
         self.counts().mails
     }
 
-    /// Waits up to `longest` until the condition holds. It is checked immediately and after every arrival.
-    pub async fn wait_until(&self, condition: impl Fn(&Inbox) -> bool, longest: Duration) -> Result<(), Elapsed> {
-        let holds = async {
+    /// Waits up to `max_wait` until the condition holds. It is checked immediately and after every arrival.
+    pub async fn wait_until(&self, condition: impl Fn(&Inbox) -> bool, max_wait: Duration) -> Result<(), Elapsed> {
+        let wait = async {
             loop {
                 // Subscribe before the check, so that an arrival in between is not missed.
                 let arrived = self.shared.arrived.notified();
@@ -84,7 +83,7 @@ impl Inbox {
                 arrived.await;
             }
         };
-        timeout(longest, holds).await
+        timeout(max_wait, wait).await
     }
 
     /// Stores an email and returns its number; for a duplicate, the number of the original. Duplicates have the same
@@ -255,20 +254,20 @@ impl InboxStore {
     /// Stores an email for the recipients that have not received it yet, and returns its number. If all have received
     /// it, returns the number of the original.
     fn receive(&mut self, mut mail: Mail, identity: &str, limits: InboxLimits) -> u64 {
-        let mut earlier = None;
+        let mut original = None;
         let mut keys = Vec::with_capacity(mail.recipients.len());
         if !identity.is_empty() {
             mail.recipients.retain(|recipient| {
                 let key = key(&mail.provider, identity, recipient);
-                let known = self.numbers.get(&key).copied();
-                if known.is_none() {
+                let number_for_recipient = self.numbers.get(&key).copied();
+                if number_for_recipient.is_none() {
                     keys.push(key);
                 }
-                earlier = earlier.or(known);
-                known.is_none()
+                original = original.or(number_for_recipient);
+                number_for_recipient.is_none()
             });
         }
-        if let Some(number) = earlier {
+        if let Some(number) = original {
             self.count_duplicate(number);
             if mail.recipients.is_empty() {
                 return number;
@@ -301,7 +300,7 @@ impl InboxStore {
 
     fn enforce_limits(&mut self, limits: InboxLimits) {
         while self.stored.len() > limits.mails {
-            self.forget_oldest();
+            self.evict_oldest();
         }
         while self.bytes > limits.bytes {
             let Some(index) = self.index(self.first_with_content) else { return };
@@ -313,7 +312,7 @@ impl InboxStore {
         }
     }
 
-    fn forget_oldest(&mut self) {
+    fn evict_oldest(&mut self) {
         let oldest = self.oldest();
         let Some(stored) = self.stored.pop_front() else { return };
         for key in stored.keys {
@@ -359,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn what_arrives_again_is_counted_on_the_first_mail() {
+    fn a_duplicate_is_counted_on_the_original() {
         let inbox = Inbox::default();
         assert_eq!(receive(&inbox, "1", &["a@example.org"], 1), 0);
         assert_eq!(receive(&inbox, "1", &["A@example.org"], 1), 0);
@@ -413,7 +412,7 @@ mod tests {
     }
 
     #[test]
-    fn counting_only_keeps_no_mail_and_still_recognizes() {
+    fn an_inbox_that_only_counts_still_detects_duplicates() {
         let inbox = Inbox::new(InboxLimits::COUNTS);
         receive(&inbox, "1", &["a@example.org"], 10);
         receive(&inbox, "1", &["a@example.org"], 10);
@@ -424,11 +423,11 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn waiting_ends_with_the_arrival_or_the_time() {
         let inbox = Inbox::default();
-        let longest = Duration::from_secs(5);
-        assert!(inbox.wait_until(|inbox| inbox.count() == 1, longest).await.is_err());
+        let max_wait = Duration::from_secs(5);
+        assert!(inbox.wait_until(|inbox| inbox.count() == 1, max_wait).await.is_err());
         let waiting = tokio::spawn({
             let inbox = inbox.clone();
-            async move { inbox.wait_until(|inbox| inbox.count() == 1, longest).await }
+            async move { inbox.wait_until(|inbox| inbox.count() == 1, max_wait).await }
         });
         tokio::task::yield_now().await;
         receive(&inbox, "1", &["a@example.org"], 1);

@@ -14,7 +14,7 @@ use crate::plural::counted;
 pub(super) const STYLE: &str = include_str!("../console/assets/style.css");
 
 /// How many emails the page shows, newest first.
-const SHOWN: usize = 200;
+const MAX_SHOWN: usize = 200;
 
 /// The whole page. `sign_in` is the link that signs in to the console.
 pub(super) fn render(inbox: &Inbox, switches: &[Arc<dyn FaultSwitch>], sign_in: &Url) -> Markup {
@@ -57,7 +57,7 @@ fn emails(inbox: &Inbox, sign_in: &Url) -> Markup {
                 " for " (counted(counts.recipients, "recipient", "recipients"))
                 @if counts.duplicates > 0 { ", and recognized " (counted(counts.duplicates, "duplicate", "duplicates")) }
                 ". "
-                @if mails.len() > SHOWN { "The newest " (SHOWN) " are shown. " }
+                @if mails.len() > MAX_SHOWN { "The newest " (MAX_SHOWN) " are shown. " }
                 a href="/inbox" { "As JSON" }
             }
             @if !mails.is_empty() {
@@ -69,7 +69,7 @@ fn emails(inbox: &Inbox, sign_in: &Url) -> Markup {
                         }
                     }
                     tbody {
-                        @for mail in mails.iter().rev().take(SHOWN) { (row(mail, sign_in)) }
+                        @for mail in mails.iter().rev().take(MAX_SHOWN) { (row(mail, sign_in)) }
                     }
                 }
             }
@@ -106,7 +106,6 @@ fn faults(switch: &dyn FaultSwitch) -> Markup {
     let (name, current) = (switch.name(), switch.current());
     // A script may have set a fault that has no button.
     let unlisted = Some(current.as_str()).filter(|current| !switch.offered().contains(current));
-    let segment = |text| utf8_percent_encode(text, NON_ALPHANUMERIC);
     html! {
         section.card {
             h2 {
@@ -116,11 +115,15 @@ fn faults(switch: &dyn FaultSwitch) -> Markup {
             p.muted { "Listens at " (switch.url()) }
             div.buttons {
                 @for fault in switch.offered().iter().copied().chain(unlisted) {
-                    form method="post" action={ "/faults/" (segment(name)) "/" (segment(fault)) "#faults" } {
+                    form method="post" action={ "/faults/" (path_segment(name)) "/" (path_segment(fault)) "#faults" } {
                         button aria-pressed=(fault == current) { (fault) }
                     }
                 }
             }
         }
     }
+}
+
+fn path_segment(text: &str) -> String {
+    utf8_percent_encode(text, NON_ALPHANUMERIC).to_string()
 }

@@ -22,7 +22,7 @@ use super::{
 use crate::rfc3339;
 
 /// The page runs no scripts and loads only its style sheet; its buttons post to this server.
-const POLICY: &str =
+const CONTENT_SECURITY_POLICY: &str =
     "default-src 'none'; style-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
 /// The running server. Dropping it closes its listener and its connections.
@@ -56,7 +56,7 @@ impl InboxServer {
             .route("/inbox", get(list))
             .route("/inbox/{number}", get(show))
             .route("/faults/{provider}/{fault}", post(switch))
-            .layer(from_fn(only_this_machine))
+            .layer(from_fn(reject_other_sites))
             .with_state(Arc::new(Shared { inbox, switches, sign_in }));
         Ok(Self { address: listener.address(), _accepting: AcceptLoop::start(&listener, serve_http(router)) })
     }
@@ -73,21 +73,22 @@ impl InboxServer {
 }
 
 async fn list(State(shared): State<Arc<Shared>>) -> Json<Vec<Value>> {
-    let entry = |mail: &Arc<Mail>| {
-        json!({
-            "number": mail.number,
-            "id": mail.id(),
-            "provider": *mail.provider,
-            "sender": mail.sender,
-            "recipients": mail.recipients,
-            "message_id": mail.message_id,
-            "subject": mail.subject,
-            "received_at": received_at(mail),
-            "repeats": mail.duplicates,
-            "bytes": mail.content.bytes().map(bytes::Bytes::len),
-        })
-    };
-    Json(shared.inbox.all().iter().map(entry).collect())
+    Json(shared.inbox.all().iter().map(|mail| list_entry(mail)).collect())
+}
+
+fn list_entry(mail: &Mail) -> Value {
+    json!({
+        "number": mail.number,
+        "id": mail.id(),
+        "provider": *mail.provider,
+        "sender": mail.sender,
+        "recipients": mail.recipients,
+        "message_id": mail.message_id,
+        "subject": mail.subject,
+        "received_at": received_at(mail),
+        "repeats": mail.duplicates,
+        "bytes": mail.content.bytes().map(bytes::Bytes::len),
+    })
 }
 
 async fn show(State(shared): State<Arc<Shared>>, Path(number): Path<u64>) -> Response {
@@ -120,7 +121,7 @@ fn received_at(mail: &Mail) -> String {
 
 /// Rejects requests that another site makes through the user's browser: those whose `Host` is not a loopback name (DNS
 /// rebinding), and those with another `Origin` (CSRF).
-async fn only_this_machine(request: Request, next: Next) -> Response {
+async fn reject_other_sites(request: Request, next: Next) -> Response {
     let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default().to_owned();
     if !is_loopback(&host) || !is_own_origin(request.headers(), &host) {
         return StatusCode::FORBIDDEN.into_response();
@@ -128,7 +129,7 @@ async fn only_this_machine(request: Request, next: Next) -> Response {
     let mut response = next.run(request).await;
     let headers = response.headers_mut();
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, header::HeaderValue::from_static("nosniff"));
-    headers.insert(header::CONTENT_SECURITY_POLICY, header::HeaderValue::from_static(POLICY));
+    headers.insert(header::CONTENT_SECURITY_POLICY, header::HeaderValue::from_static(CONTENT_SECURITY_POLICY));
     headers.insert(header::CACHE_CONTROL, header::HeaderValue::from_static("no-store"));
     response
 }

@@ -65,7 +65,7 @@ impl AcceptLoop {
 impl Drop for AcceptLoop {
     fn drop(&mut self) {
         self.task.abort();
-        self.listener.close_for_good();
+        self.listener.close_permanently();
     }
 }
 
@@ -96,10 +96,10 @@ pub(super) struct FaultyListener {
 
 #[derive(Default)]
 struct ListenerState {
-    is_closed_for_good: bool,
+    is_closed_permanently: bool,
     listener: Option<TcpListener>,
     /// Wakes the accept loop when the port is reopened.
-    accepting: Option<Waker>,
+    accept_waker: Option<Waker>,
     /// Cuts the open connections.
     connections: CancellationToken,
 }
@@ -107,9 +107,9 @@ struct ListenerState {
 impl FaultyListener {
     /// Opens a port at the address, or a free port of 127.0.0.1. Must be called within a Tokio runtime.
     pub(super) fn open_at(address: Option<SocketAddr>) -> Result<Arc<Self>, SandboxError> {
-        let wanted = address.unwrap_or_else(|| SocketAddr::from(([127, 0, 0, 1], 0)));
-        let failed = |source| SandboxError::Listen(wanted, source);
-        let reserved = bind(wanted).map_err(failed)?;
+        let requested = address.unwrap_or_else(|| SocketAddr::from(([127, 0, 0, 1], 0)));
+        let failed = |source| SandboxError::Listen(requested, source);
+        let reserved = bind(requested).map_err(failed)?;
         let listener = Self {
             address: reserved.local_addr().map_err(failed)?,
             _reserved: reserved,
@@ -140,15 +140,15 @@ impl FaultyListener {
     }
 
     /// Like [`close`](Self::close); `open` does nothing afterwards.
-    fn close_for_good(&self) {
-        self.state.lock().is_closed_for_good = true;
+    fn close_permanently(&self) {
+        self.state.lock().is_closed_permanently = true;
         self.close();
     }
 
     /// Starts listening. Does nothing if the port is already open, or closed permanently.
     pub(super) fn open(&self) -> Result<(), SandboxError> {
         let mut state = self.state.lock();
-        if state.is_closed_for_good || state.listener.is_some() {
+        if state.is_closed_permanently || state.listener.is_some() {
             return Ok(());
         }
         let _context = self.runtime.enter();
@@ -157,7 +157,7 @@ impl FaultyListener {
             .map_err(|source| SandboxError::Listen(self.address, source))?;
         state.listener = Some(listener);
         state.connections = CancellationToken::new();
-        if let Some(waker) = state.accepting.take() {
+        if let Some(waker) = state.accept_waker.take() {
             waker.wake();
         }
         Ok(())
@@ -179,7 +179,7 @@ impl FaultyListener {
                     self.accepted.fetch_add(1, Ordering::Relaxed);
                     // Without `TCP_NODELAY`, small replies wait for the peer's delayed ACK. Setting it fails only on a
                     // connection that is already closed.
-                    let _gone = stream.set_nodelay(true);
+                    stream.set_nodelay(true).unwrap_or_default();
                     return (stream, cut);
                 }
                 Err(_) => tokio::time::sleep(ACCEPT_DELAY).await,
@@ -190,7 +190,7 @@ impl FaultyListener {
     fn poll_accept(&self, context: &mut Context<'_>) -> Poll<io::Result<(TcpStream, CancellationToken)>> {
         let mut state = self.state.lock();
         // Closing drops the listener and the waker registered with it, so `open` must wake this task.
-        state.accepting = Some(context.waker().clone());
+        state.accept_waker = Some(context.waker().clone());
         let Some(listener) = &state.listener else { return Poll::Pending };
         listener.poll_accept(context).map_ok(|(stream, _)| (stream, state.connections.child_token()))
     }
@@ -256,9 +256,9 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_listener_that_was_closed_for_good_stays_closed() {
+    async fn a_listener_that_was_closed_permanently_stays_closed() {
         let listener = FaultyListener::open_at(None).expect("a free port");
-        listener.close_for_good();
+        listener.close_permanently();
         listener.open().expect("nothing is done");
         TcpStream::connect(listener.address()).await.expect_err("it is closed");
     }

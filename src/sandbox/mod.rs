@@ -45,19 +45,14 @@ pub enum SandboxError {
     /// A Postgres program failed or could not be run. The fields are its name and its output.
     #[error("{0} failed: {1}")]
     Program(&'static str, String),
-    /// Postgres did not start.
     #[error("Postgres did not start: {0}; the end of its log:\n{1}")]
     NotStarted(String, String),
-    /// Postgres did not stop.
     #[error("Postgres (process {0}) did not stop")]
     NotStopped(u32),
-    /// The port cannot be opened.
     #[error("cannot listen on {0}")]
     Listen(SocketAddr, #[source] io::Error),
-    /// The certificate or its key cannot be used.
     #[error("the certificate or its key cannot be used: {0}")]
     Certificate(String),
-    /// Delivery events cannot be posted.
     #[error("cannot post delivery events: {0}")]
     Events(String),
     /// The text is not a known fault. The second field lists the known ones.

@@ -64,19 +64,18 @@ impl Gateway {
     }
 
     /// Answers a provider check, or a request with a wrong token, method or content type. Returns `None` for an email.
-    fn answer_to_other(&self, method: &Method, headers: &HeaderMap) -> Option<Answer> {
-        let text = |name| headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
-        let token = text(header::AUTHORIZATION).strip_prefix("Bearer ");
+    fn answer_unless_email(&self, method: &Method, headers: &HeaderMap) -> Option<Answer> {
+        let token = header_text(headers, header::AUTHORIZATION).strip_prefix("Bearer ");
         if self.token.is_some() && token != self.token.as_deref() {
             return Some(refusal(StatusCode::UNAUTHORIZED, "TOKEN", "the token is missing or wrong"));
         }
         if method != Method::POST {
             return Some(refusal(StatusCode::METHOD_NOT_ALLOWED, "METHOD", "emails are sent with POST"));
         }
-        if !text(header::CONTENT_TYPE).starts_with("application/json") {
+        if !header_text(headers, header::CONTENT_TYPE).starts_with("application/json") {
             return Some(refusal(StatusCode::UNSUPPORTED_MEDIA_TYPE, "MEDIA_TYPE", "emails are sent as JSON"));
         }
-        headers.contains_key("postrider-check").then(|| (StatusCode::OK, Json(json!({}))))
+        if headers.contains_key("postrider-check") { Some((StatusCode::OK, Json(json!({})))) } else { None }
     }
 
     /// Decides the answer for each recipient, and stores the email for the accepted ones. A recipient that already has
@@ -93,23 +92,26 @@ impl Gateway {
         // Hold the lock from lookup to update, because two requests with the same key can arrive concurrently.
         let mut store = self.answers.lock();
         let earlier = if key.is_empty() { &mut Entry::default() } else { store.entry(key) };
-        let answer = |Recipient { address, .. }: &Recipient| {
+        let mut answers = Vec::with_capacity(email.recipients.len());
+        for Recipient { address, .. } in &email.recipients {
             let answer = earlier.answers.entry(address.to_ascii_lowercase()).or_insert(RecipientAnswer::Deferred);
             if *answer == RecipientAnswer::Deferred {
-                *answer = RecipientAnswer::under(fault, address);
+                *answer = RecipientAnswer::for_fault(fault, address);
             }
-            *answer
+            answers.push(*answer);
+        }
+
+        let id = if answers.contains(&RecipientAnswer::Accepted) {
+            let id = self.store_email(&email, &answers, key, headers, body);
+            Some(earlier.id.get_or_insert(id).clone())
+        } else {
+            None
         };
-        let answers: Vec<RecipientAnswer> = email.recipients.iter().map(answer).collect();
-        let id = answers.contains(&RecipientAnswer::Accepted).then(|| {
-            let id = self.keep(&email, &answers, key, headers, body);
-            earlier.id.get_or_insert(id).clone()
-        });
         report(id, &email.recipients, &answers)
     }
 
     /// Stores the email for the accepted recipients, and returns the provider's ID for it.
-    fn keep(
+    fn store_email(
         &self,
         email: &PostedEmail,
         answers: &[RecipientAnswer],
@@ -155,11 +157,11 @@ pub(super) async fn answer(
         // The listener is closing, so requests that are already in flight get no answer.
         Fault::Refuse => return hang_up(&connection).await,
         Fault::Silent => return std::future::pending().await,
-        Fault::Throttle => return faulty(429, Some(1)),
-        Fault::Status { code, retry_after } => return faulty(code, retry_after),
+        Fault::Throttle => return fault_response(429, Some(1)),
+        Fault::Status { code, retry_after } => return fault_response(code, retry_after),
         _ => {}
     }
-    if let Some(answer) = gateway.answer_to_other(&method, &headers) {
+    if let Some(answer) = gateway.answer_unless_email(&method, &headers) {
         return answer.into_response();
     }
     let answer = gateway.receive(&headers, body, &fault);
@@ -184,7 +186,7 @@ async fn hang_up(connection: &CancellationToken) -> Response {
     std::future::pending().await
 }
 
-fn faulty(code: u16, retry_after: Option<u64>) -> Response {
+fn fault_response(code: u16, retry_after: Option<u64>) -> Response {
     let status = StatusCode::from_u16(code).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let mut response = refusal(status, "SANDBOX_FAULT", "a fault is switched on").into_response();
     if let Some(seconds) = retry_after {
@@ -213,13 +215,18 @@ fn report(id: Option<String>, recipients: &[Recipient], answers: &[RecipientAnsw
     (status, body)
 }
 
+/// The value of a header; empty if it is missing or not ASCII.
+fn header_text(headers: &HeaderMap, name: header::HeaderName) -> &str {
+    headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
+}
+
 fn properties(headers: &HeaderMap) -> Vec<(String, String)> {
     let shown = headers.iter().filter(|(name, _)| !CREDENTIALS.contains(name));
     shown.map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into_owned())).collect()
 }
 
 /// How many keys are remembered.
-const REMEMBERED: usize = 1_000_000;
+const MAX_KEYS: usize = 1_000_000;
 
 /// The gateway's answer for a recipient.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -232,7 +239,7 @@ enum RecipientAnswer {
 }
 
 impl RecipientAnswer {
-    fn under(fault: &Fault, address: &str) -> Self {
+    fn for_fault(fault: &Fault, address: &str) -> Self {
         match fault {
             Fault::RejectRecipient(pattern) if pattern.matches(address) => Self::Rejected,
             Fault::DeferRecipient(pattern) if pattern.matches(address) => Self::Deferred,
@@ -271,7 +278,7 @@ impl IdempotencyStore {
         if !self.by_key.contains_key(key) {
             self.oldest_first.push_back(key.to_owned());
         }
-        if self.oldest_first.len() > REMEMBERED
+        if self.oldest_first.len() > MAX_KEYS
             && let Some(oldest) = self.oldest_first.pop_front()
         {
             self.by_key.remove(&oldest);

@@ -15,7 +15,7 @@ use super::{
 use gateway::Gateway;
 
 /// The largest request body, in bytes.
-const LARGEST: usize = 128 * 1024 * 1024;
+const MAX_BODY_BYTES: usize = 128 * 1024 * 1024;
 
 /// The options of an HTTP provider.
 #[derive(Clone)]
@@ -43,7 +43,7 @@ impl HttpServer {
         let state = ServerState::open(&options.name, options.inbox, "http", "/v1/emails")?;
         let router = Router::new()
             .fallback(gateway::answer)
-            .layer(DefaultBodyLimit::max(LARGEST))
+            .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
             .with_state(Arc::new(Gateway::new(state.clone(), options.token)));
         let accepting = AcceptLoop::start(&state.listener, serve_http(router));
         Ok(Self::new(state, accepting))
@@ -53,14 +53,12 @@ impl HttpServer {
 /// A fault of an HTTP provider. It stays active until another one is set.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Fault {
-    /// No fault.
     #[default]
     None,
     /// The port is closed: open connections are cut, new ones refused.
     Refuse,
     /// Every request gets this status; nothing is kept.
     Status {
-        /// The status code.
         code: u16,
         /// The seconds in the header `Retry-After`.
         retry_after: Option<u64>,
@@ -85,8 +83,9 @@ pub enum Fault {
     Delivery(DeliveryFault),
 }
 
-const KNOWN: &str = "none, refuse, status:503, status:503:30 (with Retry-After), throttle, delay:2s, silent, drop, \
-                     hold, garble, reject:*@bad.example, defer:*@slow.example, stall, blocked:*@example.org";
+const KNOWN_FAULTS: &str = "none, refuse, status:503, status:503:30 (with Retry-After), throttle, delay:2s, silent, \
+                            drop, hold, garble, reject:*@bad.example, defer:*@slow.example, stall, \
+                            blocked:*@example.org";
 
 impl ProviderFault for Fault {
     const REFUSE: Self = Fault::Refuse;
@@ -122,7 +121,7 @@ impl FromStr for Fault {
     type Err = SandboxError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        parse(text).ok_or_else(|| SandboxError::NoSuchFault(text.to_owned(), KNOWN))
+        parse(text).ok_or_else(|| SandboxError::NoSuchFault(text.to_owned(), KNOWN_FAULTS))
     }
 }
 

@@ -10,11 +10,11 @@ use std::{
 use crate::sandbox::SandboxError;
 
 /// The oldest supported major version.
-const OLDEST: u32 = 15;
+const MIN_VERSION: u32 = 15;
 
 /// Where versions are installed side by side: the parent folder, what precedes the version in a folder's name, and the
 /// path from there to the programs.
-const VERSIONED: [(&str, &str, &str); 5] = [
+const VERSIONED_FOLDERS: [(&str, &str, &str); 5] = [
     ("/usr/lib/postgresql", "", "bin"),
     ("/usr", "pgsql-", "bin"),
     ("/opt/homebrew/opt", "postgresql", "bin"),
@@ -23,7 +23,7 @@ const VERSIONED: [(&str, &str, &str); 5] = [
 ];
 
 /// Folders that contain the programs themselves.
-const PLAIN: [&str; 3] = ["/usr/local/pgsql/bin", "/run/current-system/sw/bin", "/usr/libexec/postgresql"];
+const PLAIN_FOLDERS: [&str; 3] = ["/usr/local/pgsql/bin", "/run/current-system/sw/bin", "/usr/libexec/postgresql"];
 
 /// The Postgres programs, all of one version.
 #[derive(Clone, Debug)]
@@ -37,24 +37,26 @@ impl Binaries {
     /// major version.
     pub(super) fn find(wanted: Option<u32>) -> Result<Self, SandboxError> {
         let in_path = env::var_os("PATH").map(|path| env::split_paths(&path).collect()).unwrap_or_default();
-        Self::choose(Self::among(in_path), Self::among(places()), wanted)
+        Self::choose(Self::in_folders(in_path), Self::in_folders(install_folders()), wanted)
     }
 
-    fn choose(in_path: Vec<Self>, in_places: Vec<Self>, wanted: Option<u32>) -> Result<Self, SandboxError> {
-        let mut newest_first = in_places;
+    fn choose(in_path: Vec<Self>, installed: Vec<Self>, wanted: Option<u32>) -> Result<Self, SandboxError> {
+        let mut newest_first = installed;
         newest_first.sort_by_key(|binaries| std::cmp::Reverse(binaries.major));
         let all: Vec<Self> = in_path.into_iter().chain(newest_first).collect();
-        let fits = |binaries: &&Self| binaries.major >= OLDEST && wanted.is_none_or(|major| binaries.major == major);
-        if let Some(found) = all.iter().find(fits) {
-            return Ok(found.clone());
+        let suitable =
+            all.iter().find(|each| each.major >= MIN_VERSION && wanted.is_none_or(|major| each.major == major));
+        if let Some(binaries) = suitable {
+            return Ok(binaries.clone());
         }
-        let seen: Vec<String> =
+        let versions: Vec<String> =
             all.iter().map(|binaries| format!("{} in {}", binaries.major, binaries.folder.display())).collect();
-        let found = if seen.is_empty() { "is not installed".into() } else { format!("only found {}", seen.join(", ")) };
+        let found =
+            if versions.is_empty() { "is not installed".into() } else { format!("only found {}", versions.join(", ")) };
         Err(SandboxError::PostgresMissing(found))
     }
 
-    fn among(folders: Vec<PathBuf>) -> Vec<Self> {
+    fn in_folders(folders: Vec<PathBuf>) -> Vec<Self> {
         folders.into_iter().filter_map(|folder| Some(Self { major: major_version(&folder)?, folder })).collect()
     }
 
@@ -66,9 +68,8 @@ impl Binaries {
 /// Prepares a command for a Postgres program: run as this account, in this folder, without environment variables that
 /// would change its behavior.
 pub(super) fn prepare(mut command: Command, account: Option<&Account>, folder: &Path) -> Command {
-    let foreign = |name: &str| name.starts_with("PG") || name.starts_with("LC_") || name == "LANG";
     for (name, _) in env::vars_os() {
-        if name.to_str().is_some_and(foreign) {
+        if name.to_str().is_some_and(affects_postgres) {
             command.env_remove(name);
         }
     }
@@ -79,25 +80,32 @@ pub(super) fn prepare(mut command: Command, account: Option<&Account>, folder: &
     command
 }
 
+fn affects_postgres(variable: &str) -> bool {
+    variable.starts_with("PG") || variable.starts_with("LC_") || variable == "LANG"
+}
+
 /// Runs a command to its end. A failure is an error with the command's output.
 pub(super) fn run(program: &'static str, mut command: Command) -> Result<Output, SandboxError> {
-    let failed = |output: String| SandboxError::Program(program, output);
-    let output = command.output().map_err(|error| failed(error.to_string()))?;
+    let output = command.output().map_err(|error| SandboxError::Program(program, error.to_string()))?;
     if output.status.success() {
         return Ok(output);
     }
-    let said = [output.stdout, output.stderr].concat();
-    Err(failed(format!("{}: {}", output.status, String::from_utf8_lossy(&said).trim())))
+    let text = [output.stdout, output.stderr].concat();
+    Err(SandboxError::Program(program, format!("{}: {}", output.status, String::from_utf8_lossy(&text).trim())))
 }
 
-fn places() -> Vec<PathBuf> {
-    let versioned = VERSIONED.iter().flat_map(|&(parent, prefix, rest)| {
-        let entries = fs::read_dir(parent).into_iter().flatten().flatten();
-        entries
-            .filter(move |entry| entry.file_name().to_string_lossy().starts_with(prefix))
-            .map(move |e| e.path().join(rest))
-    });
-    versioned.chain(PLAIN.iter().map(PathBuf::from)).collect()
+fn install_folders() -> Vec<PathBuf> {
+    let mut folders = Vec::new();
+    for (parent, prefix, rest) in VERSIONED_FOLDERS {
+        let Ok(entries) = fs::read_dir(parent) else { continue };
+        for entry in entries.flatten() {
+            if entry.file_name().to_string_lossy().starts_with(prefix) {
+                folders.push(entry.path().join(rest));
+            }
+        }
+    }
+    folders.extend(PLAIN_FOLDERS.map(PathBuf::from));
+    folders
 }
 
 fn major_version(folder: &Path) -> Option<u32> {
@@ -131,20 +139,24 @@ impl Account {
             return Ok(None);
         }
         let path = Path::new("/etc/passwd");
-        let failed = |source| SandboxError::Folder(path.into(), source);
-        let accounts = fs::read_to_string(path).map_err(failed)?;
-        let found = ["postgres", "_postgres", "nobody"].iter().find_map(|name| Self::parse(&accounts, name));
-        let missing =
-            || failed(io::Error::other("has neither an account postgres nor an account nobody to run Postgres as"));
-        found.map(Some).ok_or_else(missing)
+        let accounts = fs::read_to_string(path).map_err(|source| SandboxError::Folder(path.into(), source))?;
+        for name in ["postgres", "_postgres", "nobody"] {
+            if let Some(account) = Self::parse(&accounts, name) {
+                return Ok(Some(account));
+            }
+        }
+        let error = io::Error::other("has neither an account postgres nor an account nobody to run Postgres as");
+        Err(SandboxError::Folder(path.into(), error))
     }
 
     fn parse(accounts: &str, name: &str) -> Option<Self> {
         accounts.lines().find_map(|line| {
             let fields: Vec<&str> = line.split(':').collect();
-            let [found, _, uid, gid, ..] = fields[..] else { return None };
-            (found == name)
-                .then(|| Some(Self { name: name.to_owned(), uid: uid.parse().ok()?, gid: gid.parse().ok()? }))?
+            let [line_name, _, uid, gid, ..] = fields[..] else { return None };
+            if line_name != name {
+                return None;
+            }
+            Some(Self { name: name.to_owned(), uid: uid.parse().ok()?, gid: gid.parse().ok()? })
         })
     }
 }
@@ -183,10 +195,10 @@ mod tests {
     #[test]
     fn the_script_of_the_makefile_looks_in_the_same_places() {
         let script = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/.ci/postgres")).expect("the script");
-        let versioned = VERSIONED.map(|(parent, prefix, rest)| format!("{parent}/{prefix}*/{rest}"));
+        let versioned = VERSIONED_FOLDERS.map(|(parent, prefix, rest)| format!("{parent}/{prefix}*/{rest}"));
         let places: Vec<&str> = script.split_whitespace().filter(|word| word.starts_with('/')).collect();
-        assert_eq!(places, versioned.iter().map(String::as_str).chain(PLAIN).collect::<Vec<_>>());
-        assert!(script.contains(&format!("\noldest={OLDEST}\n")));
+        assert_eq!(places, versioned.iter().map(String::as_str).chain(PLAIN_FOLDERS).collect::<Vec<_>>());
+        assert!(script.contains(&format!("\noldest={MIN_VERSION}\n")));
     }
 
     #[test]

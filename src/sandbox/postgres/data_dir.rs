@@ -36,10 +36,10 @@ pub(super) struct DataDir {
 
 impl DataDir {
     /// Locks the given folder, or a new one in the system's temporary folder.
-    pub(super) fn open(given: Option<&Path>, account: Option<&Account>) -> Result<Self, SandboxError> {
-        let temporary = given.is_none();
-        let path = match given {
-            Some(dir) => std::path::absolute(dir).map_err(failed(dir))?,
+    pub(super) fn open(folder: Option<&Path>, account: Option<&Account>) -> Result<Self, SandboxError> {
+        let temporary = folder.is_none();
+        let path = match folder {
+            Some(dir) => std::path::absolute(dir).map_err(folder_error(dir))?,
             None => {
                 remove_leftovers();
                 env::temp_dir().join(format!("{PREFIX}{}", random_hex(8)))
@@ -47,11 +47,12 @@ impl DataDir {
         };
         // Postgres must be able to enter it when it runs as another account.
         let mode = if account.is_some() { 0o711 } else { 0o700 };
-        DirBuilder::new().recursive(!temporary).mode(mode).create(&path).map_err(failed(&path))?;
+        DirBuilder::new().recursive(!temporary).mode(mode).create(&path).map_err(folder_error(&path))?;
         if account.is_some() {
-            let_others_enter(&path).map_err(failed(&path))?;
+            let_others_enter(&path).map_err(folder_error(&path))?;
         }
-        let lock = lock(&path, LOCK_TRIES).map_err(failed(&path))?.ok_or_else(|| SandboxError::InUse(path.clone()))?;
+        let lock =
+            lock(&path, LOCK_TRIES).map_err(folder_error(&path))?.ok_or_else(|| SandboxError::InUse(path.clone()))?;
         Ok(Self { path, temporary, _lock: lock })
     }
 
@@ -81,47 +82,35 @@ impl DataDir {
     pub(super) fn password(&self, account: Option<&Account>) -> Result<String, SandboxError> {
         let path = self.password_file();
         if self.major_version().is_some() {
-            return fs::read_to_string(&path).map_err(failed(&path));
+            return fs::read_to_string(&path).map_err(folder_error(&path));
         }
         let password = random_hex(16);
-        let write = || {
-            let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&path)?;
-            file.write_all(password.as_bytes())?;
-            set_owner(&path, account)
-        };
-        write().map_err(failed(&path))?;
+        write_password(&path, &password, account).map_err(folder_error(&path))?;
         Ok(password)
     }
 
     /// Takes the password of the cluster in another folder.
     pub(super) fn copy_password(&self, other: &Path) -> Result<(), SandboxError> {
         let source = other.join(PASSWORD_FILE);
-        fs::copy(&source, self.password_file()).map_err(failed(&source))?;
+        fs::copy(&source, self.password_file()).map_err(folder_error(&source))?;
         Ok(())
     }
 
     /// Creates an empty folder for a new cluster, owned by the account.
     pub(super) fn clear_unfinished(&self, account: Option<&Account>) -> Result<(), SandboxError> {
         let path = self.unfinished();
-        let make = || {
-            if path.exists() {
-                fs::remove_dir_all(&path)?;
-            }
-            DirBuilder::new().mode(0o700).create(&path)?;
-            set_owner(&path, account)
-        };
-        make().map_err(failed(&path))
+        create_empty_folder(&path, account).map_err(folder_error(&path))
     }
 
     /// Renames the finished cluster to `data`.
     pub(super) fn finish(&self) -> Result<(), SandboxError> {
-        fs::rename(self.unfinished(), self.data()).map_err(failed(&self.data()))
+        fs::rename(self.unfinished(), self.data()).map_err(folder_error(&self.data()))
     }
 
     /// Opens the log for appending.
     pub(super) fn open_log(&self) -> Result<File, SandboxError> {
         let path = self.log();
-        OpenOptions::new().append(true).create(true).mode(0o600).open(&path).map_err(failed(&path))
+        OpenOptions::new().append(true).create(true).mode(0o600).open(&path).map_err(folder_error(&path))
     }
 
     /// The last lines of the log.
@@ -142,7 +131,7 @@ impl Drop for DataDir {
     }
 }
 
-fn failed(path: &Path) -> impl FnOnce(io::Error) -> SandboxError {
+fn folder_error(path: &Path) -> impl FnOnce(io::Error) -> SandboxError {
     |source| SandboxError::Folder(path.into(), source)
 }
 
@@ -171,6 +160,21 @@ fn let_others_enter(folder: &Path) -> io::Result<()> {
     fs::set_permissions(folder, Permissions::from_mode(mode | 0o011))
 }
 
+fn write_password(path: &Path, password: &str, account: Option<&Account>) -> io::Result<()> {
+    let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)?;
+    file.write_all(password.as_bytes())?;
+    set_owner(path, account)
+}
+
+/// Replaces the folder if it exists.
+fn create_empty_folder(path: &Path, account: Option<&Account>) -> io::Result<()> {
+    if path.exists() {
+        fs::remove_dir_all(path)?;
+    }
+    DirBuilder::new().mode(0o700).create(path)?;
+    set_owner(path, account)
+}
+
 fn set_owner(path: &Path, account: Option<&Account>) -> io::Result<()> {
     account.map_or(Ok(()), |account| chown(path, Some(account.uid), Some(account.gid)))
 }
@@ -181,12 +185,12 @@ fn remove_leftovers() {
     for entry in entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(PREFIX)) {
         // Remove only real folders that we own and nobody else can write to. In any other, another user could have
         // planted the content.
-        let ours = entry.metadata().is_ok_and(|found| {
-            found.is_dir()
-                && found.uid() == rustix::process::geteuid().as_raw()
-                && found.permissions().mode() & 0o22 == 0
+        let is_ours = entry.metadata().is_ok_and(|metadata| {
+            metadata.is_dir()
+                && metadata.uid() == rustix::process::geteuid().as_raw()
+                && metadata.permissions().mode() & 0o22 == 0
         });
-        if ours
+        if is_ours
             && is_older(&entry.path().join("lock"), CREATION_GRACE_PERIOD)
             && let Ok(Some(_lock)) = lock(&entry.path(), 1)
             && !entry.path().join("data/postmaster.pid").exists()
@@ -197,7 +201,7 @@ fn remove_leftovers() {
 }
 
 fn is_older(path: &Path, age: Duration) -> bool {
-    let modified = fs::metadata(path).and_then(|found| found.modified());
+    let modified = fs::metadata(path).and_then(|metadata| metadata.modified());
     modified.is_ok_and(|at| at.elapsed().is_ok_and(|elapsed| elapsed > age))
 }
 

@@ -22,16 +22,16 @@ use super::{
 use crate::sandbox::SandboxError;
 
 /// The longest start, including recovery after a crash.
-const LONGEST_START: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The longest wait for a stop before a harder signal is sent.
-const LONGEST_STOP: Duration = Duration::from_secs(30);
+const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How often `postmaster.pid` is checked during startup.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How many ports are tried: another process can take a free one before the server does.
-const PORTS: usize = 3;
+const PORT_TRIES: usize = 3;
 
 /// A cluster and its server, which may be stopped.
 pub(super) struct Server {
@@ -72,9 +72,9 @@ impl Server {
         let settings = settings(options);
         let server = Self { binaries, account, password, settings, running, folder };
         if server.folder.major_version().is_none() {
-            server.make_cluster(options.fsync)?;
+            server.create_cluster(options.fsync)?;
         }
-        server.end_leftover()?;
+        server.stop_leftover()?;
         server.launch_at_a_free_port(options.preferred_port)?;
         Ok(server)
     }
@@ -85,7 +85,7 @@ impl Server {
 
     pub(super) fn pid(&self) -> Option<u32> {
         let running = self.running.lock();
-        running.process.as_ref().filter(|process| process.end().is_none()).map(|process| process.pid())
+        running.process.as_ref().filter(|process| process.exit_status().is_none()).map(|process| process.pid())
     }
 
     /// Creates the database if it does not exist.
@@ -113,13 +113,13 @@ impl Server {
         let mut running = self.running.lock();
         let process = ChildProcess::spawn(self.server_command(running.port)?)
             .map_err(|error| SandboxError::Program("postgres", error.to_string()))?;
-        let began = Instant::now();
+        let started_at = Instant::now();
         while !self.is_ready(&process) {
             let reason = if process.wait(POLL_INTERVAL) {
-                process.end().map_or_else(String::new, |end| format!("it ended with {end}"))
-            } else if began.elapsed() > LONGEST_START {
+                process.exit_status().map_or_else(String::new, |status| format!("it ended with {status}"))
+            } else if started_at.elapsed() > START_TIMEOUT {
                 process.signal(Signal::QUIT);
-                format!("it was not ready after {} s", LONGEST_START.as_secs())
+                format!("it was not ready after {} s", START_TIMEOUT.as_secs())
             } else {
                 continue;
             };
@@ -132,17 +132,20 @@ impl Server {
     /// Stops the server, with harder signals if it does not stop in time.
     pub(super) fn stop(&self, mode: Mode) -> Result<(), SandboxError> {
         let Some(process) = self.running.lock().process.take() else { return Ok(()) };
-        let gentle = (mode == Mode::Fast).then_some(Signal::INT);
-        for signal in gentle.into_iter().chain([Signal::QUIT, Signal::KILL]) {
+        let signals: &[Signal] = match mode {
+            Mode::Fast => &[Signal::INT, Signal::QUIT, Signal::KILL],
+            Mode::Immediate => &[Signal::QUIT, Signal::KILL],
+        };
+        for &signal in signals {
             process.signal(signal);
-            if process.wait(LONGEST_STOP) {
+            if process.wait(STOP_TIMEOUT) {
                 return Ok(());
             }
         }
         Err(SandboxError::NotStopped(process.pid()))
     }
 
-    fn make_cluster(&self, fsync: bool) -> Result<(), SandboxError> {
+    fn create_cluster(&self, fsync: bool) -> Result<(), SandboxError> {
         self.folder.clear_unfinished(self.account.as_ref())?;
         self.check_access()?;
         let mut command = self.program("initdb");
@@ -174,13 +177,13 @@ impl Server {
     ///
     /// We hold the folder's lock, so the program that started the server has exited. The PID in the file may have been
     /// reused. Where `/proc` exists, a server of this cluster is recognized by its working directory.
-    fn end_leftover(&self) -> Result<(), SandboxError> {
+    fn stop_leftover(&self) -> Result<(), SandboxError> {
         let file = self.folder.data().join("postmaster.pid");
         let Ok(state) = fs::read_to_string(&file) else { return Ok(()) };
         let pid = state.lines().next().unwrap_or_default();
         if Path::new("/proc/self").exists() {
-            let its_own = fs::read_link(format!("/proc/{pid}/cwd")).ok();
-            if its_own != self.folder.data().canonicalize().ok() {
+            let working_folder = fs::read_link(format!("/proc/{pid}/cwd")).ok();
+            if working_folder != self.folder.data().canonicalize().ok() {
                 return match fs::remove_file(&file) {
                     // A server that has just ended removed it itself.
                     Err(source) if source.kind() != io::ErrorKind::NotFound => Err(SandboxError::Folder(file, source)),
@@ -205,7 +208,7 @@ impl Server {
             self.running.lock().port = port;
             tried += 1;
             match self.launch() {
-                Err(_) if tried < PORTS && TcpListener::bind(("127.0.0.1", port)).is_err() => {}
+                Err(_) if tried < PORT_TRIES && TcpListener::bind(("127.0.0.1", port)).is_err() => {}
                 result => return result,
             }
         }
@@ -242,6 +245,7 @@ impl Server {
         if fits { folder } else { String::new() }
     }
 
+    /// Reads `postmaster.pid`, whose first line is the PID and whose eighth line is the server's status.
     fn is_ready(&self, process: &ChildProcess) -> bool {
         let state = fs::read_to_string(self.folder.data().join("postmaster.pid")).unwrap_or_default();
         let mut lines = state.lines();
@@ -281,7 +285,7 @@ fn copy_cluster(template: &Path, folder: &DataDir, account: Option<&Account>) ->
 
 /// The server's settings. Those of the options come last, since the last value counts.
 fn settings(options: &PostgresOptions) -> Vec<(String, String)> {
-    let own = [
+    let defaults = [
         ("listen_addresses", "127.0.0.1"),
         ("max_connections", "200"),
         ("synchronous_commit", "on"),
@@ -291,16 +295,20 @@ fn settings(options: &PostgresOptions) -> Vec<(String, String)> {
         ("logging_collector", "off"),
         ("log_line_prefix", "%m [%p] "),
     ];
-    let unsafe_but_fast: &[(&str, &str)] =
+    let durability: &[(&str, &str)] =
         if options.fsync { &[("fsync", "on")] } else { &[("fsync", "off"), ("full_page_writes", "off")] };
-    let owned = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
-    own.iter().chain(unsafe_but_fast).map(owned).chain(options.settings.iter().cloned()).collect()
+    let mut settings = Vec::new();
+    for &(name, value) in defaults.iter().chain(durability) {
+        settings.push((name.to_owned(), value.to_owned()));
+    }
+    settings.extend(options.settings.iter().cloned());
+    settings
 }
 
 /// Finds a free port, if possible below the ephemeral range, so that no outgoing connection takes it during a restart.
 fn free_port() -> Result<u16, SandboxError> {
     let any = ([127, 0, 0, 1], 0).into();
-    let below = (0..PORTS).find_map(|_| TcpListener::bind(("127.0.0.1", rand::random_range(10_240..32_768))).ok());
+    let below = (0..PORT_TRIES).find_map(|_| TcpListener::bind(("127.0.0.1", rand::random_range(10_240..32_768))).ok());
     let bound = below.map_or_else(|| TcpListener::bind(any), Ok).and_then(|listener| listener.local_addr());
     bound.map(|address| address.port()).map_err(|source| SandboxError::Listen(any, source))
 }
@@ -317,24 +325,25 @@ fn has_setpriv() -> bool {
 /// async runtime may end at any time; this one waits until the child has ended.
 struct ChildProcess {
     pid: Pid,
-    end: Mutex<Option<ExitStatus>>,
+    exit_status: Mutex<Option<ExitStatus>>,
     ended: Condvar,
 }
 
 impl ChildProcess {
     fn spawn(mut command: Command) -> io::Result<Arc<Self>> {
-        let (started, starting) = mpsc::channel();
+        let (sender, receiver) = mpsc::channel();
         thread::Builder::new().name("postgres-process".to_owned()).spawn(move || {
             let child = match command.spawn() {
                 Ok(child) => child,
-                Err(error) => return started.send(Err(error)).unwrap_or_default(),
+                Err(error) => return sender.send(Err(error)).unwrap_or_default(),
             };
-            let process = Arc::new(Self { pid: Pid::from_child(&child), end: Mutex::new(None), ended: Condvar::new() });
+            let process =
+                Arc::new(Self { pid: Pid::from_child(&child), exit_status: Mutex::new(None), ended: Condvar::new() });
             // The caller waits for this message, so sending fails only if its thread panicked.
-            started.send(Ok(process.clone())).unwrap_or_default();
-            process.wait_for_end(child);
+            sender.send(Ok(process.clone())).unwrap_or_default();
+            process.reap(child);
         })?;
-        starting.recv().unwrap_or_else(|_| Err(io::Error::other("the thread that starts processes ended")))
+        receiver.recv().unwrap_or_else(|_| Err(io::Error::other("the thread that starts processes ended")))
     }
 
     fn pid(&self) -> u32 {
@@ -342,14 +351,14 @@ impl ChildProcess {
     }
 
     /// The exit status; `None` while the process runs.
-    fn end(&self) -> Option<ExitStatus> {
-        *self.end.lock()
+    fn exit_status(&self) -> Option<ExitStatus> {
+        *self.exit_status.lock()
     }
 
     /// Sends a signal, unless the process has ended.
     fn signal(&self, signal: Signal) {
-        let end = self.end.lock();
-        if end.is_none() {
+        let exit_status = self.exit_status.lock();
+        if exit_status.is_none() {
             // The PID cannot have been reused, because the child is reaped only under this lock. Sending fails only if
             // the process has just exited.
             kill_process(self.pid, signal).unwrap_or_default();
@@ -357,21 +366,21 @@ impl ChildProcess {
     }
 
     /// Waits for the end, at most this long. Returns whether the process has ended.
-    fn wait(&self, longest: Duration) -> bool {
-        let mut end = self.end.lock();
-        self.ended.wait_while_for(&mut end, |end| end.is_none(), longest);
-        end.is_some()
+    fn wait(&self, timeout: Duration) -> bool {
+        let mut exit_status = self.exit_status.lock();
+        self.ended.wait_while_for(&mut exit_status, |exit_status| exit_status.is_none(), timeout);
+        exit_status.is_some()
     }
 
-    fn wait_for_end(&self, mut child: Child) {
+    fn reap(&self, mut child: Child) {
         // Leaves the process a zombie, so that its id is not reused before it is marked as ended.
         while let Err(error) = waitid(WaitId::Pid(self.pid), WaitIdOptions::EXITED | WaitIdOptions::NOWAIT) {
             if error != rustix::io::Errno::INTR {
                 break;
             }
         }
-        let mut end = self.end.lock();
-        *end = Some(child.wait().unwrap_or(ExitStatus::from_raw(0)));
+        let mut exit_status = self.exit_status.lock();
+        *exit_status = Some(child.wait().unwrap_or(ExitStatus::from_raw(0)));
         self.ended.notify_all();
     }
 }

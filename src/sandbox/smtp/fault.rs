@@ -18,7 +18,6 @@ pub enum Stage {
     StartTls,
     /// The first reply to AUTH.
     Auth,
-    /// The reply to MAIL FROM.
     Mail,
     /// The reply to each RCPT TO.
     Rcpt,
@@ -68,7 +67,6 @@ impl fmt::Display for Stage {
 /// A reply of one line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reply {
-    /// The three-digit code.
     pub code: u16,
     /// The text after the code; an enhanced status code comes first.
     pub text: String,
@@ -96,7 +94,6 @@ impl fmt::Display for Reply {
 /// A fault of an SMTP provider. It stays active until another one is set.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Fault {
-    /// No fault.
     #[default]
     None,
     /// The port is closed: open connections are cut, new ones refused.
@@ -108,24 +105,11 @@ pub enum Fault {
     },
     /// The server always gives this reply at this stage; after 421 it closes the connection. At [`Stage::Dot`] the
     /// email is read first and not kept.
-    Status {
-        /// The stage whose reply is replaced.
-        stage: Stage,
-        /// The reply that replaces the normal one.
-        reply: Reply,
-    },
+    Status { stage: Stage, reply: Reply },
     /// The reply at this stage is delayed. At [`Stage::Dot`] the email is kept immediately.
-    Delay {
-        /// The stage whose reply is delayed.
-        stage: Stage,
-        /// How long the server waits before it replies.
-        by: Duration,
-    },
+    Delay { stage: Stage, by: Duration },
     /// The connection is closed instead of a reply at this stage.
-    Drop {
-        /// The stage at which the connection is closed.
-        stage: Stage,
-    },
+    Drop { stage: Stage },
     /// The connection is closed instead of a reply to the final dot.
     DropAfterDot {
         /// Whether the email is kept.
@@ -139,9 +123,9 @@ pub enum Fault {
     Delivery(DeliveryFault),
 }
 
-const KNOWN: &str = "none, refuse, silent:STAGE, status:STAGE:451 4.3.0 text, delay:STAGE:2s, drop:STAGE, \
-                     drop-after-dot, drop-after-dot:stored, reject:*@bad.example, defer:*@slow.example, stall, \
-                     blocked:*@example.org; stages are banner, hello, starttls, auth, mail, rcpt, data, dot";
+const KNOWN_FAULTS: &str = "none, refuse, silent:STAGE, status:STAGE:451 4.3.0 text, delay:STAGE:2s, drop:STAGE, \
+                            drop-after-dot, drop-after-dot:stored, reject:*@bad.example, defer:*@slow.example, stall, \
+                            blocked:*@example.org; stages are banner, hello, starttls, auth, mail, rcpt, data, dot";
 
 impl ProviderFault for Fault {
     const REFUSE: Self = Fault::Refuse;
@@ -178,13 +162,12 @@ impl FromStr for Fault {
     type Err = SandboxError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        parse(text).ok_or_else(|| SandboxError::NoSuchFault(text.to_owned(), KNOWN))
+        parse(text).ok_or_else(|| SandboxError::NoSuchFault(text.to_owned(), KNOWN_FAULTS))
     }
 }
 
 fn parse(text: &str) -> Option<Fault> {
     let (word, rest) = text.split_once(':').map_or((text, None), |(word, rest)| (word, Some(rest)));
-    let staged = || rest?.split_once(':').and_then(|(stage, rest)| Some((Stage::parse(stage)?, rest)));
     Some(match (word, rest) {
         ("none", None) => Fault::None,
         ("refuse", None) => Fault::Refuse,
@@ -195,15 +178,21 @@ fn parse(text: &str) -> Option<Fault> {
         ("reject", Some(pattern)) => Fault::RejectRecipient(AddressPattern::new(pattern)),
         ("defer", Some(pattern)) => Fault::DeferRecipient(AddressPattern::new(pattern)),
         ("status", _) => {
-            let (stage, reply) = staged()?;
+            let (stage, reply) = split_stage(rest?)?;
             Fault::Status { stage, reply: Reply::parse(reply)? }
         }
         ("delay", _) => {
-            let (stage, by) = staged()?;
+            let (stage, by) = split_stage(rest?)?;
             Fault::Delay { stage, by: humantime::parse_duration(by).ok()? }
         }
         _ => Fault::Delivery(DeliveryFault::parse(text)?),
     })
+}
+
+/// Splits `STAGE:rest`.
+fn split_stage(text: &str) -> Option<(Stage, &str)> {
+    let (stage, rest) = text.split_once(':')?;
+    Some((Stage::parse(stage)?, rest))
 }
 
 impl fmt::Display for Fault {

@@ -56,7 +56,6 @@ impl Default for SmtpOptions {
 pub struct SmtpTls {
     /// The certificate chain, beginning with the server's own certificate.
     pub certificate_pem: String,
-    /// The private key.
     pub key_pem: String,
     /// Whether TLS begins with the first byte (RFC 8314); otherwise the client asks for it with STARTTLS.
     pub implicit: bool,
@@ -65,9 +64,7 @@ pub struct SmtpTls {
 /// A user name and its password.
 #[derive(Clone)]
 pub struct SmtpCredentials {
-    /// The user name that AUTH must present.
     pub username: String,
-    /// The password that AUTH must present.
     pub password: String,
 }
 
@@ -121,7 +118,7 @@ impl SmtpOptions {
 
 impl Shared {
     /// Stores an email, and returns the provider's ID for it.
-    fn keep(&self, envelope: Envelope, data: Bytes) -> String {
+    fn store_email(&self, envelope: Envelope, data: Bytes) -> String {
         let headers = self.headers.parse_headers(&data);
         let message_id = headers.as_ref().and_then(|headers| headers.message_id()).unwrap_or_default().to_owned();
         let subject = headers.as_ref().and_then(|headers| headers.subject()).unwrap_or_default().to_owned();

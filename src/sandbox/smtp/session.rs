@@ -15,7 +15,7 @@ use crate::net::smtp::{Command, LineError, Login, Path, SmtpStream, Syntax, Tran
 const TIMEOUT: Duration = Duration::from_secs(5 * 60);
 
 /// The longest line of data, without its CRLF and a stuffed dot (RFC 5321, section 4.5.3.1.6).
-const LONGEST_DATA_LINE: usize = 998;
+const MAX_DATA_LINE_BYTES: usize = 998;
 
 struct Session {
     shared: Arc<Shared>,
@@ -99,8 +99,7 @@ impl Session {
             return Ok(next);
         }
         match verb {
-            Verb::Ehlo => self.hello(arguments, true),
-            Verb::Helo => self.hello(arguments, false),
+            Verb::Ehlo | Verb::Helo => self.hello(verb, arguments),
             Verb::StartTls => self.start_tls().await,
             Verb::Auth => self.authenticate(arguments).await,
             Verb::Mail => self.mail(arguments),
@@ -120,21 +119,23 @@ impl Session {
         }
     }
 
-    fn hello(&mut self, name: &str, extended: bool) -> io::Result<Next> {
+    fn hello(&mut self, verb: Verb, name: &str) -> io::Result<Next> {
         if name.trim().is_empty() {
             return self.reply("501 5.5.4 a host name is required");
         }
         self.greeted = true;
         self.envelope = None;
-        if !extended {
+        if verb == Verb::Helo {
             return self.reply(format!("250 {}", self.shared.server.name));
         }
-        let more: &[&str] = match (self.shared.tls.is_some() && !self.secure, &self.shared.options.credentials) {
-            (true, _) => &["STARTTLS"],
-            (false, Some(_)) => &[Login::EXTENSION],
-            (false, None) => &[],
+        let extensions: &[&str] = if self.shared.tls.is_some() && !self.secure {
+            &["STARTTLS"]
+        } else if self.shared.options.credentials.is_some() {
+            &[Login::EXTENSION]
+        } else {
+            &[]
         };
-        self.stream.reply_to_ehlo(&self.shared.server.name, self.shared.options.max_bytes, more);
+        self.stream.reply_to_ehlo(&self.shared.server.name, self.shared.options.max_bytes, extensions);
         Ok(Next::Command)
     }
 
@@ -185,7 +186,7 @@ impl Session {
             }
             Fault::Status { stage, reply } if *stage == at => {
                 self.stream.reply(reply);
-                Ok(Some(if is_last(at, reply) { Next::End } else { Next::Command }))
+                Ok(Some(if ends_session(at, reply) { Next::End } else { Next::Command }))
             }
             _ => Ok(None),
         }
@@ -199,7 +200,7 @@ impl Session {
 }
 
 /// Whether the connection is closed after the reply: after 421, and after a greeting other than 220.
-fn is_last(stage: Stage, reply: &Reply) -> bool {
+fn ends_session(stage: Stage, reply: &Reply) -> bool {
     reply.code == 421 || (stage == Stage::Banner && reply.code != 220)
 }
 
@@ -279,15 +280,17 @@ impl Session {
             }
         };
         self.stream.reply("354 end with a dot on a line of its own");
-        let (mut data, mut room) = (Vec::new(), Some(self.shared.options.max_bytes));
-        let keep = |piece: &[u8]| {
-            room = room.and_then(|room| room.checked_sub(piece.len()));
-            if room.is_some() {
+        let max_bytes = self.shared.options.max_bytes;
+        let mut data = Vec::new();
+        let mut received_bytes: usize = 0;
+        let read = self.stream.data(|piece| {
+            received_bytes = received_bytes.saturating_add(piece.len());
+            if received_bytes <= max_bytes {
                 data.extend_from_slice(piece);
             }
-        };
-        timeout(TIMEOUT, self.stream.data(keep)).await??;
-        if room.is_none() {
+        });
+        timeout(TIMEOUT, read).await??;
+        if received_bytes > max_bytes {
             return self.reply("552 5.3.4 too large");
         }
         if has_long_line(&data) {
@@ -299,10 +302,10 @@ impl Session {
     /// Replies to the final dot.
     async fn dot(&mut self, envelope: Envelope, data: Bytes) -> io::Result<Next> {
         let fault = self.shared.server.fault();
-        let late = match &*fault {
+        let delay = match &*fault {
             Fault::DropAfterDot { stored } => {
                 if *stored {
-                    self.shared.keep(envelope, data);
+                    self.shared.store_email(envelope, data);
                 }
                 return Ok(Next::End);
             }
@@ -312,18 +315,24 @@ impl Session {
                 None => Duration::ZERO,
             },
         };
-        let id = self.shared.keep(envelope, data);
-        if !late.is_zero() {
-            sleep(late).await;
+        let id = self.shared.store_email(envelope, data);
+        if !delay.is_zero() {
+            sleep(delay).await;
         }
         self.reply(format!("250 2.0.0 kept as {id}"))
     }
 }
 
-/// Whether any line exceeds `LONGEST_DATA_LINE`. Only CRLF ends a line, not a bare LF.
+/// Whether any line exceeds `MAX_DATA_LINE_BYTES`. Only CRLF ends a line, not a bare LF.
 fn has_long_line(data: &[u8]) -> bool {
     let mut start = 0;
-    memchr::memmem::find_iter(data, b"\r\n").any(|end| end - std::mem::replace(&mut start, end + 2) > LONGEST_DATA_LINE)
+    for end in memchr::memmem::find_iter(data, b"\r\n") {
+        if end - start > MAX_DATA_LINE_BYTES {
+            return true;
+        }
+        start = end + 2;
+    }
+    false
 }
 
 #[cfg(test)]
