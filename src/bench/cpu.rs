@@ -13,13 +13,21 @@ struct Process {
 
 /// The seconds of CPU that a process and its children have used.
 pub(super) fn seconds(pid: u32) -> Option<f64> {
-    let all = fs::read_dir("/proc").ok()?.filter_map(|entry| read(entry.ok()?.file_name().to_str()?.parse().ok()?));
-    let children: f64 = all.filter(|process| process.parent == pid).map(|child| child.seconds).sum();
+    let processes = fs::read_dir("/proc").ok()?.flatten().filter_map(|entry| {
+        let pid = entry.file_name().to_str()?.parse().ok()?;
+        read(pid)
+    });
+    let children: f64 = processes.filter(|process| process.parent == pid).map(|child| child.seconds).sum();
     Some(read(pid)?.seconds + children)
 }
 
+/// The CPU time that the service and Postgres have each used for one item, from their totals before and after the work.
+pub(super) fn per_item(before: [f64; 2], after: [f64; 2], items: u64) -> [f64; 2] {
+    [(after[0] - before[0]) / items as f64, (after[1] - before[1]) / items as f64]
+}
+
 /// The PID of the postmaster that owns this backend process.
-pub(super) fn postgres_of(backend: u32) -> Option<u32> {
+pub(super) fn postmaster_of(backend: u32) -> Option<u32> {
     read(backend).filter(|process| process.name == "postgres").map(|process| process.parent)
 }
 

@@ -20,7 +20,7 @@ const DAYS_AGO: i64 = 9;
 const KEPT_ONE_IN: u64 = 1000;
 
 /// How long to wait for the statistics of sessions that have ended.
-const LONGEST_WAIT: Duration = Duration::from_secs(5);
+const STATISTICS_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A schema of the benchmark with the tables of the outbox.
@@ -97,15 +97,16 @@ impl Schema {
         messages: u64,
         work: impl Future<Output = Result<f64, BenchError>>,
     ) -> Result<[f64; 3], BenchError> {
-        let before = self.written().await?;
+        let (bytes_before, commits_before) = self.write_counters().await?;
         let rate = work.await?;
-        let after = self.written().await?;
-        let each = |after: i64, before: i64| (after - before) as f64 / messages as f64;
-        Ok([rate, each(after.0, before.0), each(after.1, before.1)])
+        let (bytes_after, commits_after) = self.write_counters().await?;
+        let bytes_per_message = (bytes_after - bytes_before) as f64 / messages as f64;
+        let commits_per_message = (commits_after - commits_before) as f64 / messages as f64;
+        Ok([rate, bytes_per_message, commits_per_message])
     }
 
     /// Bytes of write-ahead log, and transactions that wrote something, since the server was created.
-    async fn written(&self) -> sqlx::Result<(i64, i64)> {
+    async fn write_counters(&self) -> sqlx::Result<(i64, i64)> {
         let sql = "select pg_wal_lsn_diff(pg_current_wal_insert_lsn(), '0/0')::bigint, \
                    pg_snapshot_xmax(pg_current_snapshot())::text::bigint";
         sqlx::query_as(sql).fetch_one(&self.pool).await
@@ -117,14 +118,14 @@ impl Schema {
         let sql = "select coalesce(sum(n_tup_upd + n_tup_del), 0)::bigint, \
                    coalesce(sum(n_tup_del) filter (where relname = 'pending'), 0)::bigint \
                    from pg_stat_user_tables where schemaname = current_schema()";
-        let deadline = Instant::now() + LONGEST_WAIT;
+        let deadline = Instant::now() + STATISTICS_TIMEOUT;
         let mut last = None;
         loop {
             let (dead, finished): (i64, i64) = sqlx::query_as(sql).fetch_one(&self.pool).await?;
-            let is_known = finished.unsigned_abs() >= messages && last == Some(dead);
-            if is_known || Instant::now() >= deadline {
-                let of_a_thousand = dead as f64 * 1000.0 / messages as f64;
-                return Ok(Figure::new("dead_rows_a_thousand", of_a_thousand, Unit::Count));
+            let is_stable = finished.unsigned_abs() >= messages && last == Some(dead);
+            if is_stable || Instant::now() >= deadline {
+                let per_thousand = dead as f64 * 1000.0 / messages as f64;
+                return Ok(Figure::new("dead_rows_a_thousand", per_thousand, Unit::Count));
             }
             last = Some(dead);
             sleep(POLL_INTERVAL).await;
@@ -157,34 +158,34 @@ impl Schema {
     pub(super) async fn add_waiting(&self, chain: &str, lanes: u32, messages: u64) -> sqlx::Result<()> {
         sqlx::query!(
             r#"
-            with made as (
+            with lanes as (
                 insert into lane (chain, priority, client)
-                select $1, 'NORMAL', 'client-' || nth
-                from generate_series(1, $2::bigint) as nth
+                select $1, 'NORMAL', 'client-' || number
+                from generate_series(1, $2::bigint) as number
                 on conflict (chain, priority, client) do update set client = excluded.client
                 returning id
             ),
             numbered as (
                 select array_agg(id) as ids
-                from made
+                from lanes
             )
             insert into pending (id, lane, status, due_at, give_up_at, hold)
             select
                 -- A UUID of version 7 whose time is when it was accepted.
                 (
                     lpad(to_hex((extract(epoch from accepted.at) * 1000)::bigint), 12, '0')
-                    || '7' || lpad(to_hex(message.nth & 4095), 3, '0')
+                    || '7' || lpad(to_hex(message.number & 4095), 3, '0')
                     || '8' || substr(md5(random()::text), 1, 15)
                 )::uuid,
-                numbered.ids[1 + message.nth % $2::bigint],
+                numbered.ids[1 + message.number % $2::bigint],
                 'NOT_YET_SENT',
                 accepted.at,
                 accepted.at + interval '3 days',
                 false
             from numbered
-            cross join generate_series(0, $3::bigint - 1) as message (nth)
+            cross join generate_series(0, $3::bigint - 1) as message (number)
             cross join lateral (
-                select now() - interval '1 hour' + message.nth * interval '1 hour' / $3::bigint as at
+                select now() - interval '1 hour' + message.number * interval '1 hour' / $3::bigint as at
             ) as accepted
             "#,
             chain,
@@ -267,7 +268,7 @@ impl ExpiredDay {
     }
 
     /// How many of `messages` generated messages retention must keep, because they have only just finished.
-    pub(super) fn kept_of(messages: u64) -> u64 {
+    pub(super) fn retained_count(messages: u64) -> u64 {
         messages.div_ceil(KEPT_ONE_IN)
     }
 

@@ -40,11 +40,12 @@ impl StoredMessages {
         let first = schema.outbox.clock().now() - time::Duration::DAY;
         schema.outbox.create_partitions_of(first.date()).await?;
         let count = testbed.scale.stored;
-        let (first_ms, step_ms) = (first.unix_timestamp().unsigned_abs() * 1000, DAY_MS / count);
+        let first_ms = first.unix_timestamp().unsigned_abs() * 1000;
+        let step_ms = DAY_MS / count;
         let next = Cell::new(0);
         let add = async |n| schema.add_delivered(first_ms, step_ms, next.replace(next.get() + n), n).await;
         testbed.generate(count, add).await?;
-        testbed.say("vacuum");
+        testbed.begin_step("vacuum");
         schema.vacuum_delivered().await?;
         Ok(Self { count, first_ms, step_ms })
     }
@@ -64,13 +65,14 @@ impl StoredMessages {
         let number = rand::random_range(if rand::random_bool(RECENT_SHARE) { self.recent() } else { 0..self.count });
         let time = u128::from(self.first_ms + number * self.step_ms);
         let message = Uuid::from_u128((time << 80) | 0x7000_8000_0000_0000_0000);
-        let what = match rand::random_range(0..100) {
+        let fields = match rand::random_range(0..100) {
             0 => r#""kind":"BOUNCED","permanent":true,"bounce_reason":"NO_SUCH_ADDRESS","code":"550 5.1.1""#,
             1..=2 => r#""kind":"DELAYED","code":"451 4.7.1","detail":"greylisted, try again later""#,
             _ => r#""kind":"DELIVERED","code":"250 2.0.0","detail":"queued for delivery""#,
         };
-        let (id, recipient) = (rand::random::<u128>(), format!("c{number}@mail.example"));
-        format!(r#"{{"id":"{id:x}","message_id":"{message}","recipient":"{recipient}","occurred_at":"{at}",{what}}}"#)
+        let id = rand::random::<u128>();
+        let recipient = format!("c{number}@mail.example");
+        format!(r#"{{"id":"{id:x}","message_id":"{message}","recipient":"{recipient}","occurred_at":"{at}",{fields}}}"#)
     }
 }
 
@@ -111,11 +113,13 @@ impl EventLoad {
     ) -> Result<(T, StoredEvents), BenchError> {
         self.bodies.resize_with(self.prepared, || self.messages.random_body());
         let position = self.schema.last_event_position().await?;
-        let (began, done) = (Instant::now(), CancellationToken::new());
+        let started_at = Instant::now();
+        let done = CancellationToken::new();
         let work = async { work.await.inspect(|_| done.cancel()) };
         let (result, requests) = tokio::try_join!(work, self.post_until(&done))?;
-        let time = began.elapsed().max(self.interval * requests);
-        let (posted, count) = (u64::from(requests * EVENTS_PER_BODY), self.schema.count_events_after(position).await?);
+        let time = started_at.elapsed().max(self.interval * requests);
+        let posted = u64::from(requests * EVENTS_PER_BODY);
+        let count = self.schema.count_events_after(position).await?;
         if count != posted {
             return Err(BenchError::Other(format!("{posted} events were acknowledged, {count} are stored")));
         }
@@ -125,23 +129,25 @@ impl EventLoad {
     /// Posts requests until `done` is canceled, and at least one. Waits for all responses, and returns the number of
     /// requests.
     async fn post_until(&mut self, done: &CancellationToken) -> Result<u32, BenchError> {
-        let (began, mut running, mut requests) = (Instant::now(), JoinSet::new(), 0);
+        let started_at = Instant::now();
+        let mut running = JoinSet::new();
+        let mut requests = 0;
         loop {
             let body = self.bodies.pop().unwrap_or_else(|| self.messages.random_body());
             let endpoint = self.endpoint.clone();
             running.spawn(async move { endpoint.post(body).await });
             requests += 1;
             if running.len() >= MAX_REQUESTS
-                && let Some(ended) = running.join_next().await
+                && let Some(result) = running.join_next().await
             {
-                ended??;
+                result??;
             }
-            if done.run_until_cancelled(sleep_until(began + self.interval * requests)).await.is_none() {
+            if done.run_until_cancelled(sleep_until(started_at + self.interval * requests)).await.is_none() {
                 break;
             }
         }
-        while let Some(ended) = running.join_next().await {
-            ended??;
+        while let Some(result) = running.join_next().await {
+            result??;
         }
         Ok(requests)
     }

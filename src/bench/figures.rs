@@ -41,7 +41,6 @@ pub enum Unit {
     Megabytes,
     /// A size in bytes, printed as `B`.
     Bytes,
-    /// A plain count.
     Count,
 }
 
@@ -60,7 +59,7 @@ impl Unit {
     }
 
     /// The suffix of the printed value.
-    fn sign(self) -> &'static str {
+    fn symbol(self) -> &'static str {
         match self {
             Unit::PerSecond => "/s",
             Unit::Microseconds => " µs",
@@ -78,9 +77,7 @@ impl Unit {
 pub struct Figure {
     /// The name in snake case. The JSON key is this name plus the unit's suffix.
     pub name: &'static str,
-    /// The measurement, expressed in `unit`.
     pub value: f64,
-    /// The unit, which decides the printed suffix and the suffix of the JSON key.
     pub unit: Unit,
     /// The goal: at most this value.
     pub max: Option<f64>,
@@ -117,12 +114,12 @@ impl Figure {
         [self.name, self.unit.suffix()].join("_").trim_end_matches('_').to_owned()
     }
 
-    fn words(&self) -> String {
+    fn label(&self) -> String {
         self.name.replace('_', " ")
     }
 
     pub(super) fn goal(&self) -> Option<String> {
-        Some(format!("{} ≤ {}", self.words(), Amount(self.max?, self.unit)))
+        Some(format!("{} ≤ {}", self.label(), Amount(self.max?, self.unit)))
     }
 
     pub(super) fn is_met(&self) -> bool {
@@ -132,7 +129,7 @@ impl Figure {
 
 impl fmt::Display for Figure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", self.words(), Amount(self.value, self.unit))
+        write!(f, "{} {}", self.label(), Amount(self.value, self.unit))
     }
 }
 
@@ -152,7 +149,7 @@ impl fmt::Display for Amount {
         } else {
             text.truncate(text.trim_end_matches('0').trim_end_matches('.').len());
         }
-        write!(f, "{text}{}", self.1.sign())
+        write!(f, "{text}{}", self.1.symbol())
     }
 }
 

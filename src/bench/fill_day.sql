@@ -1,20 +1,20 @@
--- Messages that were sent on a day that is over, spread over it, each with a key and 1 KB of content.
+-- Sent messages that are spread over a past day, each with an idempotency key and 1 KB of content.
 --
---  $1  when the day begins
---  $2  how many
---  $3  one in how many was finished just now
+--  $1  the start of the day
+--  $2  the number of messages
+--  $3  one in this many messages has only just finished
 with input as materialized (
     select
-        nth,
+        number,
         accepted.at,
         (
             lpad(to_hex((extract(epoch from accepted.at) * 1000)::bigint), 12, '0')
-            || '7' || lpad(to_hex(nth & 4095), 3, '0')
+            || '7' || lpad(to_hex(number & 4095), 3, '0')
             || '8' || substr(md5(random()::text), 1, 15)
         )::uuid as id
-    from generate_series(0, $2::bigint - 1) as nth
+    from generate_series(0, $2::bigint - 1) as number
     cross join lateral (
-        select $1::timestamptz + nth * interval '23 hours' / $2::bigint as at
+        select $1::timestamptz + number * interval '23 hours' / $2::bigint as at
     ) as accepted
 ),
 stored as (
@@ -91,5 +91,5 @@ select
     1
 from input
 cross join lateral (
-    select case when nth % $3::bigint = 0 then now() else input.at + interval '1 second' end as at
+    select case when number % $3::bigint = 0 then now() else input.at + interval '1 second' end as at
 ) as finished

@@ -6,10 +6,10 @@
 --  $3, $4  the number of the first message to add, and how many
 with input as materialized (
     select
-        (lpad(to_hex($1::bigint + nth * $2::bigint), 12, '0') || '70008000000000000000')::uuid as id,
-        to_timestamp(($1 + nth * $2)::float8 / 1000) as at,
-        'c' || nth || '@mail.example' as recipient
-    from generate_series($3::bigint, $3 + $4::bigint - 1) as nth
+        (lpad(to_hex($1::bigint + number * $2::bigint), 12, '0') || '70008000000000000000')::uuid as id,
+        to_timestamp(($1 + number * $2)::float8 / 1000) as at,
+        'c' || number || '@mail.example' as recipient
+    from generate_series($3::bigint, $3 + $4::bigint - 1) as number
 ),
 stored as (
     insert into message (

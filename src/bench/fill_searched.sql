@@ -8,12 +8,13 @@
 --  $5      how many addresses there are
 with input as materialized (
     select
-        nth,
-        (lpad(to_hex($1::bigint + nth * $2::bigint), 12, '0') || '70008000' || lpad(to_hex(nth), 12, 'f'))::uuid as id,
-        to_timestamp(($1 + nth * $2)::float8 / 1000) as at,
-        'customer.' || nth % $5::bigint || '@mail.example' as recipient,
-        'Your invoice no' || nth || '.' as subject
-    from generate_series($3::bigint, $3 + $4::bigint - 1) as nth
+        number,
+        (lpad(to_hex($1::bigint + number * $2::bigint), 12, '0') || '70008000'
+            || lpad(to_hex(number), 12, 'f'))::uuid as id,
+        to_timestamp(($1 + number * $2)::float8 / 1000) as at,
+        'customer.' || number % $5::bigint || '@mail.example' as recipient,
+        'Your invoice no' || number || '.' as subject
+    from generate_series($3::bigint, $3 + $4::bigint - 1) as number
 ),
 stored as (
     insert into message (
@@ -22,8 +23,8 @@ stored as (
     )
     select
         id, 'bench', at, 'default', 'NORMAL', 'RESEND', 'billing@shop.example',
-        array_remove(array[recipient, case when nth % 10 = 0 then 'copy.' || nth || '@mail.example' end], null),
-        '{}', 'order-' || nth, '', '', 'key-' || nth, 300, 1,
+        array_remove(array[recipient, case when number % 10 = 0 then 'copy.' || number || '@mail.example' end], null),
+        '{}', 'order-' || number, '', '', 'key-' || number, 300, 1,
         -- The fields `from`, `to`, `subject` and `text` of `stored.Content`.
         convert_to(
             E'\n\x16\n\x14billing@shop.example'
@@ -35,23 +36,23 @@ stored as (
 ),
 keyed as (
     insert into idempotency (client, key, message_id, fingerprint)
-    select 'bench', 'key-' || nth, id, ''
+    select 'bench', 'key-' || number, id, ''
     from input
 ),
 sent as (
     insert into event (
         message_id, at, kind, round, class, scope, provider, provider_message_id, status, finished_at, rounds, attempts
     )
-    select id, at, 'ATTEMPT', 1, 'ACCEPTED', 'RECIPIENT', 'smtp', 'Queued' || nth, 'SUCCESS_SENT', at, 1, 1
+    select id, at, 'ATTEMPT', 1, 'ACCEPTED', 'RECIPIENT', 'smtp', 'Queued' || number, 'SUCCESS_SENT', at, 1, 1
     from input
 ),
 bounced as (
     insert into delivery_event (message_id, fingerprint, occurred_at, kind, recipient_index, provider, code, detail)
     select id, 0, at, 'BOUNCED', 0, 'smtp', '', ''
     from input
-    where nth % 100 = 0
+    where number % 100 = 0
 ),
-known as (
+lanes as (
     insert into lane (chain, priority, client)
     values ('default', 'NORMAL', 'bench')
     on conflict do nothing

@@ -68,12 +68,12 @@ pub(super) struct TestCollector {
 impl TestCollector {
     pub(super) async fn start() -> Result<Self, BenchError> {
         let spans = watch::Sender::default();
-        let counted = spans.clone();
+        let counter = spans.clone();
         let count = move |request| {
-            let counted = counted.clone();
+            let counter = counter.clone();
             async move {
                 let count = |export: Export| {
-                    counted.send_modify(|spans| *spans += export.count_spans());
+                    counter.send_modify(|spans| *spans += export.count_spans());
                     ready(Ok(()))
                 };
                 answer(request, count).await
@@ -90,15 +90,15 @@ impl TestCollector {
         self.server.address
     }
 
-    /// Waits until `made` spans have arrived. Fewer is an error, because a service that drops spans does less work and
-    /// would look faster.
-    pub(super) async fn expect_spans(&self, made: u64) -> Result<(), BenchError> {
+    /// Waits until `expected` spans have arrived. Fewer is an error, because a service that drops spans does less
+    /// work and would look faster.
+    pub(super) async fn expect_spans(&self, expected: u64) -> Result<(), BenchError> {
         let mut spans = self.spans.subscribe();
-        if let Ok(Ok(_)) = timeout(SPANS_TIMEOUT, spans.wait_for(|received| *received >= made)).await {
+        if let Ok(Ok(_)) = timeout(SPANS_TIMEOUT, spans.wait_for(|received| *received >= expected)).await {
             return Ok(());
         }
         let received = *self.spans.borrow();
-        Err(BenchError::Other(format!("the collector received {received} of at least {made} spans")))
+        Err(BenchError::Other(format!("the collector received {received} of at least {expected} spans")))
     }
 }
 

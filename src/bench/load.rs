@@ -38,12 +38,12 @@ pub(super) async fn run_all<F>(tasks: impl IntoIterator<Item = F>) -> Result<Dur
 where
     F: Future<Output = Result<(), BenchError>> + Send + 'static,
 {
-    let began = Instant::now();
+    let started_at = Instant::now();
     let mut running: JoinSet<_> = tasks.into_iter().collect();
-    while let Some(ended) = running.join_next().await {
-        ended??;
+    while let Some(result) = running.join_next().await {
+        result??;
     }
-    Ok(began.elapsed())
+    Ok(started_at.elapsed())
 }
 
 /// Splits `numbers` among `tasks` concurrent tasks, each of which takes `batch` numbers at a time. Returns the numbers
@@ -57,7 +57,8 @@ pub(super) async fn divide<F>(
 where
     F: Future<Output = Result<(), BenchError>> + Send + 'static,
 {
-    let (next, end) = (Arc::new(AtomicU64::new(numbers.start)), numbers.end);
+    let next = Arc::new(AtomicU64::new(numbers.start));
+    let end = numbers.end;
     let task = |_| {
         let (next, work) = (next.clone(), work.clone());
         async move {
@@ -125,7 +126,7 @@ impl Callers {
     }
 
     /// Reserves numbers for emails that bypass gRPC, such as direct inserts or SQL intake. They count as sent.
-    pub(super) fn number(&self, emails: u64) -> Range<u64> {
+    pub(super) fn reserve_numbers(&self, emails: u64) -> Range<u64> {
         let first = self.next.fetch_add(emails, Ordering::Relaxed);
         first..first + emails
     }
@@ -143,11 +144,14 @@ impl Callers {
         self.send_while(move |_| Instant::now() < end).await.map(drop)
     }
 
-    async fn send_while(&self, goes_on: impl Fn(u64) -> bool + Copy + Send + 'static) -> Result<Duration, BenchError> {
+    async fn send_while(
+        &self,
+        should_send: impl Fn(u64) -> bool + Copy + Send + 'static,
+    ) -> Result<Duration, BenchError> {
         run_all(self.clients.iter().map(|client| {
             let (mut client, request, next) = (client.clone(), self.request, self.next.clone());
             async move {
-                let take = move |number| goes_on(number).then_some(number + 1);
+                let take = move |number| should_send(number).then_some(number + 1);
                 while let Ok(number) = next.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take) {
                     call(&mut client, || request(number)).await?;
                 }
@@ -167,28 +171,31 @@ impl Callers {
         let mut work = pin!(work);
         let mut calls: JoinSet<Result<AnsweredCall, BenchError>> = JoinSet::new();
         let mut answers = Vec::new();
-        let (began, began_at) = (Instant::now(), OffsetDateTime::now_utc());
+        let started_at = Instant::now();
+        let start_time = OffsetDateTime::now_utc();
         let mut clients = self.clients.iter().cycle().cloned();
         let mut due = Duration::ZERO;
         let result = loop {
             tokio::select! {
-                () = sleep_until(began + due) => {}
+                () = sleep_until(started_at + due) => {}
                 result = &mut work => break result,
             }
-            let (client, number, called_at) = (clients.next(), self.number(1).start, began_at + due);
-            let (mut client, request) = (client.expect("callers are connected"), self.request);
+            let mut client = clients.next().expect("callers are connected");
+            let number = self.reserve_numbers(1).start;
+            let called_at = start_time + due;
+            let request = self.request;
             calls.spawn(async move {
                 call(&mut client, || request(number)).await?;
                 Ok(AnsweredCall { number, called_at, at: OffsetDateTime::now_utc() })
             });
             due += Duration::from_secs_f64(1.0 / per_second);
             // Collect finished calls here, so that a failure ends the load immediately.
-            while let Some(ended) = calls.try_join_next() {
-                answers.push(ended??);
+            while let Some(joined) = calls.try_join_next() {
+                answers.push(joined??);
             }
         };
-        while let Some(ended) = calls.join_next().await {
-            answers.push(ended??);
+        while let Some(joined) = calls.join_next().await {
+            answers.push(joined??);
         }
         Ok((answers, result))
     }
@@ -199,11 +206,11 @@ async fn call(
     client: &mut EmailServiceClient<Channel>,
     request: impl Fn() -> SendEmailRequest,
 ) -> Result<(), BenchError> {
-    let began = Instant::now();
+    let started_at = Instant::now();
     loop {
         match client.send_email(request()).await {
             Ok(_) => return Ok(()),
-            Err(status) if status.code() == Code::ResourceExhausted && began.elapsed() < CALL_TIMEOUT => {
+            Err(status) if status.code() == Code::ResourceExhausted && started_at.elapsed() < CALL_TIMEOUT => {
                 let delay = status.get_details_retry_info().and_then(|info| info.retry_delay);
                 sleep(delay.unwrap_or(RETRY_DELAY)).await;
             }

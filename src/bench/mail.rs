@@ -30,7 +30,8 @@ const SUBJECT: &str = "Your invoice no. ";
 static TEXT: LazyLock<String> = LazyLock::new(|| {
     let words = "Thank you for your order. The invoice is attached, and payable within two weeks. We will ship it on \
                  Monday to the address below. If an item does not fit, send it back at no cost.";
-    let (words, mut random): (Vec<&str>, _) = (words.split(' ').collect(), SmallRng::seed_from_u64(1));
+    let words: Vec<&str> = words.split(' ').collect();
+    let mut random = SmallRng::seed_from_u64(1);
     let mut text = String::new();
     while text.len() < TEXT_BYTES {
         let line: Vec<&str> = words.sample(&mut random, 12).copied().collect();
@@ -45,7 +46,8 @@ static TEXT: LazyLock<String> = LazyLock::new(|| {
 static HTML: LazyLock<String> = LazyLock::new(|| {
     let words = "Vielen Dank für Ihren Einkauf Artikel Menge Größe Preis 49,90 € Versand am Montag </td> \
                  <td style=\"padding:8px;color:#222\"> <a href=\"https://shop.example/order?id=4711\">Details</a>";
-    let (words, mut random): (Vec<&str>, _) = (words.split(' ').collect(), SmallRng::seed_from_u64(1));
+    let words: Vec<&str> = words.split(' ').collect();
+    let mut random = SmallRng::seed_from_u64(1);
     let mut html = "<html><body><table>".to_owned();
     while html.len() < HTML_BYTES {
         let row: Vec<&str> = (0..40).filter_map(|_| words.choose(&mut random).copied()).collect();
@@ -58,14 +60,13 @@ static HTML: LazyLock<String> = LazyLock::new(|| {
 static ATTACHMENT: LazyLock<Bytes> = LazyLock::new(|| {
     let mut content = vec![0; ATTACHMENT_BYTES];
     rand::fill(&mut content[..]);
-    let form = b"%PDF-1.7\n";
-    content[..form.len()].copy_from_slice(form);
+    let signature = b"%PDF-1.7\n";
+    content[..signature.len()].copy_from_slice(signature);
     content.into()
 });
 
 /// A plain-text request with `number` in its subject.
 pub(super) fn request(number: u64) -> pb::SendEmailRequest {
-    let mailbox = |address: &str| pb::Mailbox { address: address.to_owned(), name: String::new() };
     pb::SendEmailRequest {
         email: Some(pb::Email {
             from: Some(mailbox(SENDER)),
@@ -76,6 +77,10 @@ pub(super) fn request(number: u64) -> pb::SendEmailRequest {
         }),
         ..pb::SendEmailRequest::default()
     }
+}
+
+fn mailbox(address: &str) -> pb::Mailbox {
+    pb::Mailbox { address: address.to_owned(), name: String::new() }
 }
 
 /// The JSON form of `request`, for SQL intake.

@@ -160,17 +160,13 @@ pub async fn run(options: &Options, progress: &Progress) -> Result<BenchReport, 
     report.conditions.push(format!("Postgres {version}"));
     testbed.remove_schemas().await?;
     for scenario in &options.scenarios {
-        let failed = |error: BenchError| ReportRow {
-            name: scenario.name,
-            failure: Some(error.to_string()),
-            ..Default::default()
-        };
-        report.lines.extend(
-            testbed
-                .run(scenario.name, scenario.about, (scenario.run)(&testbed))
-                .await
-                .unwrap_or_else(|error| vec![failed(error)]),
-        );
+        match testbed.run(scenario.name, scenario.about, (scenario.run)(&testbed)).await {
+            Ok(rows) => report.lines.extend(rows),
+            Err(error) => {
+                let failure = Some(error.to_string());
+                report.lines.push(ReportRow { name: scenario.name, failure, ..Default::default() });
+            }
+        }
     }
     Ok(report)
 }
@@ -196,7 +192,6 @@ fn conditions(options: &Options) -> Vec<String> {
 /// Why a scenario has no figures. A missed goal is not an error: the report shows it.
 #[derive(Debug, thiserror::Error)]
 pub enum BenchError {
-    /// Postrider did not start.
     #[error("Postrider did not start: {0}")]
     Start(#[from] StartError),
     /// The sandbox did not start.
@@ -205,7 +200,6 @@ pub enum BenchError {
     /// A database operation failed.
     #[error(transparent)]
     Outbox(#[from] StoreError),
-    /// A statement of the benchmark failed.
     #[error("a statement of the benchmark failed: {0}")]
     Statement(#[from] sqlx::Error),
     /// A task panicked.

@@ -52,12 +52,9 @@ impl ReportRow {
 
     /// Whether every goal is met. It is false if the scenario failed.
     pub fn is_met(&self) -> bool {
-        let holds = |limit: Option<f64>, fits: fn(f64, f64) -> bool| {
-            limit.is_none_or(|limit| self.ratio.is_some_and(|ratio| fits(ratio, limit)))
-        };
-        let by_ratio =
-            holds(self.min_ratio, |ratio, min| ratio >= min) && holds(self.max_ratio, |ratio, max| ratio <= max);
-        self.failure.is_none() && by_ratio && self.measured.iter().all(Figure::is_met)
+        let meets_min = self.min_ratio.is_none_or(|min| self.ratio.is_some_and(|ratio| ratio >= min));
+        let meets_max = self.max_ratio.is_none_or(|max| self.ratio.is_some_and(|ratio| ratio <= max));
+        self.failure.is_none() && meets_min && meets_max && self.measured.iter().all(Figure::is_met)
     }
 
     /// Whether the row has a goal or failed. Otherwise nothing is met or missed.
@@ -129,10 +126,12 @@ impl fmt::Display for BenchReport {
 fn row(line: &ReportRow) -> [String; 6] {
     let measured = line.failure.as_ref().map_or_else(|| join(&line.measured), |failure| format!("failed: {failure}"));
     let ratio = line.ratio.map_or_else(String::new, |ratio| format!("{ratio:.2}"));
-    let met = match line.has_verdict() {
-        true if line.is_met() => "met",
-        true => "missed",
-        false => "",
+    let met = if !line.has_verdict() {
+        ""
+    } else if line.is_met() {
+        "met"
+    } else {
+        "missed"
     };
     [line.name.to_owned(), line.case.clone(), measured, ratio, line.goal(), met.to_owned()]
 }

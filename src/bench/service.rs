@@ -35,7 +35,7 @@ use crate::{
     app::App,
     config::{DEFAULT_CHAIN, Settings},
     proto::v1::{ProviderMode, SetProviderModeRequest, operator_service_client::OperatorServiceClient},
-    sandbox::{Inbox, inbox::Mail},
+    sandbox::Inbox,
 };
 
 /// The longest wait for messages to be sent.
@@ -73,8 +73,15 @@ impl TestService {
     pub(super) fn new(schema: Schema, inbox: Inbox) -> Self {
         let mut settings = Settings { database: schema.settings.clone(), ..Settings::default() };
         settings.server.listen = SocketAddr::from(([127, 0, 0, 1], 0));
-        let (providers, callers, app, processes) = Default::default();
-        Self { settings, schema, inbox, providers, callers, app, processes }
+        Self {
+            settings,
+            schema,
+            inbox,
+            providers: Vec::new(),
+            callers: Callers::default(),
+            app: None,
+            processes: Vec::new(),
+        }
     }
 
     /// Starts a provider and adds it at the end of the default chain.
@@ -122,7 +129,7 @@ impl TestService {
     /// The CPU time that the first process and Postgres have used. A value is NaN if it is unknown, for example if the
     /// database is on another machine.
     pub(super) async fn cpu_microseconds(&self) -> Result<[f64; 2], BenchError> {
-        let pids = [self.processes[0].pid(), self.schema.local_backend().await?.and_then(cpu::postgres_of)];
+        let pids = [self.processes[0].pid(), self.schema.local_backend().await?.and_then(cpu::postmaster_of)];
         Ok(pids.map(|pid| pid.and_then(cpu::seconds).unwrap_or(f64::NAN) * 1e6))
     }
 
@@ -140,13 +147,14 @@ impl TestService {
     /// Stops the service, and checks that each message arrived exactly once and is settled: the figures of a run that
     /// loses email are worthless.
     pub(super) async fn finish(&mut self) -> Result<(), BenchError> {
-        self.finish_beside(0).await
+        self.finish_with_others(0).await
     }
 
     /// Like `finish`, for a schema that also holds `others` sent messages that did not come from this service.
-    pub(super) async fn finish_beside(&mut self, others: u64) -> Result<(), BenchError> {
+    pub(super) async fn finish_with_others(&mut self, others: u64) -> Result<(), BenchError> {
         self.stop().await?;
-        let (sent, arrived) = (self.callers.sent(), self.inbox.counts());
+        let sent = self.callers.sent();
+        let arrived = self.inbox.counts();
         let settled = self.schema.count_sent().await?.saturating_sub(others);
         if (arrived.mails, arrived.duplicates, settled) == (sent, 0, sent) {
             return Ok(());
@@ -160,10 +168,10 @@ impl TestService {
     /// Sends `messages` emails as fast as the service answers. Returns the messages per second from the first call to
     /// the last settle.
     pub(super) async fn send(&self, messages: u64) -> Result<f64, BenchError> {
-        let began = Instant::now();
+        let started_at = Instant::now();
         self.callers.send(messages).await?;
-        self.all_sent().await?;
-        Ok(rate(messages, began.elapsed()))
+        self.wait_until_sent().await?;
+        Ok(rate(messages, started_at.elapsed()))
     }
 
     /// Half of the maximum rate, after a warm-up.
@@ -175,7 +183,7 @@ impl TestService {
 
     /// Waits until `emails` emails have arrived, and returns the actual count. Fails only if none arrives for a whole
     /// `SEND_TIMEOUT`.
-    pub(super) async fn arrival(&self, emails: u64) -> Result<u64, BenchError> {
+    pub(super) async fn wait_for_arrivals(&self, emails: u64) -> Result<u64, BenchError> {
         loop {
             let before = self.inbox.count();
             if self.inbox.wait_until(|inbox| inbox.count() >= emails, SEND_TIMEOUT).await.is_ok() {
@@ -188,8 +196,8 @@ impl TestService {
     }
 
     /// Waits until all emails have arrived and nothing is pending.
-    pub(super) async fn all_sent(&self) -> Result<(), BenchError> {
-        self.arrival(self.callers.sent()).await?;
+    pub(super) async fn wait_until_sent(&self) -> Result<(), BenchError> {
+        self.wait_for_arrivals(self.callers.sent()).await?;
         let settled = async {
             while self.schema.count_pending().await? > 0 {
                 sleep(POLL_INTERVAL).await;
@@ -202,11 +210,19 @@ impl TestService {
     /// The timings of those emails in `answers` that have arrived. The inbox must have `InboxLimits::listed` set.
     pub(super) fn deliveries(&self, answers: &[AnsweredCall]) -> Vec<Delivery> {
         let answers: HashMap<u64, &AnsweredCall> = answers.iter().map(|answered| (answered.number, answered)).collect();
-        let delivery = |mail: &Arc<Mail>| {
-            let answered = answers.get(&mail::number(&mail.subject)?)?;
-            Some(Delivery { called_at: answered.called_at, answered_at: answered.at, arrived_at: mail.received_at })
-        };
-        self.inbox.all().iter().filter_map(delivery).collect()
+        let mut deliveries = Vec::new();
+        for email in self.inbox.all() {
+            if let Some(number) = mail::number(&email.subject)
+                && let Some(call) = answers.get(&number)
+            {
+                deliveries.push(Delivery {
+                    called_at: call.called_at,
+                    answered_at: call.at,
+                    arrived_at: email.received_at,
+                });
+            }
+        }
+        deliveries
     }
 }
 
@@ -249,11 +265,11 @@ impl ServiceProcess {
         let (address, events_address) =
             addresses.ok_or_else(|| timed_out(&format!("{name} to start"), START_TIMEOUT))?;
         let statements = Arc::<AtomicU64>::default();
-        let counted = statements.clone();
+        let counter = statements.clone();
         // Keep draining the log, so that the service never blocks on a full pipe.
         tokio::spawn(async move {
             while line_with(&mut log, |line| line["target"] == STATEMENT_TARGET).await.is_some() {
-                counted.fetch_add(1, Ordering::Relaxed);
+                counter.fetch_add(1, Ordering::Relaxed);
             }
         });
         Ok(Self { child, address, events_address, statements })

@@ -49,8 +49,8 @@ impl SqlCaller {
 
     /// Runs the statement for the email with this number, as a transaction of its own.
     pub(super) async fn commit(&self, statement: &'static str, number: u64) -> sqlx::Result<AnsweredCall> {
-        let (query, mut connection) =
-            (sqlx::query(statement).bind(mail::json_request(number)), self.0.acquire().await?);
+        let query = sqlx::query(statement).bind(mail::json_request(number));
+        let mut connection = self.0.acquire().await?;
         let called_at = OffsetDateTime::now_utc();
         query.execute(&mut *connection).await?;
         Ok(AnsweredCall { number, called_at, at: OffsetDateTime::now_utc() })

@@ -42,8 +42,8 @@ pub(super) struct Testbed<'a> {
 /// The current step, for progress messages.
 struct Step {
     scenario: &'static str,
-    what: String,
-    began: Instant,
+    description: String,
+    started_at: Instant,
 }
 
 impl<'a> Testbed<'a> {
@@ -60,7 +60,7 @@ impl<'a> Testbed<'a> {
             scale: &options.scale,
             program: &options.program,
             progress,
-            step: Mutex::new(Step { scenario: "", what: String::new(), began: Instant::now() }),
+            step: Mutex::new(Step { scenario: "", description: String::new(), started_at: Instant::now() }),
             database_url,
             schemas: Mutex::default(),
             _postgres: postgres,
@@ -75,7 +75,7 @@ impl<'a> Testbed<'a> {
         mut running: Measurement<'_>,
     ) -> Result<Vec<ReportRow>, BenchError> {
         self.step.lock().scenario = name;
-        self.say(about);
+        self.begin_step(about);
         let mut ticks = interval_at(Instant::now() + PROGRESS_INTERVAL, PROGRESS_INTERVAL);
         let rows = loop {
             tokio::select! {
@@ -90,9 +90,10 @@ impl<'a> Testbed<'a> {
     }
 
     /// Reports what is done next.
-    pub(super) fn say(&self, what: &str) {
+    pub(super) fn begin_step(&self, what: &str) {
         let mut step = self.step.lock();
-        (step.what, step.began) = (what.to_owned(), Instant::now());
+        step.description = what.to_owned();
+        step.started_at = Instant::now();
         (self.progress)(&format!("{}: {what}", step.scenario));
     }
 
@@ -100,7 +101,12 @@ impl<'a> Testbed<'a> {
         let emails: u64 = self.schemas.lock().iter().map(|(_, inbox)| inbox.count()).sum();
         let arrived = if emails == 0 { String::new() } else { format!(", {emails} emails have arrived") };
         let step = self.step.lock();
-        (self.progress)(&format!("{}: {}: {} s{arrived}", step.scenario, step.what, step.began.elapsed().as_secs()));
+        (self.progress)(&format!(
+            "{}: {}: {} s{arrived}",
+            step.scenario,
+            step.description,
+            step.started_at.elapsed().as_secs()
+        ));
     }
 
     /// Creates a schema, which is removed after the scenario at the latest.
@@ -138,7 +144,7 @@ impl<'a> Testbed<'a> {
         measure(messages.div_ceil(10)).await?;
         let mut measured = Vec::new();
         for index in 1..=self.scale.runs {
-            self.say(&format!("{what}, {index} of {}", self.scale.runs));
+            self.begin_step(&format!("{what}, {index} of {}", self.scale.runs));
             measured.push(measure(messages).await?);
         }
         percentiles(&measured, 50.0)
@@ -150,13 +156,13 @@ impl<'a> Testbed<'a> {
         messages: u64,
         add: impl AsyncFn(u64) -> sqlx::Result<()>,
     ) -> Result<(), BenchError> {
-        self.say(&format!("generating {messages} messages"));
+        self.begin_step(&format!("generating {messages} messages"));
         let mut generated = 0;
         while generated < messages {
             let count = GENERATE_BATCH_SIZE.min(messages - generated);
             add(count).await?;
             generated += count;
-            self.step.lock().what = format!("{generated} of {messages} messages generated");
+            self.step.lock().description = format!("{generated} of {messages} messages generated");
         }
         Ok(())
     }

@@ -80,7 +80,8 @@ pub(super) async fn steps(testbed: &Testbed<'_>, protocol: Protocol) -> Result<[
     testbed.remove_schemas().await?;
 
     let provider = TestProvider::start(protocol, protocol.as_str(), &Inbox::new(InboxLimits::COUNTS)).await?;
-    let (adapter, connections) = (smtp::adapter(&provider)?, provider.settings().concurrency);
+    let adapter = smtp::adapter(&provider)?;
+    let connections = provider.settings().concurrency;
     let send = async |n| Ok([smtp::send(&adapter, connections, n).await?]);
     let [send] = testbed.medians("send baseline", scale.messages, send).await?;
     let steps = [("echo", echo), ("accept", accept), ("claim", claim), ("settle", settle), ("send", send)];

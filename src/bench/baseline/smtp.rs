@@ -77,17 +77,17 @@ pub(in crate::bench) async fn send_bytes(
     for _ in 0..connections {
         clients.push(connect(address).await.map_err(failed("no connection to a test provider"))?);
     }
-    let each = messages.div_ceil(connections as u64);
+    let per_connection = messages.div_ceil(connections as u64);
     let senders = clients.into_iter().map(|mut client| {
         let session = session.clone();
         async move {
-            for _ in 0..each {
+            for _ in 0..per_connection {
                 session.send(&mut client).await.map_err(failed("a test provider did not accept a message"))?;
             }
             Ok(())
         }
     });
-    Ok(rate(each * connections as u64, run_all(senders).await?))
+    Ok(rate(per_connection * connections as u64, run_all(senders).await?))
 }
 
 impl FixedSession {

@@ -74,15 +74,15 @@ pub(super) async fn accept_in_batches(
 
 /// A claim for one batch of whatever is due.
 pub(in crate::bench) async fn claim_request(outbox: &Outbox) -> Result<ClaimRequest, BenchError> {
-    let from_beginning = |seen: LaneDue| LaneClaim {
-        lane: seen.lane.id,
-        chain: seen.lane.chain,
+    let lanes = outbox.list_lanes().await?.into_iter().map(|due: LaneDue| LaneClaim {
+        lane: due.lane.id,
+        chain: due.lane.chain,
         provider: ProviderName::new("baseline"),
         since: None,
         limit: STATEMENT_BATCH,
-    };
+    });
     Ok(ClaimRequest {
-        lanes: outbox.list_lanes().await?.into_iter().map(from_beginning).collect(),
+        lanes: lanes.collect(),
         limit: STATEMENT_BATCH,
         lease: Duration::from_secs(600),
         max_rounds: 10,
@@ -151,7 +151,8 @@ pub(in crate::bench) async fn write(
     clients: usize,
     contents: u64,
 ) -> Result<f64, BenchError> {
-    let (table, content): (_, Arc<[u8]>) = (table.clone(), mail::content(0).into());
+    let table = table.clone();
+    let content: Arc<[u8]> = mail::content(0).into();
     let write = move |numbers: Range<u64>| {
         let (table, content) = (table.clone(), content.clone());
         async move {

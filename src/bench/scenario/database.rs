@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// The size of the small backlog.
-const FEW: u64 = 20_000;
+const SMALL_BACKLOG: u64 = 20_000;
 
 /// The number of lanes in which messages wait.
 const LANES: u32 = 10;
@@ -32,7 +32,7 @@ const LANES: u32 = 10;
 /// The database generates the messages, without content, which a claim does not read. Nothing is sent.
 pub(super) async fn backlog(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
-    let few = FEW.min(scale.backlog);
+    let few = SMALL_BACKLOG.min(scale.backlog);
     let mut schemas = Vec::new();
     for messages in [scale.backlog, few] {
         let schema = testbed.schema(&Inbox::new(InboxLimits::COUNTS)).await?;
@@ -40,7 +40,7 @@ pub(super) async fn backlog(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Ben
         schema.vacuum_pending().await?;
         schemas.push(schema);
     }
-    testbed.say("claims");
+    testbed.begin_step("claims");
     // The small backlog must not run out.
     let claims = u64::from(scale.claims).min((few / STATEMENT_BATCH as u64).div_ceil(2)).max(1);
     let mut times = Vec::new();
@@ -58,9 +58,9 @@ pub(super) async fn backlog(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Ben
 /// Makes one claim and returns how many milliseconds it took.
 async fn claim(schema: &Schema) -> Result<f64, BenchError> {
     let request = claim_request(&schema.outbox).await?;
-    let began = Instant::now();
+    let started_at = Instant::now();
     let claimed = schema.outbox.claim(&request).await?.messages.len();
-    let time = began.elapsed();
+    let time = started_at.elapsed();
     if claimed == 0 {
         return Err(BenchError::Other("too few waiting messages".to_owned()));
     }
@@ -77,9 +77,9 @@ pub(super) async fn held(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchE
     let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
     service.start(testbed.scale.callers).await?;
     send_for(&service, time / PARTS).await?;
-    testbed.say("without the transaction");
+    testbed.begin_step("without the transaction");
     let without = send_in_parts(&service, time).await?;
-    testbed.say("with the transaction");
+    testbed.begin_step("with the transaction");
     let reader = service.schema.read_everything().await?;
     let with = send_in_parts(&service, time).await?;
     reader.commit().await?;
@@ -91,20 +91,25 @@ pub(super) async fn held(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchE
 
 /// Sends emails for this long. Returns the messages per second in the whole time, and in its last part.
 async fn send_in_parts(service: &TestService, time: Duration) -> Result<[f64; 2], BenchError> {
-    let (mut sent, mut taken, mut last) = (0, Duration::ZERO, 0.0);
+    let mut total_sent = 0;
+    let mut total_time = Duration::ZERO;
+    let mut last_rate = 0.0;
     for _ in 0..PARTS {
-        let part = send_for(service, time / PARTS).await?;
-        (sent, taken, last) = (sent + part.0, taken + part.1, rate(part.0, part.1));
+        let (sent, elapsed) = send_for(service, time / PARTS).await?;
+        total_sent += sent;
+        total_time += elapsed;
+        last_rate = rate(sent, elapsed);
     }
-    Ok([rate(sent, taken), last])
+    Ok([rate(total_sent, total_time), last_rate])
 }
 
 /// Sends emails for this long. Returns how many, and how long it took until the last was settled.
 async fn send_for(service: &TestService, time: Duration) -> Result<(u64, Duration), BenchError> {
-    let (before, began) = (service.callers.sent(), Instant::now());
+    let before = service.callers.sent();
+    let started_at = Instant::now();
     service.callers.send_for(time).await?;
-    service.all_sent().await?;
-    Ok((service.callers.sent() - before, began.elapsed()))
+    service.wait_until_sent().await?;
+    Ok((service.callers.sent() - before, started_at.elapsed()))
 }
 
 /// Messages per second from the call to SUCCESS_SENT after the empty tables were analyzed, compared with tables without
@@ -141,19 +146,20 @@ pub(super) async fn retention(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, B
     let scale = testbed.scale;
     let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
     // This scenario removes the day itself; the service keeps everything.
-    (service.settings.retention.finished, service.settings.retention.unresolved) = (YEAR, YEAR);
+    service.settings.retention.finished = YEAR;
+    service.settings.retention.unresolved = YEAR;
     service.start(scale.callers).await?;
     let day = service.schema.create_expired_day().await?;
     testbed.generate(scale.retired, async |n| day.fill(n).await).await?;
 
-    testbed.say("steady load");
+    testbed.begin_step("steady load");
     let load = service.half_rate(scale.messages).await?;
     let (steady, ()) = service.callers.send_during(load, sleep(scale.retention_phase)).await?;
-    testbed.say("removing the expired day");
+    testbed.begin_step("removing the expired day");
     let (during, removed_in) = service.callers.send_during(load, remove_day(testbed, &service.schema, &day)).await?;
     let removed_in = removed_in?;
-    service.all_sent().await?;
-    service.finish_beside(ExpiredDay::kept_of(scale.retired)).await?;
+    service.wait_until_sent().await?;
+    service.finish_with_others(ExpiredDay::retained_count(scale.retired)).await?;
 
     let (during, steady) = (answer_times(&during), answer_times(&steady));
     let measured = [
@@ -177,17 +183,17 @@ pub(super) fn answer_times(answers: &[AnsweredCall]) -> Vec<f64> {
 /// Removes the day, at first while another transaction is open. Returns how long it takes.
 async fn remove_day(testbed: &Testbed<'_>, schema: &Schema, day: &ExpiredDay) -> Result<Duration, BenchError> {
     let mut reader = Some(schema.read_everything().await?);
-    let began = Instant::now();
-    while began.elapsed() < REMOVAL_TIMEOUT {
+    let started_at = Instant::now();
+    while started_at.elapsed() < REMOVAL_TIMEOUT {
         // Run the job that the service runs periodically.
         RetentionJob::new(schema.outbox.clone(), Retention::default()).run_once().await?;
-        let is_removed = day.has_at_most(ExpiredDay::kept_of(testbed.scale.retired)).await?;
-        if began.elapsed() >= testbed.scale.retention_phase
+        let is_removed = day.has_at_most(ExpiredDay::retained_count(testbed.scale.retired)).await?;
+        if started_at.elapsed() >= testbed.scale.retention_phase
             && let Some(reader) = reader.take()
         {
             reader.commit().await?;
         } else if is_removed && reader.is_none() {
-            return Ok(began.elapsed());
+            return Ok(started_at.elapsed());
         }
         sleep(RETRY_DELAY).await;
     }

@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep};
 use super::{database::answer_times, latency::LISTED, sizes};
 use crate::{
     bench::{
-        BenchError, Figure, ReportRow,
+        BenchError, Figure, ReportRow, cpu,
         events::{EventLoad, StoredMessages},
         figures::{percentile, rate},
         load::AnsweredCall,
@@ -61,8 +61,8 @@ async fn alone(testbed: &Testbed<'_>, service: &TestService, load: &mut EventLoa
         let before = service.cpu_microseconds().await?;
         let ((), stored) = load.during(wait).await?;
         let after = service.cpu_microseconds().await?;
-        let each = |index: usize| (after[index] - before[index]) / stored.count as f64;
-        Ok([stored.per_second, each(0), each(1)])
+        let [service_cpu, postgres_cpu] = cpu::per_item(before, after, stored.count);
+        Ok([stored.per_second, service_cpu, postgres_cpu])
     };
     let measured = testbed.medians("events alone", 0, measure).await?;
     Ok(ReportRow::new(format!("alone, {} messages", testbed.scale.stored), sizes::figures(&measured, None)))
@@ -79,10 +79,10 @@ async fn at_full_load(
         service.callers.send(n).await
     };
     let send = async |n| {
-        let began = Instant::now();
+        let started_at = Instant::now();
         service.set_provider_mode(ProviderMode::On).await?;
-        service.all_sent().await?;
-        Ok::<_, BenchError>(rate(n, began.elapsed()))
+        service.wait_until_sent().await?;
+        Ok::<_, BenchError>(rate(n, started_at.elapsed()))
     };
     let measure = async |n| {
         let (accepted_without, sent_without) = (accept(n).await?, send(n).await?);
@@ -91,7 +91,8 @@ async fn at_full_load(
         Ok([accepted, accepted_without, while_accepting.per_second, sent, sent_without, while_sending.per_second])
     };
     let medians = testbed.medians("full load", testbed.scale.messages, measure).await?;
-    let ([accept @ .., _, _, _], [_, _, _, send @ ..]) = (medians, medians);
+    let accept = [medians[0], medians[1], medians[2]];
+    let send = [medians[3], medians[4], medians[5]];
     let cases = [("full load, accept", accept), ("full load, send", send)];
     Ok(cases.map(|(case, rates)| compare(testbed, case, rates).at_least(FULL_LOAD_GOAL)))
 }
@@ -105,11 +106,11 @@ async fn at_half_load(
     let half = service.half_rate(testbed.scale.messages).await?;
     let steady = || send_steadily(service, half, testbed.scale.event_phase);
     let measure = async |_| {
-        let without = steady().await?;
-        let (with, stored) = load.during(steady()).await?;
-        let ([answer, arrival], [answer_without, arrival_without]) =
-            (median_times(service, &with.1)?, median_times(service, &without.1)?);
-        Ok([with.0, without.0, stored.per_second, answer, arrival, answer_without, arrival_without])
+        let (rate_without, calls_without) = steady().await?;
+        let ((rate_with, calls), stored) = load.during(steady()).await?;
+        let [answer, arrival] = median_times(service, &calls)?;
+        let [answer_without, arrival_without] = median_times(service, &calls_without)?;
+        Ok([rate_with, rate_without, stored.per_second, answer, arrival, answer_without, arrival_without])
     };
     let [rates @ .., answer, arrival, answer_without, arrival_without] =
         testbed.medians("half load", 0, measure).await?;
@@ -126,15 +127,16 @@ async fn send_steadily(
     per_second: f64,
     time: Duration,
 ) -> Result<(f64, Vec<AnsweredCall>), BenchError> {
-    let (before, began) = (service.callers.sent(), Instant::now());
+    let before = service.callers.sent();
+    let started_at = Instant::now();
     let phase = async {
         sleep(time).await;
-        service.arrival(before + 1).await
+        service.wait_for_arrivals(before + 1).await
     };
     let (answers, arrived) = service.callers.send_during(per_second, phase).await?;
     arrived?;
-    service.all_sent().await?;
-    Ok((rate(answers.len() as u64, began.elapsed()), answers))
+    service.wait_until_sent().await?;
+    Ok((rate(answers.len() as u64, started_at.elapsed()), answers))
 }
 
 /// The median milliseconds from a call to its answer, and to the arrival of its email.

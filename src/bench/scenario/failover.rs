@@ -37,7 +37,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 pub(super) async fn failover(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let mut rows = Vec::new();
     for protocol in Protocol::ALL {
-        testbed.say(&format!("{} stops answering", protocol.as_str()));
+        testbed.begin_step(&format!("{} stops answering", protocol.as_str()));
         rows.push(measure(testbed, protocol).await?);
         testbed.remove_schemas().await?;
     }
@@ -58,28 +58,23 @@ async fn measure(testbed: &Testbed<'_>, protocol: Protocol) -> Result<ReportRow,
     service.start(scale.callers).await?;
     let (outage, times) = service.callers.send_during(scale.failover_rate, stop_primary(scale, &service)).await?;
     let times = times?;
-    service.all_sent().await?;
+    service.wait_until_sent().await?;
     service.stop().await?;
 
     // The same load without the failed provider: the latency of the second provider alone.
     service.settings = only_backup;
     service.start(scale.callers).await?;
     let (alone, ()) = service.callers.send_during(scale.failover_rate, sleep(scale.failover_phase)).await?;
-    service.all_sent().await?;
+    service.wait_until_sent().await?;
     service.finish().await?;
 
     let outage = service.deliveries(&outage);
     // Of the messages accepted before the circuit opened, find when the last one arrived.
     let waited = outage.iter().filter(|delivery| delivery.answered_at <= times.opened);
     let last = waited.map(|delivery| delivery.arrived_at).max().unwrap_or(times.opened);
-    let delays = |deliveries: &[Delivery], after: OffsetDateTime| -> Vec<f64> {
-        deliveries.iter().filter(|delivery| delivery.answered_at > after).map(Delivery::delay).collect()
-    };
-    let extra =
-        percentile(&delays(&outage, last), 50.0)? - percentile(&delays(&service.deliveries(&alone), last), 50.0)?;
+    let extra = median_delay(&outage, last)? - median_delay(&service.deliveries(&alone), last)?;
     let retry_delay = if protocol == Protocol::Http { scale.retry_delay } else { Duration::ZERO };
     let limit = (scale.silence + retry_delay + ALLOWANCE).as_secs_f64();
-    let seconds = |name, value| Figure::new(name, value, Unit::Seconds);
     let measured = vec![
         seconds("until_none_waits", (last - times.silent).as_seconds_f64()).at_most(limit),
         Figure::milliseconds("extra", extra).at_most(1.0),
@@ -88,6 +83,17 @@ async fn measure(testbed: &Testbed<'_>, protocol: Protocol) -> Result<ReportRow,
     ];
     let against = vec![seconds("timeout", scale.silence.as_secs_f64()), seconds("pause", retry_delay.as_secs_f64())];
     Ok(ReportRow { against, ..ReportRow::new(format!("{} silent", protocol.as_str()), measured) })
+}
+
+/// The median of [`Delivery::delay`] for the calls that were answered after this time.
+fn median_delay(deliveries: &[Delivery], after: OffsetDateTime) -> Result<f64, BenchError> {
+    let delays: Vec<f64> =
+        deliveries.iter().filter(|delivery| delivery.answered_at > after).map(Delivery::delay).collect();
+    percentile(&delays, 50.0)
+}
+
+fn seconds(name: &'static str, value: f64) -> Figure {
+    Figure::new(name, value, Unit::Seconds)
 }
 
 /// Applies the timeouts of the scale. The circuit stays open for the rest of the run, so that half-open probes do not
@@ -119,9 +125,9 @@ async fn stop_primary(scale: &Scale, service: &TestService) -> Result<Times, Ben
     sleep(scale.failover_phase).await;
     service.providers[0].1.stop_answering()?;
     let silent = OffsetDateTime::now_utc();
-    let began = Instant::now();
+    let started_at = Instant::now();
     while !is_circuit_open(service) {
-        if began.elapsed() > CIRCUIT_TIMEOUT {
+        if started_at.elapsed() > CIRCUIT_TIMEOUT {
             return Err(timed_out("the circuit to open", CIRCUIT_TIMEOUT));
         }
         sleep(POLL_INTERVAL).await;
@@ -130,7 +136,7 @@ async fn stop_primary(scale: &Scale, service: &TestService) -> Result<Times, Ben
     sleep(scale.silence + scale.retry_delay).await;
     // By now the messages that waited for the silent provider are due again. They are sent before those accepted later.
     let accepted = service.inbox.count() + service.schema.count_pending().await?;
-    service.arrival(accepted).await?;
+    service.wait_for_arrivals(accepted).await?;
     sleep(scale.failover_phase).await;
     Ok(Times { silent, opened })
 }

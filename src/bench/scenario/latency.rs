@@ -39,11 +39,11 @@ pub(super) async fn latency(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Ben
                 service.start_processes(testbed.program, processes, scale.callers, &[]).await?;
                 format!("{}, {processes} processes", protocol.as_str())
             };
-            testbed.say(&case);
+            testbed.begin_step(&case);
             let rate = service.half_rate(scale.messages).await?;
             let time = Duration::from_secs_f64(scale.messages as f64 / rate);
             let (answers, ()) = service.callers.send_during(rate, sleep(time)).await?;
-            service.all_sent().await?;
+            service.wait_until_sent().await?;
             service.finish().await?;
 
             let delays: Vec<f64> = service.deliveries(&answers).iter().map(Delivery::delay).collect();
@@ -65,7 +65,7 @@ const INTERVAL: Duration = Duration::from_millis(50);
 const WARM_UP_MESSAGES: u64 = 1000;
 
 /// How long the slow provider takes per message.
-const SLOW: Duration = Duration::from_millis(50);
+const SLOW_PROVIDER_DELAY: Duration = Duration::from_millis(50);
 
 /// How often to check whether the last single message has arrived.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -80,34 +80,37 @@ const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(120);
 pub(super) async fn fairness(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
     let mut rows = Vec::new();
-    for (case, delay) in [("smtp".to_owned(), None), (format!("smtp, {} ms a mail", SLOW.as_millis()), Some(SLOW))] {
+    for (case, delay) in [
+        ("smtp".to_owned(), None),
+        (format!("smtp, {} ms a mail", SLOW_PROVIDER_DELAY.as_millis()), Some(SLOW_PROVIDER_DELAY)),
+    ] {
         let mut service = testbed.service(Protocol::Smtp, LISTED).await?;
         let mut neighbour = testbed.service(Protocol::Smtp, LISTED).await?;
         if let Some(delay) = delay {
             neighbour.providers[0].1.slow_down(delay)?;
             service.providers[0].1.slow_down(delay)?;
         }
-        testbed.say(&format!("{case}, alone"));
+        testbed.begin_step(&format!("{case}, alone"));
         service.start(1).await?;
         send_singles(&service, scale.singles.div_ceil(10)).await?;
         let alone = send_singles(&service, scale.singles).await?;
 
-        testbed.say(&format!("{case}, beside a busy service"));
+        testbed.begin_step(&format!("{case}, beside a busy service"));
         start_with_backlog(&mut neighbour, scale.waiting).await?;
         let beside = send_singles(&service, scale.singles).await?;
         neighbour.stop().await?;
         service.stop().await?;
 
-        testbed.say(&format!("{case}, with another client"));
+        testbed.begin_step(&format!("{case}, with another client"));
         start_with_backlog(&mut service, scale.waiting).await?;
-        let among = send_singles(&service, scale.singles).await?;
+        let with_other_client = send_singles(&service, scale.singles).await?;
         service.stop().await?;
 
         let measured = [
-            Figure::milliseconds("median", percentile(&among.times, 50.0)?),
-            Figure::milliseconds("p99", percentile(&among.times, 99.0)?),
+            Figure::milliseconds("median", percentile(&with_other_client.times, 50.0)?),
+            Figure::milliseconds("p99", percentile(&with_other_client.times, 99.0)?),
             // Zero means that the backlog was empty before the last single message.
-            Figure::new("others_left", among.others_left as f64, Unit::Count),
+            Figure::new("others_left", with_other_client.others_left as f64, Unit::Count),
         ];
         let against = [
             Figure::milliseconds("alone", percentile(&alone.times, 50.0)?),
@@ -123,9 +126,9 @@ pub(super) async fn fairness(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Be
 
 /// Starts the service with a backlog of another client, and waits until it is sending at its full rate.
 async fn start_with_backlog(service: &mut TestService, waiting: u64) -> Result<(), BenchError> {
-    sql::accept(&service.schema.outbox, service.callers.number(waiting)).await?;
+    sql::accept(&service.schema.outbox, service.callers.reserve_numbers(waiting)).await?;
     service.start(1).await?;
-    service.arrival(service.inbox.count() + (waiting / 20).min(WARM_UP_MESSAGES)).await.map(drop)
+    service.wait_for_arrivals(service.inbox.count() + (waiting / 20).min(WARM_UP_MESSAGES)).await.map(drop)
 }
 
 /// The results of the single messages.

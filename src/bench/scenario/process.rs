@@ -33,7 +33,7 @@ pub(super) async fn large(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Bench
 }
 
 /// How long an idle service runs before counting starts.
-const SETTLING: Duration = Duration::from_secs(3);
+const WARM_UP: Duration = Duration::from_secs(3);
 
 /// Statements per second and memory of a service process that has nothing to do. The statements are counted in its log.
 pub(super) async fn idle(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
@@ -42,7 +42,7 @@ pub(super) async fn idle(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchE
     let log_level = ("RUST_LOG", format!("info,{STATEMENT_TARGET}=debug"));
     service.start_processes(testbed.program, 1, 0, &[log_level]).await?;
     let process = &service.processes[0];
-    sleep(SETTLING.min(time)).await;
+    sleep(WARM_UP.min(time)).await;
     let before = process.statements();
     sleep(time).await;
     let statements = rate(process.statements() - before, time);

@@ -28,12 +28,14 @@ type Case<'a> = (&'a str, f64, &'a dyn Fn(u64) -> String);
 pub(super) async fn search(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let count = testbed.scale.stored;
     let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
-    let (schema, next) = (&service.schema, Cell::new(0));
+    let schema = &service.schema;
+    let next = Cell::new(0);
     let now = schema.outbox.clock().now();
     for days in 1..=7 {
         schema.outbox.create_partitions_of((now - time::Duration::days(days)).date()).await?;
     }
-    let (first_ms, step_ms) = (now.unix_timestamp().unsigned_abs() * 1000 - SPREAD_MS, SPREAD_MS / count);
+    let first_ms = now.unix_timestamp().unsigned_abs() * 1000 - SPREAD_MS;
+    let step_ms = SPREAD_MS / count;
     let add =
         async |n| schema.add_searched([first_ms, step_ms, next.replace(next.get() + n), n, count / PER_ADDRESS]).await;
     testbed.generate(count, add).await?;
@@ -42,15 +44,15 @@ pub(super) async fn search(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
     let mut client = client.map_err(failed("no connection to gRPC"))?;
 
     // Pick message numbers that are multiples of ten, because those messages have a second recipient.
-    let old = |index: u64| index * (count / PER_ADDRESS / SEARCHES / 10) * 10;
+    let old_number = |index: u64| index * (count / PER_ADDRESS / SEARCHES / 10) * 10;
     let cases: [Case<'_>; 7] = [
-        ("address", 1_000.0, &|index| format!("Customer.{}@mail.example", old(index))),
-        ("second recipient", 1_000.0, &|index| format!("copy.{}@mail.example", old(index))),
-        ("idempotency key", 1_000.0, &|index| format!("KEY-{}", old(index))),
-        ("correlation ID", 1_000.0, &|index| format!("ORDER-{}", old(index))),
-        ("provider's ID", 1_000.0, &|index| format!("queued{}", old(index))),
+        ("address", 1_000.0, &|index| format!("Customer.{}@mail.example", old_number(index))),
+        ("second recipient", 1_000.0, &|index| format!("copy.{}@mail.example", old_number(index))),
+        ("idempotency key", 1_000.0, &|index| format!("KEY-{}", old_number(index))),
+        ("correlation ID", 1_000.0, &|index| format!("ORDER-{}", old_number(index))),
+        ("provider's ID", 1_000.0, &|index| format!("queued{}", old_number(index))),
         ("message ID", 1_000.0, &|index| {
-            format!("{:012x}70008000{:f>12x}", first_ms + old(index) * step_ms, old(index))
+            format!("{:012x}70008000{:f>12x}", first_ms + old_number(index) * step_ms, old_number(index))
         }),
         ("words of a subject", 2_000.0, &|index| format!("no{}. invoice", count - 1 - index)),
     ];
@@ -58,12 +60,12 @@ pub(super) async fn search(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
     for (name, limit, text) in cases {
         let mut times = Vec::new();
         for index in 0..SEARCHES {
-            let began = Instant::now();
+            let started_at = Instant::now();
             let page = client.list_messages(ListMessagesRequest { search: text(index), ..Default::default() }).await;
             if page.map_err(failed("a search failed"))?.into_inner().messages.is_empty() {
                 return Err(BenchError::Other(format!("a search by {name} found nothing")));
             }
-            times.push(began.elapsed().as_secs_f64() * 1_000.0);
+            times.push(started_at.elapsed().as_secs_f64() * 1_000.0);
         }
         let longest = Figure::milliseconds("longest", percentile(&times, 100.0)?).at_most(limit);
         let median = Figure::milliseconds("median", percentile(&times, 50.0)?);

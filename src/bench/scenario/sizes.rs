@@ -4,7 +4,7 @@ use tokio::time::Instant;
 
 use crate::{
     bench::{
-        BenchError, Figure, ReportRow, Unit, figures::rate, mail, provider::Protocol, service::TestService,
+        BenchError, Figure, ReportRow, Unit, cpu, figures::rate, mail, provider::Protocol, service::TestService,
         testbed::Testbed,
     },
     proto::v1::{ProviderMode, SendEmailRequest},
@@ -42,7 +42,7 @@ pub(super) async fn sizes(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Bench
             let accept = measure(&service, n, service.callers.send(n)).await?;
             let drain = async {
                 service.set_provider_mode(ProviderMode::On).await?;
-                service.all_sent().await
+                service.wait_until_sent().await
             };
             let send = measure(&service, n, drain).await?;
             Ok([accept[0], accept[1], accept[2], send[0], send[1], send[2]])
@@ -62,11 +62,13 @@ async fn measure<T>(
     messages: u64,
     work: impl Future<Output = Result<T, BenchError>>,
 ) -> Result<[f64; 3], BenchError> {
-    let (before, began) = (service.cpu_microseconds().await?, Instant::now());
+    let before = service.cpu_microseconds().await?;
+    let started_at = Instant::now();
     work.await?;
-    let (time, after) = (began.elapsed(), service.cpu_microseconds().await?);
-    let each = |index: usize| (after[index] - before[index]) / messages as f64;
-    Ok([rate(messages, time), each(0), each(1)])
+    let time = started_at.elapsed();
+    let after = service.cpu_microseconds().await?;
+    let [service_cpu, postgres_cpu] = cpu::per_item(before, after, messages);
+    Ok([rate(messages, time), service_cpu, postgres_cpu])
 }
 
 /// The figures of a rate and the two CPU times, without those that are unknown.

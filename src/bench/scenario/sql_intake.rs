@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// The maximum delay before a single transaction. The delay is random, so that calls do not synchronize with polls.
-const LONGEST_DELAY: Duration = Duration::from_millis(100);
+const MAX_DELAY: Duration = Duration::from_millis(100);
 
 /// Measures the table reader and the log reader. The source is always a private Postgres, because the user's server may
 /// hold real requests or lack logical replication.
@@ -42,7 +42,7 @@ pub(super) async fn readers(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Ben
 
         let measure = async |messages| rates(&service, &caller, messages).await;
         let [backlog, with_callers] = testbed.medians(name, testbed.scale.messages, measure).await?;
-        testbed.say(&format!("{name}, single transactions"));
+        testbed.begin_step(&format!("{name}, single transactions"));
         let (answers, [send, insert]) = send_singles(&service, &caller, testbed.scale.singles).await?;
         service.finish().await?;
 
@@ -67,19 +67,20 @@ pub(super) async fn readers(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Ben
 /// Returns two rates, in requests per second until all are SUCCESS_SENT. The first is timed from a single commit of all
 /// requests. The second is timed from the first call of concurrent sessions that commit one request at a time.
 async fn rates(service: &TestService, caller: &SqlCaller, messages: u64) -> Result<[f64; 2], BenchError> {
-    caller.send_together(service.callers.number(messages)).await?;
+    caller.send_together(service.callers.reserve_numbers(messages)).await?;
     let committed = Instant::now();
-    service.all_sent().await?;
+    service.wait_until_sent().await?;
     let backlog = rate(messages, committed.elapsed());
 
-    let (began, caller) = (Instant::now(), caller.clone());
-    divide(SESSIONS, service.callers.number(messages), 1, move |numbers| {
+    let started_at = Instant::now();
+    let caller = caller.clone();
+    divide(SESSIONS, service.callers.reserve_numbers(messages), 1, move |numbers| {
         let caller = caller.clone();
         async move { Ok(caller.commit(SEND, numbers.start).await.map(drop)?) }
     })
     .await?;
-    service.all_sent().await?;
-    Ok([backlog, rate(messages, began.elapsed())])
+    service.wait_until_sent().await?;
+    Ok([backlog, rate(messages, started_at.elapsed())])
 }
 
 /// Alternates `send_email` calls with plain inserts. Returns the answers to the sends, and the median milliseconds of a
@@ -90,15 +91,17 @@ async fn send_singles(
     messages: u64,
 ) -> Result<(Vec<AnsweredCall>, [f64; 2]), BenchError> {
     let after_delay = async |statement, number| {
-        sleep(LONGEST_DELAY.mul_f64(rand::random())).await;
+        sleep(MAX_DELAY.mul_f64(rand::random())).await;
         caller.commit(statement, number).await
     };
-    let (mut answers, mut times) = (Vec::new(), Vec::new());
-    for number in service.callers.number(messages) {
-        let (sent, inserted) = (after_delay(SEND, number).await?, after_delay(INSERT, number).await?);
+    let mut answers = Vec::new();
+    let mut times = Vec::new();
+    for number in service.callers.reserve_numbers(messages) {
+        let sent = after_delay(SEND, number).await?;
+        let inserted = after_delay(INSERT, number).await?;
         times.push([sent, inserted].map(|answer| milliseconds(answer.at - answer.called_at)));
         answers.push(sent);
     }
-    service.all_sent().await?;
+    service.wait_until_sent().await?;
     Ok((answers, percentiles(&times, 50.0)?))
 }

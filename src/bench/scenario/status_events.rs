@@ -13,7 +13,7 @@ use tokio::{
 use super::sizes::figures;
 use crate::{
     bench::{
-        BenchError, Figure, ReportRow, failed,
+        BenchError, Figure, ReportRow, cpu, failed,
         figures::rate,
         provider::Protocol,
         service::{SEND_TIMEOUT, TestService, timed_out},
@@ -30,7 +30,9 @@ type Received = watch::Sender<u64>;
 /// webhook, and without status events.
 pub(super) async fn status_events(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
-    let (streamed, posted, mut clients) = (Received::default(), Received::default(), JoinSet::new());
+    let streamed = Received::default();
+    let posted = Received::default();
+    let mut clients = JoinSet::new();
     let webhook = start_endpoint(posted.clone(), &mut clients).await?;
     let mut services = Vec::new();
     for environment in [&[][..], &[], &webhook] {
@@ -60,16 +62,17 @@ pub(super) async fn status_events(testbed: &Testbed<'_>) -> Result<Vec<ReportRow
 
 /// Returns the messages per second, and the microseconds of CPU per message of the service and of Postgres.
 async fn measure(service: &TestService, messages: u64, received: Option<&Received>) -> Result<[f64; 3], BenchError> {
-    let (before, began) = (service.cpu_microseconds().await?, Instant::now());
+    let before = service.cpu_microseconds().await?;
+    let started_at = Instant::now();
     service.send(messages).await?;
-    let time = began.elapsed();
+    let time = started_at.elapsed();
     if let Some(mut received) = received.map(Received::subscribe) {
         let all = received.wait_for(|events| *events >= service.callers.sent());
         timeout(SEND_TIMEOUT, all).await.map(drop).map_err(|_| timed_out("status events", SEND_TIMEOUT))?;
     }
     let after = service.cpu_microseconds().await?;
-    let each = |index: usize| (after[index] - before[index]) / messages as f64;
-    Ok([rate(messages, time), each(0), each(1)])
+    let [service_cpu, postgres_cpu] = cpu::per_item(before, after, messages);
+    Ok([rate(messages, time), service_cpu, postgres_cpu])
 }
 
 /// Starts an endpoint that accepts every request, and returns the settings of its webhook.

@@ -152,13 +152,13 @@ pub(super) async fn sends(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Bench
 pub(super) async fn drain(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let backlog = testbed.scale.messages;
     let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
-    sql::accept(&service.schema.outbox, service.callers.number(backlog)).await?;
+    sql::accept(&service.schema.outbox, service.callers.reserve_numbers(backlog)).await?;
     service.start(1).await?;
     // Start timing after the first tenth has arrived, to exclude the service's startup.
-    let counted_from = service.arrival(backlog / 10).await?;
-    let began = Instant::now();
-    service.all_sent().await?;
-    let drained = rate(backlog - counted_from, began.elapsed());
+    let counted_from = service.wait_for_arrivals(backlog / 10).await?;
+    let started_at = Instant::now();
+    service.wait_until_sent().await?;
+    let drained = rate(backlog - counted_from, started_at.elapsed());
     service.finish().await?;
     let [_, _, steps @ ..] = baseline::steps(testbed, Protocol::Smtp).await?;
     Ok(vec![compare_with_steps("smtp", vec![Figure::per_second("rate", drained)], &steps).at_least(DRAIN_GOAL)])
