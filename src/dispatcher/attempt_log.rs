@@ -179,9 +179,10 @@ impl LeasedAttemptLog {
         }
 
         let account = self.chain.account(next);
-        let result =
-            self.outbox.record_attempt_start(&self.lease.lease, self.round, unwritten, open, next, account).await;
-        let status = match result {
+        let lease = &self.lease.lease;
+        // Boxed, since the future is large and most attempts do not get here.
+        let record = Box::pin(self.outbox.record_attempt_start(lease, self.round, unwritten, open, next, account));
+        let status = match record.await {
             Ok(status) => status,
             Err(error) => {
                 tracing::warn!(

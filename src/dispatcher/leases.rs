@@ -108,7 +108,8 @@ impl Leases {
         if self.has_time_left(state) {
             return true;
         }
-        self.renew(&[state.lease]).await.is_ok() && self.has_time_left(state) && !state.is_lost()
+        // Boxed, since the future is large and seldom needed.
+        Box::pin(self.renew(&[state.lease])).await.is_ok() && self.has_time_left(state) && !state.is_lost()
     }
 
     /// Whether more than a third of the lease's duration is left, which allows for a late renewal.

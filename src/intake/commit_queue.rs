@@ -154,7 +154,8 @@ impl CommitQueue {
     /// must get the answer of the first request.
     pub(super) async fn find_earlier(&self, new: &NewMessage) -> Result<Option<Receipt>, StoreError> {
         let Some(key) = &new.idempotency else { return Ok(None) };
-        let results = self.shared.outbox.find_by_key(&new.message.client, &[key]).await?;
+        // Boxed, so that the large future of a statement is not a part of every commit.
+        let results = Box::pin(self.shared.outbox.find_by_key(&new.message.client, &[key])).await?;
         let earlier = results.into_iter().next().flatten();
         Ok(earlier.map(|accepted| Receipt { id: new.message.id, accepted }))
     }

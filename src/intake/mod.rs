@@ -309,7 +309,9 @@ impl Intake {
         answers: &mut [Option<Answer>],
     ) -> Indexed<NewMessage> {
         let keys: Vec<&IdempotencyKey> = requests.iter().filter_map(|(_, request)| request.key.as_ref()).collect();
-        let lookup = if keys.is_empty() { Ok(Vec::new()) } else { self.outbox.find_by_key(client, &keys).await };
+        // Boxed, so that the large future of a statement is not a part of every call.
+        let lookup =
+            if keys.is_empty() { Ok(Vec::new()) } else { Box::pin(self.outbox.find_by_key(client, &keys)).await };
         // The lookup has one result for each request that has a key.
         let mut lookup = lookup.map(Vec::into_iter);
 

@@ -193,7 +193,8 @@ impl SmtpProvider {
             let is_pooled = pooled.is_some();
             let mut session = match pooled {
                 Some(session) => session,
-                None => self.open(timeouts).await?,
+                // Boxed, since the future is large and most sends use a pooled connection.
+                None => Box::pin(self.open(timeouts)).await?,
             };
 
             let originals = Some(session.extensions.originals());
