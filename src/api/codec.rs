@@ -11,6 +11,12 @@ use tonic_prost::{ProstCodec, ProstDecoder, ProstEncoder};
 
 use super::layers::memory_limit;
 
+/// The initial size of the buffer for encoded messages, which grows as needed. Most responses have under 100 bytes.
+const INITIAL_BUFFER_BYTES: usize = 512;
+
+/// A stream passes its encoded messages on once they have this size. It is tonic's default.
+const MAX_BUFFERED_BYTES: usize = 32 * 1024;
+
 /// The codec of the services in `proto/`. The generated clients use it too, but their responses are not checked.
 pub(crate) struct CheckedCodec<T, U>(PhantomData<(T, U)>);
 
@@ -31,7 +37,7 @@ where
     type Decoder = CheckedDecoder<U>;
 
     fn encoder(&mut self) -> Self::Encoder {
-        ProstCodec::<T, U>::default().encoder()
+        ProstEncoder::new(BufferSettings::new(INITIAL_BUFFER_BYTES, MAX_BUFFERED_BYTES))
     }
 
     fn decoder(&mut self) -> Self::Decoder {
