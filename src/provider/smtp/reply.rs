@@ -33,21 +33,23 @@ impl Reply {
             }
             texts.push(text.to_owned());
             if is_last {
-                return Ok(Some((Self::new(line_code, &texts), received.len() - rest.len())));
+                return Ok(Some((Self::new(line_code, texts), received.len() - rest.len())));
             }
         }
         Ok(None)
     }
 
     /// Builds a reply from the text of each line, and strips a leading enhanced code from each.
-    pub(super) fn new(code: u16, texts: &[String]) -> Self {
+    pub(super) fn new(code: u16, mut lines: Vec<String>) -> Self {
         let class = code / 100;
-        let enhanced = texts.first().and_then(|text| split_enhanced(text, class)).map(|(enhanced, _)| enhanced);
-        let lines = texts.iter().map(|text| match split_enhanced(text, class) {
-            Some((_, rest)) => rest.to_owned(),
-            None => text.clone(),
-        });
-        Self { code, enhanced, lines: lines.collect() }
+        let enhanced = lines.first().and_then(|line| split_enhanced(line, class)).map(|(enhanced, _)| enhanced);
+        for line in &mut lines {
+            if let Some((_, rest)) = split_enhanced(line, class) {
+                let code_length = line.len() - rest.len();
+                line.drain(..code_length);
+            }
+        }
+        Self { code, enhanced, lines }
     }
 
     pub(super) fn text(&self) -> String {
@@ -185,7 +187,7 @@ mod tests {
             ("Ok: queued as", None),
         ];
         for (text, expected) in table {
-            assert_eq!(Reply::new(250, &[text.to_owned()]).queue_id().as_deref(), expected, "{text:?}");
+            assert_eq!(Reply::new(250, vec![text.to_owned()]).queue_id().as_deref(), expected, "{text:?}");
         }
     }
 }

@@ -328,7 +328,7 @@ mod tests {
 
     fn extensions(lines: &[&str]) -> Extensions {
         let lines: Vec<String> = lines.iter().map(|&line| line.to_owned()).collect();
-        Extensions::read(&Reply::new(250, &lines))
+        Extensions::read(&Reply::new(250, lines))
     }
 
     #[test]
