@@ -39,40 +39,37 @@ const CONTEXT_FIELDS: [(&str, &str); 6] = [
     ("rpc.method", "method"),
 ];
 
+/// Enough room for the fields of most spans.
+const USUAL_FIELD_BYTES: usize = 256;
+
 /// Keeps the fields of a span that log lines carry: one `name=value` per line, the value as JSON.
 pub(super) struct SpanFields;
 
 impl<'a> FormatFields<'a> for SpanFields {
-    fn format_fields<R: RecordFields>(&self, writer: Writer<'a>, fields: R) -> fmt::Result {
-        let mut visitor = FieldWriter { writer, result: Ok(()) };
-        fields.record(&mut visitor);
-        visitor.result
+    fn format_fields<R: RecordFields>(&self, mut writer: Writer<'a>, fields: R) -> fmt::Result {
+        let mut lines = String::with_capacity(USUAL_FIELD_BYTES);
+        fields.record(&mut FieldWriter(&mut lines));
+        writer.write_str(&lines)
     }
 
     fn add_fields(&self, span: &'a mut FormattedFields<Self>, fields: &tracing::span::Record<'_>) -> fmt::Result {
-        self.format_fields(span.as_writer(), fields)
+        fields.record(&mut FieldWriter(&mut span.fields));
+        Ok(())
     }
 }
 
-struct FieldWriter<'a> {
-    writer: Writer<'a>,
-    /// The first error, after which nothing more is written.
-    result: fmt::Result,
-}
+struct FieldWriter<'a>(&'a mut String);
 
 impl Visit for FieldWriter<'_> {
     fn record_str(&mut self, field: &Field, value: &str) {
-        let Some((_, name)) = CONTEXT_FIELDS.iter().find(|(known, _)| *known == field.name()) else { return };
-        if self.result.is_err() {
-            return;
-        }
+        let Some(&(_, name)) = CONTEXT_FIELDS.iter().find(|(known, _)| *known == field.name()) else { return };
         // Take a fast path: most values need no escaping, and most spans never get a log line.
         let is_plain = value.bytes().all(|byte| byte >= b' ' && byte != b'"' && byte != b'\\');
-        self.result = if is_plain {
-            self.writer.write_str(&[name, "=\"", value, "\"\n"].concat())
+        if is_plain {
+            self.0.extend([name, "=\"", value, "\"\n"]);
         } else {
-            writeln!(self.writer, "{name}={}", Value::from(value))
-        };
+            self.0.push_str(&format!("{name}={}\n", Value::from(value)));
+        }
     }
 
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
