@@ -158,6 +158,10 @@ async fn call_adapter(provider: Arc<dyn Provider>, request: SendRequest) -> Outc
 /// Makes sure that there is one verdict for each offered recipient, in order. A missing verdict becomes an unknown
 /// outcome, since the message may have been sent. Duplicates and verdicts for other recipients are dropped.
 fn with_every_recipient(outcome: Outcome, recipients: &[RecipientIndex]) -> Outcome {
+    if outcome.verdicts.iter().map(|(recipient, _)| recipient).eq(recipients) {
+        return outcome;
+    }
+
     let mut by_recipient = BTreeMap::new();
     for (recipient, verdict) in outcome.verdicts {
         by_recipient.entry(recipient).or_insert(verdict);
