@@ -195,7 +195,8 @@ fn find_invalid(part: &str, is_allowed: fn(char) -> bool) -> Option<char> {
 }
 
 fn parse_local(text: &str) -> Result<String, AddressError> {
-    let local: String = text.nfc().collect();
+    // ASCII is always in normal form.
+    let local: String = if text.is_ascii() { text.to_owned() } else { text.nfc().collect() };
     let quoted = local.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
     let local = match quoted {
         Some(inside) => requote(inside)?,
