@@ -64,12 +64,21 @@ impl KnownClient {
         self.scopes.iter().any(|scope| scope.includes(wanted))
     }
 
+    /// Compares with every key, without stopping at a match, so that it takes constant time.
+    fn has_key(&self, hash: &KeyHash) -> bool {
+        self.keys.iter().fold(false, |found, key| found | key.matches(hash))
+    }
+
+    fn has_certificate_name(&self, names: &[String]) -> bool {
+        self.certificate_names.iter().any(|known| names.iter().any(|name| is_same_name(known, name)))
+    }
+
     /// Counts a call. Fails if the client exceeds its rate limit.
     pub fn count_call(&self) -> Result<(), RateLimited> {
         let Some(Rate { calls_per_second, limiter }) = self.rate.as_deref() else { return Ok(()) };
-        limiter.check().map_err(|early| RateLimited {
+        limiter.check().map_err(|not_until| RateLimited {
             calls_per_second: calls_per_second.get(),
-            retry_after: early.wait_time_from(DefaultClock::default().now()),
+            retry_after: not_until.wait_time_from(DefaultClock::default().now()),
         })
     }
 }
@@ -81,19 +90,25 @@ pub struct ClientDirectory(Vec<KnownClient>);
 impl ClientDirectory {
     /// Builds the directory for these settings. A client whose rate limit is unchanged keeps the state of its limiter.
     pub fn reloaded(&self, clients: &BTreeMap<String, config::Client>) -> Self {
-        let rate = |name: &str, calls_per_second| {
-            let kept = self.0.iter().find(|client| client.name == name).and_then(|client| client.rate.clone());
-            kept.filter(|rate| rate.calls_per_second == calls_per_second).unwrap_or_else(|| {
-                let limiter = RateLimiter::direct(governor::Quota::per_second(calls_per_second));
-                Arc::new(Rate { calls_per_second, limiter })
-            })
-        };
-        let client = |(name, client): (&String, &config::Client)| {
+        let mut known_clients = Vec::with_capacity(clients.len());
+        for (name, client) in clients {
             let config::Client { keys, certificate_names, scopes, calls_per_second, .. } = client.clone();
-            let rate = calls_per_second.and_then(NonZeroU32::new).map(|calls| rate(name, calls));
-            KnownClient { name: name.clone(), scopes, rate, keys, certificate_names }
-        };
-        Self(clients.iter().map(client).collect())
+            let rate = calls_per_second.and_then(NonZeroU32::new).map(|calls| self.rate_for(name, calls));
+            known_clients.push(KnownClient { name: name.clone(), scopes, rate, keys, certificate_names });
+        }
+        Self(known_clients)
+    }
+
+    /// The client's current rate limiter if it has this limit, else a fresh one.
+    fn rate_for(&self, name: &str, calls_per_second: NonZeroU32) -> Arc<Rate> {
+        if let Some(client) = self.0.iter().find(|client| client.name == name)
+            && let Some(rate) = &client.rate
+            && rate.calls_per_second == calls_per_second
+        {
+            return Arc::clone(rate);
+        }
+        let limiter = RateLimiter::direct(governor::Quota::per_second(calls_per_second));
+        Arc::new(Rate { calls_per_second, limiter })
     }
 
     /// Whether no clients are configured. Calls then need no authentication.
@@ -113,22 +128,20 @@ impl ClientDirectory {
     /// Finds the client with that key, in constant time: the duration does not depend on how much of the key is right,
     /// or on which client has it.
     pub fn by_key(&self, hash: &KeyHash) -> Option<&KnownClient> {
-        let has = |client: &KnownClient| client.keys.iter().fold(false, |found, key| found | key.matches(hash));
-        self.0.iter().fold(None, |found, client| if has(client) { Some(client) } else { found })
+        self.0.iter().fold(None, |found, client| if client.has_key(hash) { Some(client) } else { found })
     }
 
     /// The client with one of these certificate names. A certificate with names of several clients identifies none of
     /// them.
     pub fn by_certificate(&self, names: &[String]) -> Option<&KnownClient> {
-        let has =
-            |client: &&KnownClient| client.certificate_names.iter().any(|known| names.iter().any(|n| same(known, n)));
-        let mut found = self.0.iter().filter(has);
-        found.next().filter(|_| found.next().is_none())
+        let mut matching = self.0.iter().filter(|client| client.has_certificate_name(names));
+        let client = matching.next()?;
+        if matching.next().is_some() { None } else { Some(client) }
     }
 }
 
 /// DNS names are not case-sensitive; the path of a URI is.
-fn same(known: &str, name: &str) -> bool {
+fn is_same_name(known: &str, name: &str) -> bool {
     if known.contains("://") { known == name } else { known.eq_ignore_ascii_case(name) }
 }
 

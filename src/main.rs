@@ -14,9 +14,9 @@ static ALLOCATOR: MiMalloc = MiMalloc;
 ///
 /// It is read here so that a new commit rebuilds only this file. In the build script it would rebuild the library.
 fn commit() -> &'static str {
-    let of_checkout = git_version!(args = ["--always", "--abbrev=40", "--exclude=*"], fallback = "");
-    let named = option_env!("BUILD_COMMIT").filter(|commit| !commit.is_empty());
-    named.or(option_env!("PACKAGED_COMMIT")).unwrap_or(of_checkout)
+    let checkout_commit = git_version!(args = ["--always", "--abbrev=40", "--exclude=*"], fallback = "");
+    let build_commit = option_env!("BUILD_COMMIT").filter(|commit| !commit.is_empty());
+    build_commit.or(option_env!("PACKAGED_COMMIT")).unwrap_or(checkout_commit)
 }
 
 fn main() -> ExitCode {

@@ -9,11 +9,11 @@ use time::OffsetDateTime;
 
 use crate::{delivery::named_enum, message::MessageId};
 
-/// The most problems that one process reports.
-const MAX_OF_PROCESS: usize = 100;
+/// The maximum number of problems that one process reports.
+const MAX_PER_PROCESS: usize = 100;
 
 named_enum! {
-    /// The kind of a problem. Programs rely on these words, so they never change.
+    /// The kind of a problem. Programs rely on these codes, so they never change.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     pub enum ProblemCode {
         /// The database cannot be reached, or cannot store emails.
@@ -87,17 +87,12 @@ named_enum! {
 /// What a problem is about. It never contains an email address.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProblemSubject {
-    /// The name of a provider.
     pub provider: Option<String>,
-    /// The name of a chain.
     pub chain: Option<String>,
-    /// The name of a client.
     pub client: Option<String>,
     /// A priority. With the chain and the client, it names a lane.
     pub priority: Option<String>,
-    /// The domain of recipients.
     pub recipient_domain: Option<String>,
-    /// The domain of senders.
     pub sender_domain: Option<String>,
     /// The status of messages.
     pub status: Option<String>,
@@ -161,10 +156,10 @@ impl ProblemSources {
         self.0.write().push(source);
     }
 
-    /// Returns the problems of all sources, [merged](merge). Beyond `MAX_OF_PROCESS`, the least urgent are left out.
+    /// Returns the problems of all sources, [merged](merge). Beyond `MAX_PER_PROCESS`, the least urgent are left out.
     pub fn current(&self, now: OffsetDateTime) -> Vec<Problem> {
         let mut problems = merge(self.0.read().iter().flat_map(|source| source.problems(now)));
-        problems.truncate(MAX_OF_PROCESS);
+        problems.truncate(MAX_PER_PROCESS);
         problems
     }
 }
@@ -177,7 +172,8 @@ pub fn merge(problems: impl IntoIterator<Item = Problem>) -> Vec<Problem> {
         let key = problem.key();
         if let Some(earlier) = by_key.remove(&key) {
             let since = earlier.since.into_iter().chain(problem.since).min();
-            problem = Problem { since, ..if problem.severity < earlier.severity { problem } else { earlier } };
+            let more_urgent = if problem.severity < earlier.severity { problem } else { earlier };
+            problem = Problem { since, ..more_urgent };
         }
         by_key.insert(key, problem);
     }
@@ -194,7 +190,6 @@ impl ProblemCode {
 }
 
 impl ProblemSubject {
-    /// A provider as the subject.
     pub fn provider(name: &str) -> Self {
         Self { provider: Some(name.to_owned()), ..Self::default() }
     }
@@ -275,26 +270,26 @@ impl Problem {
     /// Whether this problem can replace `other` in a list. If so, `other` may not have ended although it is missing.
     pub fn supersedes(&self, other: &Self) -> bool {
         use ProblemCode as Code;
-        let (own, others) = (&self.subject, &other.subject);
+        let (subject, other_subject) = (&self.subject, &other.subject);
         match (self.code, other.code) {
             (Code::NothingSent, Code::NothingSent | Code::NoSecondProvider | Code::LaneDelayed) => {
-                own.chain.is_none() || own.chain == others.chain
+                subject.chain.is_none() || subject.chain == other_subject.chain
             }
             // Without a dispatcher nothing calls or tests the providers.
             (Code::NothingSent, Code::ProviderFailing | Code::ProviderSlow | Code::ManyAttemptsFailed) => {
-                own.chain.is_none()
+                subject.chain.is_none()
             }
             (Code::ProviderOff, Code::ProviderFailing)
             | (Code::ProviderOff | Code::ProviderFailing, Code::ProviderSlow | Code::ManyAttemptsFailed)
-            | (Code::LanePaused, Code::LaneDelayed) => own == others,
+            | (Code::LanePaused, Code::LaneDelayed) => subject == other_subject,
             (Code::ContentStoreFailing, Code::CallsFailing) => self.severity == Severity::Critical,
             (Code::NoPartition, Code::FewPartitions | Code::CallsFailing) | (Code::DatabaseUnavailable, _) => true,
             _ => false,
         }
     }
 
-    /// Returns a JSON object with the code, the severity and the subject. `subject_text` writes each value of the subject.
-    /// Callers add the start and the texts that their readers may see.
+    /// Returns a JSON object with the code, the severity and the subject. `subject_text` formats each value of the
+    /// subject. Callers add `since` and the texts that their readers may see.
     pub(crate) fn to_json(&self, subject_text: impl Fn(&str) -> String) -> Value {
         let subject: Map<String, Value> =
             self.subject.fields().map(|(name, value)| (name.to_owned(), subject_text(value).into())).collect();

@@ -78,15 +78,25 @@ impl Readiness {
     /// Describes all problems in words, beginning with the database's.
     pub fn problems(self) -> Vec<String> {
         let Self { database, has_partition, has_partitions_ahead, providers, sql_intake, content_store } = self;
-        let reasons = [
-            (database == DatabaseState::Healthy, database.to_string()),
-            (has_partition, "there is no table for today, so no email is accepted: run `postrider migrate`".to_owned()),
-            (has_partitions_ahead || !has_partition, "tables for the coming days are missing".to_owned()),
-            (providers, "a chain has no available provider: its messages wait".to_owned()),
-            (content_store, "the content store fails its check: messages whose bodies it has may wait".to_owned()),
-            (sql_intake.is_none(), format!("SQL intake: {}", sql_intake.unwrap_or_default())),
-        ];
-        reasons.into_iter().filter(|(is_well, _)| !is_well).map(|(_, reason)| reason).collect()
+        let mut problems = Vec::new();
+        if database != DatabaseState::Healthy {
+            problems.push(database.to_string());
+        }
+        if !has_partition {
+            problems.push("there is no table for today, so no email is accepted: run `postrider migrate`".to_owned());
+        } else if !has_partitions_ahead {
+            problems.push("tables for the coming days are missing".to_owned());
+        }
+        if !providers {
+            problems.push("a chain has no available provider: its messages wait".to_owned());
+        }
+        if !content_store {
+            problems.push("the content store fails its check: messages whose bodies it has may wait".to_owned());
+        }
+        if let Some(problem) = sql_intake {
+            problems.push(format!("SQL intake: {problem}"));
+        }
+        problems
     }
 }
 

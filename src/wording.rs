@@ -7,15 +7,19 @@ use time::OffsetDateTime;
 use crate::{delivery::Status, plural};
 
 /// Turns an API enum value, or a comma-separated list of them, into a label: `NOT_YET_SENT` becomes "Not yet sent".
-pub(crate) fn label(words: &str) -> String {
-    let plain = |word: &str| match Status::parse(&word.to_ascii_uppercase()) {
+pub(crate) fn label(values: &str) -> String {
+    let labels: Vec<String> = values.split(',').map(value_in_words).collect();
+    capitalized(&labels.join(", "))
+}
+
+fn value_in_words(value: &str) -> String {
+    match Status::parse(&value.to_ascii_uppercase()) {
         Some(Status::SuccessSent) => "sent".to_owned(),
         Some(Status::RequiredResend) => "waiting to retry".to_owned(),
         Some(Status::FailedNotRetryable) => "rejected".to_owned(),
-        None if word.eq_ignore_ascii_case("IP") => "IP address".to_owned(),
-        _ => word.to_lowercase().replace("failed_", "failed: ").replace('_', " "),
-    };
-    capitalized(&words.split(',').map(plain).collect::<Vec<_>>().join(", "))
+        None if value.eq_ignore_ascii_case("IP") => "IP address".to_owned(),
+        _ => value.to_lowercase().replace("failed_", "failed: ").replace('_', " "),
+    }
 }
 
 pub(crate) fn capitalized(text: &str) -> String {

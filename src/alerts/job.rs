@@ -28,7 +28,7 @@ use crate::{
 };
 
 /// The time limit for each query during shutdown.
-const LAST_SAVE_LIMIT: Duration = Duration::from_secs(1);
+const SHUTDOWN_QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Sends the cluster's notices while this process holds the lease. Without `[alerts]` it runs no query.
 pub struct AlertJob {
@@ -38,7 +38,7 @@ pub struct AlertJob {
     id: Uuid,
     tracker: Tracker,
     /// The ledger's JSON as last read from or saved to the database. `None` while this process does not hold the lease.
-    saved: Option<String>,
+    saved_json: Option<String>,
     has_warned: bool,
     /// What has gone wrong in the current poll. It is published when the poll ends.
     fault: Option<Problem>,
@@ -46,7 +46,7 @@ pub struct AlertJob {
 }
 
 impl AlertJob {
-    /// Creates the job for this process. It does nothing until it is run.
+    /// Creates the job, which does nothing until it is run.
     pub fn new(settings: Reloadable<Settings>, operator: Operator, sender: NoticeSender) -> Self {
         let tracker = Tracker::new(operator.store.cluster.clock().clone());
         Self {
@@ -55,7 +55,7 @@ impl AlertJob {
             sender,
             id: Uuid::now_v7(),
             tracker,
-            saved: None,
+            saved_json: None,
             has_warned: false,
             fault: None,
             published_fault: watch::Sender::new(None),
@@ -71,14 +71,16 @@ impl AlertJob {
     /// Runs until `stop`, and then lets another process take over.
     pub async fn run(mut self, stop: CancellationToken) {
         stop.run_until_cancelled(Box::pin(self.poll_regularly())).await;
-        let (timing, limit) = (self.timing(), self.settings.get().dispatch.drain_limit);
+
+        let timing = self.timing();
+        let limit = self.settings.get().dispatch.drain_limit;
         if self.tracker.is_sending() {
             // The lease must outlast the wait, or the next process would send the same notice.
-            drop(timeout(LAST_SAVE_LIMIT, self.save(limit + timing.lease())).await);
+            drop(timeout(SHUTDOWN_QUERY_TIMEOUT, self.save(limit + timing.lease())).await);
             self.tracker.finish(timing, limit).await;
         }
         // A duration of zero releases the lease. If this fails, the next process waits until the lease expires.
-        drop(timeout(LAST_SAVE_LIMIT, self.save(Duration::ZERO)).await);
+        drop(timeout(SHUTDOWN_QUERY_TIMEOUT, self.save(Duration::ZERO)).await);
     }
 
     /// Tries to claim the lease. If this process holds it, reads the problems and starts the sends that are due.
@@ -93,7 +95,7 @@ impl AlertJob {
                 Box::pin(self.send_due(timing)).await;
             }
             Ok(AlertLease::Taken { processes }) => {
-                self.saved = None;
+                self.saved_json = None;
                 delay = timing.standby(processes, rand::random());
             }
             Err(error) => self.record_failure(&error),
@@ -112,7 +114,10 @@ impl AlertJob {
                 self.published_fault.send_replace(None);
                 Duration::ZERO
             };
-            let (next_poll, timing) = (Instant::now() + delay, self.timing());
+
+            // Until the next poll or a reload, save the result of each send as it ends.
+            let next_poll = Instant::now() + delay;
+            let timing = self.timing();
             loop {
                 tokio::select! {
                     () = sleep_until(next_poll), if is_enabled => break,
@@ -129,11 +134,11 @@ impl AlertJob {
         let is_complete = !problems.iter().any(|problem| problem.code.makes_list_incomplete());
         // Leave database outages to `OutageAlerts`, which runs in each process.
         self.fault = problems.extract_if(.., |problem| problem.code == ProblemCode::DatabaseUnavailable).next();
-        let seen = Observation { problems, is_complete };
+        let observation = Observation { problems, is_complete };
         let now = self.tracker.clock.now();
-        self.tracker.ledger.observe(&seen, &self.sender.channels(), timing, now);
-        let notices = self.tracker.due(&self.sender, &seen.problems);
-        if notices.is_empty() && self.unsaved().is_none() {
+        self.tracker.ledger.observe(&observation, &self.sender.channels(), timing, now);
+        let notices = self.tracker.due(&self.sender, &observation.problems);
+        if notices.is_empty() && self.unsaved_json().is_none() {
             return;
         }
         // Save even if the ledger has not changed: the lease may have expired while the problems were read.
@@ -145,35 +150,35 @@ impl AlertJob {
     /// Loads the stored ledger if another process has written it. Otherwise keeps the one in memory, which may have
     /// unsaved results.
     fn load(&mut self, stored: String) {
-        if self.saved.as_ref() == Some(&stored) {
+        if self.saved_json.as_ref() == Some(&stored) {
             return;
         }
         self.tracker.ledger = serde_json::from_str(&stored).unwrap_or_else(|error| {
             tracing::warn!(%error, "the record of notices cannot be read; problems may be told again");
             Ledger::default()
         });
-        self.saved = Some(stored);
+        self.saved_json = Some(stored);
     }
 
     /// Returns the ledger as JSON if it differs from the saved one.
-    fn unsaved(&self) -> Option<String> {
+    fn unsaved_json(&self) -> Option<String> {
         let json = serde_json::to_string(&self.tracker.ledger).expect("texts and numbers can be written as JSON");
-        (self.saved.as_ref() != Some(&json)).then_some(json)
+        (self.saved_json.as_ref() != Some(&json)).then_some(json)
     }
 
     /// Saves the ledger, and sets the lease to expire after `lease`. Returns whether this process still held it.
     async fn save(&mut self, lease: Duration) -> bool {
-        if self.saved.is_none() {
+        if self.saved_json.is_none() {
             return false;
         }
-        let json = self.unsaved();
+        let json = self.unsaved_json();
         match self.operator.store.cluster.renew_alerts(self.id, lease, json.as_deref()).await {
             Ok(true) => {
-                self.saved = json.or(self.saved.take());
+                self.saved_json = json.or(self.saved_json.take());
                 self.has_warned = false;
                 return true;
             }
-            Ok(false) => self.saved = None,
+            Ok(false) => self.saved_json = None,
             Err(error) => self.record_failure(&error),
         }
         false

@@ -40,7 +40,7 @@ pub(super) struct Ledger {
     backoffs: BTreeMap<String, ChannelBackoff>,
 }
 
-/// A problem that is not over.
+/// A problem that has not ended.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct OpenProblem {
@@ -99,16 +99,23 @@ struct ChannelBackoff {
 
 impl Ledger {
     /// Records the result of a poll. Problems that end in it are to be reported on `channels`.
-    pub(super) fn observe(&mut self, seen: &Observation, channels: &[Channel], timing: Timing, now: OffsetDateTime) {
+    pub(super) fn observe(
+        &mut self,
+        observation: &Observation,
+        channels: &[Channel],
+        timing: Timing,
+        now: OffsetDateTime,
+    ) {
         let now = millis(now);
-        let present: BTreeMap<String, &Problem> = seen.problems.iter().map(|each| (each.key(), each)).collect();
+        let present: BTreeMap<String, &Problem> =
+            observation.problems.iter().map(|problem| (problem.key(), problem)).collect();
         for (key, open) in self.open.iter_mut().filter(|(_, open)| open.description.is_known()) {
             let step = elapsed(open.checked_at, now).min(timing.max_step());
             open.checked_at = now;
             match present.get(key) {
                 Some(problem) => open.record_presence(problem, step),
-                None if open.is_superseded(&seen.problems) => open.absent_for = None,
-                None if seen.is_complete => open.record_absence(step),
+                None if open.is_superseded(&observation.problems) => open.absent_for = None,
+                None if observation.is_complete => open.record_absence(step),
                 None => {}
             }
         }
@@ -135,7 +142,7 @@ impl Ledger {
         for problem in problems {
             let Some(open) = self.open.get(&problem.key()).filter(|open| open.is_confirmed) else { continue };
             let is_critical = open.is_confirmed_critical && problem.severity == Severity::Critical;
-            let problem = Problem { since: time_of(open.description.since), ..problem.clone() };
+            let problem = Problem { since: from_millis(open.description.since), ..problem.clone() };
             match open.reported.get(channel) {
                 Some(reported) if reported.as_critical || !is_critical => {
                     is_reminder_due |= elapsed(reported.at, now) >= REMINDER_INTERVAL;
@@ -148,9 +155,13 @@ impl Ledger {
         if !is_reminder_due {
             notice.lasting.clear();
         }
-        let is_back = |key: &str| self.open.get(key).is_some_and(OpenProblem::is_present);
-        let ended = self.ended.iter().filter(|(key, ended)| ended.unreported.contains(channel) && !is_back(key));
-        notice.ended = ended.filter_map(|(_, ended)| ended.description.problem()).collect();
+
+        for (key, ended) in &self.ended {
+            let has_recurred = self.open.get(key).is_some_and(OpenProblem::is_present);
+            if ended.unreported.contains(channel) && !has_recurred {
+                notice.ended.extend(ended.description.problem());
+            }
+        }
         (notice != Notice::default()).then_some(notice)
     }
 
@@ -197,8 +208,8 @@ impl Ledger {
         true
     }
 
-    /// Ends the problems that have been absent long enough, along with those that are close to it. Returns whether any
-    /// ended.
+    /// Ends the problems that have been absent long enough, and those that would end shortly after them. Returns whether
+    /// any ended.
     fn end(&mut self, channels: &[Channel], timing: Timing, now: i64) -> bool {
         if !self.open.values().any(|open| open.ends_within(Duration::ZERO, timing)) {
             return false;
@@ -226,7 +237,7 @@ impl Ledger {
 
 impl OpenProblem {
     fn new(problem: &Problem, now: i64) -> Self {
-        let description = Description::of(problem, problem.since.map_or(now, millis));
+        let description = Description::from_problem(problem, problem.since.map_or(now, millis));
         Self { description, first_seen_at: now, checked_at: now, ..Self::default() }
     }
 
@@ -237,8 +248,11 @@ impl OpenProblem {
     /// Whether one of `problems` has replaced this confirmed problem. An unconfirmed one counts as absent instead.
     /// Otherwise it could be confirmed together with its replacement, and only its end would be reported.
     fn is_superseded(&self, problems: &[Problem]) -> bool {
-        let is_replaced = |own: Problem| problems.iter().any(|problem| problem.supersedes(&own));
-        self.is_confirmed && self.description.problem().is_some_and(is_replaced)
+        if !self.is_confirmed {
+            return false;
+        }
+        let Some(this) = self.description.problem() else { return false };
+        problems.iter().any(|problem| problem.supersedes(&this))
     }
 
     fn record_presence(&mut self, problem: &Problem, step: Duration) {
@@ -249,7 +263,7 @@ impl OpenProblem {
             }
         }
         self.absent_for = None;
-        self.description = Description::of(problem, self.description.since);
+        self.description = Description::from_problem(problem, self.description.since);
     }
 
     fn record_absence(&mut self, step: Duration) {
@@ -269,7 +283,7 @@ impl OpenProblem {
 }
 
 impl Description {
-    fn of(problem: &Problem, since: i64) -> Self {
+    fn from_problem(problem: &Problem, since: i64) -> Self {
         Self {
             code: problem.code.as_str().to_owned(),
             is_critical: problem.severity == Severity::Critical,
@@ -290,7 +304,7 @@ impl Description {
         let fields = self.subject.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         Some(Problem {
             subject: ProblemSubject::from_fields(fields),
-            since: time_of(self.since),
+            since: from_millis(self.since),
             ..Problem::new(ProblemCode::parse(&self.code)?, severity, self.summary.as_str(), "")
         })
     }
@@ -300,7 +314,7 @@ fn millis(time: OffsetDateTime) -> i64 {
     time.unix_timestamp() * 1_000 + i64::from(time.millisecond())
 }
 
-fn time_of(millis: i64) -> Option<OffsetDateTime> {
+fn from_millis(millis: i64) -> Option<OffsetDateTime> {
     OffsetDateTime::from_unix_timestamp_nanos(i128::from(millis) * 1_000_000).ok()
 }
 

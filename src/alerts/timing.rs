@@ -52,7 +52,7 @@ impl Timing {
     }
 
     /// The duration of the lease: how long other processes wait before they take over from one that has stopped
-    /// looking.
+    /// polling.
     pub(super) fn lease(self) -> Duration {
         self.max_step() + Duration::from_secs(5)
     }

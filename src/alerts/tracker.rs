@@ -18,25 +18,32 @@ pub(super) struct Tracker {
     pub(super) ledger: Ledger,
     pub(super) clock: Clock,
     sends: JoinSet<(Channel, Notice, Result<(), String>)>,
-    busy: BTreeSet<Channel>,
+    busy_channels: BTreeSet<Channel>,
 }
 
 impl Tracker {
     pub(super) fn new(clock: Clock) -> Self {
-        Self { ledger: Ledger::default(), clock, sends: JoinSet::new(), busy: BTreeSet::new() }
+        Self { ledger: Ledger::default(), clock, sends: JoinSet::new(), busy_channels: BTreeSet::new() }
     }
 
     /// Returns the notices that are due, skipping channels that have a send in progress.
     pub(super) fn due(&self, sender: &NoticeSender, problems: &[Problem]) -> Vec<(Channel, Notice)> {
-        let idle = sender.channels().into_iter().filter(|channel| !self.busy.contains(channel));
-        idle.filter_map(|channel| Some((channel, self.ledger.due(channel, problems, self.clock.now())?))).collect()
+        let mut notices = Vec::new();
+        for channel in sender.channels() {
+            if !self.busy_channels.contains(&channel)
+                && let Some(notice) = self.ledger.due(channel, problems, self.clock.now())
+            {
+                notices.push((channel, notice));
+            }
+        }
+        notices
     }
 
     /// Starts to send these notices.
     pub(super) fn send(&mut self, sender: &NoticeSender, notices: Vec<(Channel, Notice)>) {
         for (channel, notice) in notices {
             let sender = sender.clone();
-            self.busy.insert(channel);
+            self.busy_channels.insert(channel);
             self.sends.spawn(async move {
                 let result = Box::pin(sender.send_by(channel, &notice)).await;
                 (channel, notice, result)
@@ -52,11 +59,11 @@ impl Tracker {
             Err(error) => {
                 tracing::error!(%error, "the task that sends a notice has failed");
                 self.sends = JoinSet::new();
-                self.busy.clear();
+                self.busy_channels.clear();
                 return;
             }
         };
-        self.busy.remove(&channel);
+        self.busy_channels.remove(&channel);
         match result {
             Ok(()) => {
                 let (begun, lasting, ended) = (notice.begun.len(), notice.lasting.len(), notice.ended.len());
@@ -76,12 +83,12 @@ impl Tracker {
 
     /// Waits for the sends under way, at most for `limit`, and records their results.
     pub(super) async fn finish(&mut self, timing: Timing, limit: Duration) {
-        let all = async {
+        let record_all = async {
             while self.is_sending() {
                 self.record_next(timing).await;
             }
         };
-        if timeout(limit, all).await.is_err() {
+        if timeout(limit, record_all).await.is_err() {
             tracing::warn!("the process stops while a notice is being sent");
         }
     }
@@ -95,13 +102,13 @@ mod tests {
     async fn a_stop_waits_for_a_slow_send_until_the_limit() {
         let mut tracker = Tracker::new(Clock::default());
         for (channel, seconds) in [(Channel::Email, 20), (Channel::Webhook, 40)] {
-            tracker.busy.insert(channel);
+            tracker.busy_channels.insert(channel);
             tracker.sends.spawn(async move {
                 tokio::time::sleep(Duration::from_secs(seconds)).await;
                 (channel, Notice::default(), Ok(()))
             });
         }
         tracker.finish(Timing { after: Duration::from_mins(5) }, Duration::from_secs(30)).await;
-        assert_eq!(tracker.busy, BTreeSet::from([Channel::Webhook]));
+        assert_eq!(tracker.busy_channels, BTreeSet::from([Channel::Webhook]));
     }
 }

@@ -8,24 +8,24 @@ use super::steps::TEST_TIMEOUT;
 use crate::{config, provider_health::Demotion, store::ProviderRecord};
 
 /// After a failure, the interval to the next check or test email is divided by this.
-pub(super) const SOONER: u32 = 5;
+pub(super) const RETRY_DIVISOR: u32 = 5;
 
 /// A claimed check without a result is due again after this time, since its process must have stopped.
-const CLAIM_LASTS: Duration = TEST_TIMEOUT.saturating_add(Duration::from_secs(10));
+const CLAIM_DURATION: Duration = TEST_TIMEOUT.saturating_add(Duration::from_secs(10));
 
-/// Whether this process should check now. `own_failure` is the age of its last check, if that failed.
+/// Whether this process should check now. `local_failure_age` is set if its own last check failed.
 ///
 /// A provider may fail for only one process, for example one with an old key or in another network. So that process
 /// retries the check itself. The others wait twice as long, since their success would hide the failure.
-pub(super) fn is_own_turn(
+pub(super) fn should_check(
     interval: Duration,
-    own_failure: Option<Duration>,
+    local_failure_age: Option<Duration>,
     provider: &config::Provider,
     record: &ProviderRecord,
     now: OffsetDateTime,
 ) -> bool {
     let last_check_failed = !record.failed_step.is_empty();
-    match own_failure {
+    match local_failure_age {
         Some(age) if !last_check_failed => age >= interval,
         None if last_check_failed => is_check_due(interval.saturating_mul(2), provider, record, now),
         _ => is_check_due(interval, provider, record, now),
@@ -33,7 +33,7 @@ pub(super) fn is_own_turn(
 }
 
 pub(super) fn is_email_due(interval: Duration, record: &ProviderRecord, now: OffsetDateTime) -> bool {
-    let delay = if record.evidence.failed_test_email.is_some() { interval / SOONER } else { interval };
+    let delay = if record.evidence.failed_test_email.is_some() { interval / RETRY_DIVISOR } else { interval };
     !happened_within(record.email_claimed_at, delay, now)
 }
 
@@ -47,7 +47,7 @@ pub(super) fn is_trial_due(demotions: &[Demotion], record: &ProviderRecord, now:
 
 /// Whether a process has claimed a check, and may still save its result.
 pub(super) fn is_check_running(record: &ProviderRecord, now: OffsetDateTime) -> bool {
-    has_unanswered_claim(record) && happened_within(record.check_claimed_at, CLAIM_LASTS, now)
+    has_unanswered_claim(record) && happened_within(record.check_claimed_at, CLAIM_DURATION, now)
 }
 
 fn is_check_due(interval: Duration, provider: &config::Provider, record: &ProviderRecord, now: OffsetDateTime) -> bool {
@@ -67,7 +67,7 @@ fn is_check_due(interval: Duration, provider: &config::Provider, record: &Provid
     if provider.counts_failed_logins() && record.failed_step == "login" {
         return !happened_within(evidence.checked_at(), interval, now);
     }
-    !happened_within(evidence.checked_at(), interval / SOONER, now)
+    !happened_within(evidence.checked_at(), interval / RETRY_DIVISOR, now)
 }
 
 /// Whether a process has claimed a check, and has saved no result yet.
@@ -176,15 +176,16 @@ mod tests {
     fn the_process_that_has_seen_a_failure_checks_before_the_others() {
         // Each row has the seconds from this process's failed check to the last check, the step at which the last check
         // failed, and the seconds until the next one is due.
-        for (own_failure, step, due) in [(None, "", 300), (Some(0), "TLS", 60), (None, "TLS", 120), (Some(9), "", 291)]
+        for (local_failure_age, step, due) in
+            [(None, "", 300), (Some(0), "TLS", 60), (None, "TLS", 120), (Some(9), "", 291)]
         {
             let evidence = if step.is_empty() { passed() } else { failed() };
             let record = ProviderRecord { evidence, failed_step: step.to_owned(), ..ProviderRecord::default() };
             let is_turn = |second: &u64| {
-                let age = own_failure.map(|before: u64| Duration::from_secs(before + second));
-                is_own_turn(INTERVAL, age, &relay(), &record, at(*second))
+                let age = local_failure_age.map(|before: u64| Duration::from_secs(before + second));
+                should_check(INTERVAL, age, &relay(), &record, at(*second))
             };
-            assert_eq!((0..1_000).find(is_turn), Some(due), "{own_failure:?} {step}");
+            assert_eq!((0..1_000).find(is_turn), Some(due), "{local_failure_age:?} {step}");
         }
     }
 }

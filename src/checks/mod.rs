@@ -58,11 +58,11 @@ impl Checker {
         let deadline = Instant::now() + steps::TEST_TIMEOUT;
         let mut steps = self.check(&adapter, false).await.steps;
         let Some(addresses) = email else { return Some(steps) };
-        if let Some(step) = steps::too_late_for_email(deadline) {
+        if let Some(step) = steps::no_time_for_email_step(deadline) {
             steps.push(step);
         } else {
-            let sent = self.send_test_email(&*adapter, addresses, deadline).await;
-            steps.extend(sent.unwrap_or_else(|error| vec![steps::without_database(&error)]));
+            let result = self.send_test_email(&*adapter, addresses, deadline).await;
+            steps.extend(result.unwrap_or_else(|error| vec![steps::database_unavailable_step(&error)]));
         }
         Some(steps)
     }
@@ -144,7 +144,7 @@ fn has_stopped_logins(adapter: &dyn Provider) -> bool {
     adapter.login_gate().is_some_and(LoginGate::is_closed)
 }
 
-/// The names of the chains that have a provider.
+/// The names of the chains that include this provider.
 fn chains_with(settings: &Settings, provider: &str) -> Vec<String> {
     let chains = settings.chains.iter().filter(|(_, chain)| chain.providers().any(|name| name == provider));
     chains.map(|(name, _)| name.clone()).collect()

@@ -8,12 +8,12 @@ use futures_util::FutureExt as _;
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
-use super::steps::{TEST_TIMEOUT, own_message};
+use super::steps::{TEST_TIMEOUT, draft_mailbox, internal_message};
 use crate::{
     config::Settings,
-    delivery::{CheckStep, NoticeEmail, OutcomeClass, StepResult},
+    delivery::{CheckStep, NoticeEmail, Outcome, OutcomeClass, StepResult},
     message::{Message, MessageId, RecipientIndex, mime::MimeCache},
-    policy::{Draft, DraftHeader, DraftMailbox, Violations},
+    policy::{Draft, DraftHeader, Violations},
     provider::{ConversionCache, OtherRecipients, Provider, SendRequest},
 };
 
@@ -22,17 +22,16 @@ pub const NOTICE_STEP: &str = "notice";
 
 /// Builds the message for a notice. Fails in the same cases as [`test_message`](super::test_message).
 pub fn notice_message(settings: &Settings, email: &NoticeEmail, now: OffsetDateTime) -> Result<Message, Violations> {
-    let mailbox = |address: &String| DraftMailbox { address: address.clone(), name: String::new() };
     let draft = Draft {
-        from: Some(mailbox(&email.from)),
-        to: email.to.iter().map(mailbox).collect(),
+        from: Some(draft_mailbox(&email.from)),
+        to: email.to.iter().map(String::as_str).map(draft_mailbox).collect(),
         subject: email.subject.clone(),
         text: email.text.clone(),
         // It prevents automatic replies (RFC 3834, section 5).
         headers: vec![DraftHeader { name: "Auto-Submitted".to_owned(), value: "auto-generated".to_owned() }],
         ..Draft::default()
     };
-    Ok(Message { id: MessageId::for_notice(now), ..own_message(settings, draft, now)? })
+    Ok(Message { id: MessageId::for_notice(now), ..internal_message(settings, draft, now)? })
 }
 
 /// Returns a step for each recipient, in their order; or one failed step if the provider gave no verdicts.
@@ -44,7 +43,6 @@ pub async fn send_notice(
     email: &NoticeEmail,
     now: OffsetDateTime,
 ) -> Vec<CheckStep> {
-    let failed = |detail: String| CheckStep::new(NOTICE_STEP, StepResult::Failed, detail);
     let message = match notice_message(settings, email, now) {
         Ok(message) => message,
         Err(violations) => return vec![failed(violations.summary())],
@@ -64,12 +62,19 @@ pub async fn send_notice(
     let Ok(outcome) = AssertUnwindSafe(async { adapter.send(request).await }).catch_unwind().await else {
         return vec![failed("the adapter panicked".to_owned())];
     };
-    let step = |recipient: &RecipientIndex| match outcome.verdicts.iter().find(|(index, _)| index == recipient) {
+    recipients.iter().map(|recipient| recipient_step(&outcome, *recipient)).collect()
+}
+
+fn recipient_step(outcome: &Outcome, recipient: RecipientIndex) -> CheckStep {
+    match outcome.verdicts.iter().find(|(index, _)| *index == recipient) {
         Some((_, verdict)) if verdict.class == OutcomeClass::Accepted => {
             CheckStep::new(NOTICE_STEP, StepResult::Passed, "accepted")
         }
         Some((_, verdict)) => failed(format!("{} {}", verdict.code, verdict.detail).trim().to_owned()),
         None => failed("no answer".to_owned()),
-    };
-    recipients.iter().map(step).collect()
+    }
+}
+
+fn failed(detail: String) -> CheckStep {
+    CheckStep::new(NOTICE_STEP, StepResult::Failed, detail)
 }

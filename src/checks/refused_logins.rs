@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::due::{SOONER, happened_within, is_check_running};
+use super::due::{RETRY_DIVISOR, happened_within, is_check_running};
 use crate::{
     backoff::doubled,
     store::{ProviderRecord, RefusedLogins},
@@ -39,11 +39,11 @@ pub(super) fn must_stop_logins(
         && now < retry_at(account_cooldown, refused, record)
 }
 
-/// Whether a process that has stopped logging in should retry the login with a check. `own_check_at` is when its last
+/// Whether a process that has stopped logging in should retry the login with a check. `last_check_at` is when its last
 /// check began.
 pub(super) fn is_retry_due(
     account_cooldown: Duration,
-    own_check_at: Option<OffsetDateTime>,
+    last_check_at: Option<OffsetDateTime>,
     record: &ProviderRecord,
     now: OffsetDateTime,
 ) -> bool {
@@ -55,12 +55,12 @@ pub(super) fn is_retry_due(
         if now < retry_at {
             return false;
         }
-        if own_check_at.is_none_or(|at| at < retry_at) {
+        if last_check_at.is_none_or(|at| at < retry_at) {
             return true;
         }
     }
     // The last check did not get as far as the login, so retry after a short delay.
-    !happened_within(own_check_at, account_cooldown / SOONER, now)
+    !happened_within(last_check_at, account_cooldown / RETRY_DIVISOR, now)
 }
 
 /// When the next login may be tried. An operator can end the backoff early by setting the provider to `on`.

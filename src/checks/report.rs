@@ -24,7 +24,8 @@ pub(super) struct CheckReporter {
 }
 
 impl CheckReporter {
-    pub(super) fn exported(clock: Clock) -> Self {
+    /// Creates the reporter, and registers its gauges with the metrics.
+    pub(super) fn register(clock: Clock) -> Self {
         let gauges: Arc<Mutex<CheckGauges>> = Arc::default();
         let exported = gauges.clone();
         telemetry::observe_checks(move || exported.lock().clone());
@@ -37,7 +38,9 @@ impl CheckReporter {
         records: &BTreeMap<String, ProviderRecord>,
         registry: &ProviderRegistry,
     ) {
-        let (now, mut gauges, mut states) = (self.clock.now(), CheckGauges::default(), BTreeMap::new());
+        let now = self.clock.now();
+        let mut gauges = CheckGauges::default();
+        let mut states = BTreeMap::new();
         self.logged.retain(|provider, _| records.contains_key(provider));
         // A provider that is in no chain must raise no alert.
         for (provider, record) in records.iter().filter(|(provider, _)| !chains_with(settings, provider).is_empty()) {
@@ -45,8 +48,8 @@ impl CheckReporter {
             let assessment = record.evidence.assess(&state.health, &state.demotions, now);
             self.log_change(provider, &assessment);
             states.insert(provider.as_str(), (state.mode, assessment.condition));
-            let values =
-                Condition::ALL.map(|each| (provider.clone(), each.as_str(), (each == assessment.condition).into()));
+            let values = Condition::ALL
+                .map(|condition| (provider.clone(), condition.as_str(), (condition == assessment.condition).into()));
             gauges.conditions.extend(values);
             let age = assessment.worked_at.map(|at| (now - at).whole_seconds().max(0).unsigned_abs());
             gauges.seconds_since_success.extend(age.map(|age| (provider.clone(), age)));
@@ -71,12 +74,18 @@ impl CheckReporter {
         if matches!(problem.source, ProblemOrigin::Emails | ProblemOrigin::Demotion) {
             return;
         }
-        let current = (problem.summary.clone(), problem.at < Some(self.started_at));
-        if self.logged.insert(provider.to_owned(), current.clone()).as_ref() != Some(&current) {
-            match current {
-                (cause, true) => tracing::warn!(provider, cause, "provider did not work before the start"),
-                (cause, false) => tracing::error!(provider, cause, "provider does not work"),
-            }
+
+        let cause = problem.summary.clone();
+        let is_from_before_start = problem.at.is_none_or(|at| at < self.started_at);
+        let current = (cause.clone(), is_from_before_start);
+        if self.logged.get(provider) == Some(&current) {
+            return;
+        }
+        self.logged.insert(provider.to_owned(), current);
+        if is_from_before_start {
+            tracing::warn!(provider, cause, "provider did not work before the start");
+        } else {
+            tracing::error!(provider, cause, "provider does not work");
         }
     }
 }

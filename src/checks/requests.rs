@@ -14,7 +14,7 @@ use crate::{
 /// How long to wait for another process: the time for the test, plus the time for it to see the request.
 pub(crate) const ANSWER_TIMEOUT: Duration = TEST_TIMEOUT.saturating_add(Duration::from_secs(4));
 
-const ANSWER_POLL: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Returns the steps that the other process took, or `None` if none has answered in time.
 pub async fn ask_another_process(
@@ -23,11 +23,12 @@ pub async fn ask_another_process(
     provider: &str,
     request: &ProviderRequest,
 ) -> Result<Option<Vec<CheckStep>>, StoreError> {
-    let (id, deadline) = (checks.add_request(provider, request).await?, Instant::now() + ANSWER_TIMEOUT);
+    let id = checks.add_request(provider, request).await?;
+    let deadline = Instant::now() + ANSWER_TIMEOUT;
     notifier.provider_test_requested();
     let mut answer = Ok(None);
     while matches!(answer, Ok(None)) && Instant::now() < deadline {
-        sleep(ANSWER_POLL).await;
+        sleep(POLL_INTERVAL).await;
         answer = checks.request_answer(id).await;
     }
     checks.remove_request(id).await?;

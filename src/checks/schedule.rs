@@ -19,7 +19,7 @@ use tokio::{
 
 use super::{
     Checker, chains_with,
-    due::{SOONER, is_email_due, is_own_turn, is_trial_due},
+    due::{RETRY_DIVISOR, is_email_due, is_trial_due, should_check},
     has_stopped_logins,
     refused_logins::{is_retry_due, must_stop_logins},
     report::CheckReporter,
@@ -56,43 +56,56 @@ struct Progress {
     chains: Option<Vec<String>>,
 }
 
+impl Progress {
+    fn new(adapter: &Arc<dyn Provider>) -> Self {
+        Self {
+            adapter: Arc::downgrade(adapter),
+            is_account_saved: false,
+            checked_at: None,
+            has_failed: Arc::default(),
+            chains: None,
+        }
+    }
+}
+
 struct Schedule {
     checker: Checker,
     progress: BTreeMap<ProviderName, Progress>,
     /// The account that this process last saved for each provider.
     accounts: BTreeMap<ProviderName, AccountFingerprint>,
-    running: JoinSet<()>,
-    report: CheckReporter,
+    tasks: JoinSet<()>,
+    reporter: CheckReporter,
 }
 
 impl Checker {
     /// Checks providers and sends test emails when they are due, answers the requests of other processes, and reports
     /// the results. Never returns; dropping it ends what is running.
     pub async fn run(self, notifier: Notifier) {
-        let report = CheckReporter::exported(self.store.database.clock().clone());
-        let (progress, accounts, running) = Default::default();
-        let mut schedule = Schedule { checker: self, progress, accounts, running, report };
-        let mut read_at = Instant::now();
+        let reporter = CheckReporter::register(self.store.database.clock().clone());
+        let (progress, accounts, tasks) = Default::default();
+        let mut schedule = Schedule { checker: self, progress, accounts, tasks, reporter };
+        let mut next_read_at = Instant::now();
         loop {
-            let (settings, providers) = (schedule.checker.settings(), schedule.checker.providers.in_use());
+            let settings = schedule.checker.settings();
+            let providers = schedule.checker.providers.in_use();
             let has_refusals = providers.iter().any(has_unshared_refusals);
-            if schedule.record_adapters(&providers) || has_refusals || read_at <= Instant::now() {
+            if schedule.record_adapters(&providers) || has_refusals || next_read_at <= Instant::now() {
                 if let Err(error) = schedule.start_what_is_due(&settings, &providers).await {
                     tracing::debug!(%error, "the checks of providers could not be read; it is tried again");
                 }
                 let awaits_retry = providers.iter().any(|provider| has_stopped_logins(&*provider.adapter));
-                let longest = if notifier.is_listening() && !awaits_retry { READ_INTERVAL } else { POLL_INTERVAL };
-                read_at = Instant::now() + read_interval(&settings, longest);
+                let max_interval = if notifier.is_listening() && !awaits_retry { READ_INTERVAL } else { POLL_INTERVAL };
+                next_read_at = Instant::now() + read_interval(&settings, max_interval);
             }
             // Do not hold the adapters while waiting, since a reload may replace them.
             drop(providers);
             tokio::select! {
                 () = sleep(TICK) => continue,
-                Some(_) = schedule.running.join_next() => {}
+                Some(_) = schedule.tasks.join_next() => {}
                 () = notifier.next_test_request() => {}
                 _ = schedule.checker.settings.replaced(&settings) => {}
             }
-            read_at = Instant::now();
+            next_read_at = Instant::now();
         }
     }
 }
@@ -100,21 +113,15 @@ impl Checker {
 impl Schedule {
     /// Updates `progress` to match the current adapters. Returns whether any adapter was added.
     fn record_adapters(&mut self, providers: &[ProviderInUse]) -> bool {
-        let adapters = || providers.iter().map(|provider| &provider.adapter);
-        self.progress
-            .retain(|_, known| adapters().any(|adapter| Weak::ptr_eq(&known.adapter, &Arc::downgrade(adapter))));
-        let known = self.progress.len();
-        for adapter in adapters() {
-            let new = || Progress {
-                adapter: Arc::downgrade(adapter),
-                is_account_saved: false,
-                checked_at: None,
-                has_failed: Arc::default(),
-                chains: None,
-            };
-            self.progress.entry(adapter.name().clone()).or_insert_with(new);
+        self.progress.retain(|_, progress| {
+            providers.iter().any(|provider| Weak::ptr_eq(&progress.adapter, &Arc::downgrade(&provider.adapter)))
+        });
+
+        let count_before = self.progress.len();
+        for ProviderInUse { adapter, .. } in providers {
+            self.progress.entry(adapter.name().clone()).or_insert_with(|| Progress::new(adapter));
         }
-        self.progress.len() > known
+        self.progress.len() > count_before
     }
 
     async fn start_what_is_due(&mut self, settings: &Settings, providers: &[ProviderInUse]) -> Result<(), StoreError> {
@@ -124,7 +131,7 @@ impl Schedule {
         }
         let names: Vec<&str> = providers.iter().map(|provider| provider.adapter.name().as_str()).collect();
         let records = self.checker.store.checks.records(&names).await?;
-        self.report.update(settings, &records, &self.checker.registry);
+        self.reporter.update(settings, &records, &self.checker.registry);
         for provider in providers {
             let name = provider.adapter.name();
             let Some(record) = records.get(name.as_str()) else { continue };
@@ -184,16 +191,19 @@ impl Schedule {
         let Some(progress) = self.progress.get_mut(adapter.name()) else { return Ok(()) };
         let store = &self.checker.store;
         let now = store.database.clock().now();
-        let own_age = progress.checked_at.map(|at| at.elapsed());
+        let last_check_age = progress.checked_at.map(|at| at.elapsed());
         let (is_first, is_due) = if has_stopped_logins(&**adapter) {
             // Only a check reopens the login gate, so this one runs even if regular checks are off.
-            let is_due = is_retry_due(provider.settings.account_rest, own_age.map(|age| now - age), record, now);
+            let is_due = is_retry_due(provider.settings.account_rest, last_check_age.map(|age| now - age), record, now);
             (false, is_due && !has_unshared_refusals(provider))
         } else if settings.interval.is_zero() {
             return Ok(());
         } else {
-            let own_failure = own_age.filter(|_| progress.has_failed.load(Ordering::Relaxed));
-            (own_age.is_none(), is_own_turn(settings.interval, own_failure, &provider.settings, record, now))
+            let local_failure_age = last_check_age.filter(|_| progress.has_failed.load(Ordering::Relaxed));
+            (
+                last_check_age.is_none(),
+                should_check(settings.interval, local_failure_age, &provider.settings, record, now),
+            )
         };
         if !is_first && !is_due {
             return Ok(());
@@ -202,7 +212,7 @@ impl Schedule {
         if store.checks.claim_check(adapter.name(), record).await? || is_first {
             progress.checked_at = Some(Instant::now());
             let (checker, adapter, has_failed) = (self.checker.clone(), adapter.clone(), progress.has_failed.clone());
-            self.running.spawn(async move {
+            self.tasks.spawn(async move {
                 let check = checker.check(&adapter, is_first).await;
                 has_failed.store(check.failure().is_some(), Ordering::Relaxed);
             });
@@ -225,7 +235,7 @@ impl Schedule {
             && store.checks.claim_email(adapter.name(), record).await?
         {
             let (checker, adapter) = (self.checker.clone(), adapter.clone());
-            self.running.spawn(async move {
+            self.tasks.spawn(async move {
                 let (addresses, deadline) = (TestAddresses { from, to }, Instant::now() + TEST_TIMEOUT);
                 if let Err(error) = checker.send_test_email(&*adapter, &addresses, deadline).await {
                     tracing::warn!(provider = adapter.name().as_str(), %error, "a test email was not sent");
@@ -238,7 +248,7 @@ impl Schedule {
     async fn answer_requests(&mut self, provider: &ProviderName) -> Result<(), StoreError> {
         for (id, request) in self.checker.store.checks.claim_requests(provider).await? {
             let (checker, provider) = (self.checker.clone(), provider.clone());
-            self.running.spawn(async move {
+            self.tasks.spawn(async move {
                 if let Some(steps) = checker.run_request(&provider, &request).await
                     && let Err(error) = checker.store.checks.answer_request(id, steps).await
                 {
@@ -270,9 +280,15 @@ fn has_unshared_refusals(provider: &ProviderInUse) -> bool {
     provider.adapter.login_gate().is_some_and(LoginGate::has_unshared)
 }
 
-fn read_interval(settings: &Settings, longest: Duration) -> Duration {
+/// How often to read the records: often enough for the earliest retry of a check, a test email or a trial.
+fn read_interval(settings: &Settings, max_interval: Duration) -> Duration {
     let config::Checks { interval, to, email_interval, .. } = &settings.checks;
-    let periods = [Some(*interval).filter(|interval| !interval.is_zero()), to.as_ref().map(|_| *email_interval)];
-    let trial_interval = to.as_ref().map(|_| settings.events.trial_interval);
-    periods.into_iter().chain([trial_interval]).flatten().map(|period| period / SOONER).fold(longest, Duration::min)
+    let mut shortest = max_interval;
+    if !interval.is_zero() {
+        shortest = shortest.min(*interval / RETRY_DIVISOR);
+    }
+    if to.is_some() {
+        shortest = shortest.min(*email_interval / RETRY_DIVISOR).min(settings.events.trial_interval / RETRY_DIVISOR);
+    }
+    shortest
 }

@@ -24,12 +24,12 @@ use crate::{
 pub(super) const TEST_TIMEOUT: Duration = CHECK_TIMEOUT.saturating_add(Duration::from_secs(5));
 
 /// The minimum time that must be left to send a test email. With less, our own deadline could make it fail.
-const TIME_FOR_EMAIL: Duration = Duration::from_secs(10);
+const MIN_TIME_FOR_EMAIL: Duration = Duration::from_secs(10);
 
 /// The client name that test emails and notices carry.
 const CLIENT: &str = "postrider";
 
-const EMAIL: &str = "email";
+const EMAIL_STEP: &str = "email";
 
 /// What became of a test email.
 pub(super) struct TestEmailResult {
@@ -44,8 +44,12 @@ impl TestEmailResult {
         Self { answer, ..Self::wrong_address(detail) }
     }
 
+    fn not_sent(reason: &str) -> Self {
+        Self::wrong_address(format!("not sent: {reason}"))
+    }
+
     fn wrong_address(detail: impl Into<String>) -> Self {
-        Self { answer: None, step: CheckStep::new(EMAIL, StepResult::Failed, detail) }
+        Self { answer: None, step: CheckStep::new(EMAIL_STEP, StepResult::Failed, detail) }
     }
 }
 
@@ -57,24 +61,27 @@ pub fn test_message(
     addresses: &TestAddresses,
     now: OffsetDateTime,
 ) -> Result<Message, Violations> {
-    let mailbox = |address: &String| DraftMailbox { address: address.clone(), name: String::new() };
     let draft = Draft {
-        from: Some(mailbox(&addresses.from)),
-        to: vec![mailbox(&addresses.to)],
+        from: Some(draft_mailbox(&addresses.from)),
+        to: vec![draft_mailbox(&addresses.to)],
         subject: format!("Postrider test of provider {provider}"),
         text: format!("Postrider sent this email to test the provider {provider}. No action is needed.\n"),
         ..Draft::default()
     };
-    own_message(settings, draft, now)
+    internal_message(settings, draft, now)
+}
+
+pub(super) fn draft_mailbox(address: &str) -> DraftMailbox {
+    DraftMailbox { address: address.to_owned(), name: String::new() }
 }
 
 /// Builds an email that Postrider itself sends. Only the policy's rules about addresses apply to it.
-pub(super) fn own_message(settings: &Settings, draft: Draft, now: OffsetDateTime) -> Result<Message, Violations> {
+pub(super) fn internal_message(settings: &Settings, draft: Draft, now: OffsetDateTime) -> Result<Message, Violations> {
     let (sender_domains, recipients) = (all_sender_domains(settings), settings.policy.recipients.clone());
     let policy = Policy::new(&config::Policy { sender_domains, recipients, ..config::Policy::default() });
-    let email = policy.admit(draft).map_err(|found| {
+    let email = policy.admit(draft).map_err(|original| {
         let mut violations = Violations::default();
-        for violation in found.listed() {
+        for violation in original.listed() {
             let field = if violation.field.starts_with("email.from") { "from" } else { "to" };
             violations.add(field, violation.description.clone());
         }
@@ -86,8 +93,8 @@ pub(super) fn own_message(settings: &Settings, draft: Draft, now: OffsetDateTime
 /// The sender domains of the general policy and of all clients. If any of those lists is empty, which allows every
 /// domain, the result is empty too.
 fn all_sender_domains(settings: &Settings) -> Vec<String> {
-    let of_clients = settings.clients.values().filter_map(|client| client.policy.sender_domains.as_ref());
-    let lists: Vec<&Vec<String>> = of_clients.chain([&settings.policy.sender_domains]).collect();
+    let client_lists = settings.clients.values().filter_map(|client| client.policy.sender_domains.as_ref());
+    let lists: Vec<&Vec<String>> = client_lists.chain([&settings.policy.sender_domains]).collect();
     if lists.iter().any(|list| list.is_empty()) { Vec::new() } else { lists.into_iter().flatten().cloned().collect() }
 }
 
@@ -96,7 +103,7 @@ pub async fn test_unrecorded(adapter: &dyn Provider, email: Option<Message>, is_
     let deadline = Instant::now() + TEST_TIMEOUT;
     let mut steps = check(adapter).await.steps;
     if let Some(message) = email {
-        steps.push(match too_late_for_email(deadline) {
+        steps.push(match no_time_for_email_step(deadline) {
             Some(step) => step,
             None => send(adapter, Ok(message), is_suppressed, deadline).await.step,
         });
@@ -106,24 +113,18 @@ pub async fn test_unrecorded(adapter: &dyn Provider, email: Option<Message>, is_
 
 /// Returns a failed step if the check took so long that no time is left for the test email. After any other failed
 /// check the email is still sent, since only an email can show that the check was wrong.
-pub(super) fn too_late_for_email(deadline: Instant) -> Option<CheckStep> {
+pub(super) fn no_time_for_email_step(deadline: Instant) -> Option<CheckStep> {
     let detail =
-        format!("not sent: the check took more than {} s", TEST_TIMEOUT.saturating_sub(TIME_FOR_EMAIL).as_secs());
-    (deadline < Instant::now() + TIME_FOR_EMAIL).then(|| CheckStep::new(EMAIL, StepResult::Failed, detail))
+        format!("not sent: the check took more than {} s", TEST_TIMEOUT.saturating_sub(MIN_TIME_FOR_EMAIL).as_secs());
+    (deadline < Instant::now() + MIN_TIME_FOR_EMAIL).then(|| CheckStep::new(EMAIL_STEP, StepResult::Failed, detail))
 }
 
-pub(super) fn without_database(error: &StoreError) -> CheckStep {
+pub(super) fn database_unavailable_step(error: &StoreError) -> CheckStep {
     tracing::debug!(%error, "a test email was not sent");
-    CheckStep::new(EMAIL, StepResult::Failed, "not sent: the database is not available")
+    CheckStep::new(EMAIL_STEP, StepResult::Failed, "not sent: the database is not available")
 }
 
 pub(super) async fn check(adapter: &dyn Provider) -> Check {
-    let unfinished = |result, detail: String, cause| Check {
-        steps: vec![CheckStep::new("connection", result, detail)],
-        signal: ProviderSignal::Neutral,
-        cause,
-        backoff: None,
-    };
     match timeout(TEST_TIMEOUT, AssertUnwindSafe(async { adapter.check().await }).catch_unwind()).await {
         Ok(Ok(check)) => check,
         Ok(Err(_)) => unfinished(StepResult::Inconclusive, "the adapter panicked".to_owned(), None),
@@ -134,21 +135,30 @@ pub(super) async fn check(adapter: &dyn Provider) -> Check {
     }
 }
 
+/// The result of a check that the adapter did not finish.
+fn unfinished(result: StepResult, detail: String, cause: Option<HealthCause>) -> Check {
+    Check {
+        steps: vec![CheckStep::new("connection", result, detail)],
+        signal: ProviderSignal::Neutral,
+        cause,
+        backoff: None,
+    }
+}
+
 pub(super) async fn send(
     adapter: &dyn Provider,
     message: Result<Message, Violations>,
     is_suppressed: bool,
     deadline: Instant,
 ) -> TestEmailResult {
-    let refused = |why: &str| TestEmailResult::wrong_address(format!("not sent: {why}"));
     let message = match message {
-        Ok(_) if is_suppressed => return refused("the recipient is on the suppression list"),
+        Ok(_) if is_suppressed => return TestEmailResult::not_sent("the recipient is on the suppression list"),
         Ok(message) => message,
-        Err(violations) => return refused(&violations.summary()),
+        Err(violations) => return TestEmailResult::not_sent(&violations.summary()),
     };
     let recipients = vec![RecipientIndex(0)];
     if let Some(missing) = adapter.capabilities().missing(&message.email, &recipients, OtherRecipients::Refused) {
-        return refused(&missing.to_string());
+        return TestEmailResult::not_sent(&missing.to_string());
     }
     let request = SendRequest {
         message: Arc::new(message),
@@ -169,7 +179,7 @@ fn result_of(outcome: Outcome) -> TestEmailResult {
     let reply = verdict.map(|verdict| format!("{} {}", verdict.code, verdict.detail)).unwrap_or_default();
     match (verdict.map(|verdict| verdict.class), FailureKind::of(&outcome)) {
         (Some(OutcomeClass::Accepted), _) => TestEmailResult {
-            step: CheckStep::new(EMAIL, StepResult::Passed, format!("accepted: {}", reply.trim())),
+            step: CheckStep::new(EMAIL_STEP, StepResult::Passed, format!("accepted: {}", reply.trim())),
             answer: Some(TestEmailAnswer::Accepted {
                 provider_message_id: outcome.provider_message_id,
                 awaited_until: None,
@@ -190,7 +200,7 @@ mod tests {
 
     #[test]
     fn a_test_email_may_be_from_the_domain_of_any_client() {
-        for (of_client, from, is_allowed) in [
+        for (client_domains, from, is_allowed) in [
             (Some(vec!["shop.example"]), "a@shop.example", true),
             (Some(vec!["shop.example"]), "a@example.com", true),
             (Some(vec!["shop.example"]), "a@other.example", false),
@@ -198,7 +208,8 @@ mod tests {
             (None, "a@other.example", false),
         ] {
             let mut client = config::Client::default();
-            client.policy.sender_domains = of_client.map(|domains| domains.into_iter().map(str::to_owned).collect());
+            client.policy.sender_domains =
+                client_domains.map(|domains| domains.into_iter().map(str::to_owned).collect());
             let mut settings = Settings::default();
             settings.policy.sender_domains = vec!["example.com".to_owned()];
             settings.clients.insert("shop".to_owned(), client);

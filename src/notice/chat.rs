@@ -14,7 +14,7 @@ use crate::rfc3339;
 
 /// Once the text has this many bytes, no further problem is added. Even with the longest problem, the text then stays
 /// below the 16,383 characters at which Mattermost splits a post.
-const FULL_TEXT: usize = 3_000;
+const TEXT_SOFT_LIMIT: usize = 3_000;
 
 /// Builds the webhook's body. No field may be named `type`, `channel`, `priority` or `props`, since Mattermost
 /// interprets those.
@@ -49,11 +49,11 @@ fn text(notice: &Notice, entries: &[Entry<'_>], installation: &Installation) -> 
         text.push_str(&format!("\n\n{TEST_TEXT}"));
     }
     for (index, entry) in entries.iter().enumerate() {
-        if text.len() >= FULL_TEXT {
+        if text.len() >= TEXT_SOFT_LIMIT {
             text.push_str(&format!("\n\nAnd {} more: run `postrider problems`.", entries.len() - index));
             break;
         }
-        text.push_str(&format!("\n\n{}: {}{}", entry.label(), escape(&entry.summary), entry.start()));
+        text.push_str(&format!("\n\n{}: {}{}", entry.label(), escape(&entry.summary), entry.since_text()));
         if !entry.detail.is_empty() {
             text.push_str(&format!("\n{}", code_span(&entry.detail)));
         }
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn the_text_stands_beside_the_fields_and_neither_has_an_address() {
+    fn the_payload_has_text_and_fields_and_neither_has_an_address() {
         let notice = Notice { begun: vec![with_text("no <!here> ada@example.org")], ..Notice::default() };
         let payload = payload(&notice, &installation());
         assert_eq!(

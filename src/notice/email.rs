@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// How long a notice waits to read the providers' state from the database.
-const DATABASE_WAIT: Duration = Duration::from_secs(3);
+const DATABASE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The result of sending a notice by email.
 pub(super) struct NoticeEmailResult {
@@ -65,7 +65,7 @@ struct SharedState {
 
 /// Returns a warning if the policy refuses the addresses of notices, so that none could be sent by email.
 pub fn email_warning(settings: &Settings) -> Option<String> {
-    let email = email_of(&Notice::test(), settings)?;
+    let email = build_email(&Notice::test(), settings)?;
     let violations = notice_message(settings, &email, OffsetDateTime::now_utc()).err()?;
     Some(format!("alerts: no notice can be sent by email: {}", violations.summary()))
 }
@@ -74,12 +74,12 @@ impl NoticeSender {
     /// Tries the providers in order. Returns an error only if none could be tried.
     pub(super) async fn send_email(&self, notice: &Notice) -> Result<NoticeEmailResult, String> {
         let settings = self.settings.get();
-        let mut email = email_of(notice, &settings).ok_or("alerts.from is not set")?;
+        let mut email = build_email(notice, &settings).ok_or("alerts.from is not set")?;
         let message = notice_message(&settings, &email, self.now());
         let message = message.map_err(|violations| wording::clean(&violations.summary()))?;
         // The policy may have dropped duplicates and changed the spelling.
         email.to = message.email.to.iter().map(|mailbox| mailbox.address.as_str().to_owned()).collect();
-        let shared = timeout(DATABASE_WAIT, self.read_shared_state()).await.ok().and_then(Result::ok);
+        let shared = timeout(DATABASE_TIMEOUT, self.read_shared_state()).await.ok().and_then(Result::ok);
         let candidates = usable(self.candidates(&settings, &email, &shared.unwrap_or_default()));
         if candidates.is_empty() {
             return Err("no provider of a chain is on and within reach of this process".to_owned());
@@ -87,9 +87,7 @@ impl NoticeSender {
         let (recipients, mut attempts) = (email.to.len(), Vec::new());
         for candidate in candidates {
             let steps = self.send_through(&candidate, &settings, &email).await;
-            let is_accepted = |index: usize| steps.get(index).is_some_and(|step| step.result == StepResult::Passed);
-            let open = email.to.iter().enumerate().filter(|(index, _)| !is_accepted(*index));
-            email.to = open.map(|(_, address)| address.clone()).collect();
+            email.to = open_recipients(&email.to, &steps);
             let replies: BTreeSet<&str> = steps.iter().map(|step| step.detail.as_str()).collect();
             attempts.push((candidate.name, Vec::from_iter(replies).join(", ")));
             if email.to.is_empty() {
@@ -132,14 +130,15 @@ impl NoticeSender {
 
     /// The providers of all chains, those of the default chain first.
     fn candidates(&self, settings: &Settings, email: &NoticeEmail, shared: &SharedState) -> Vec<Candidate> {
-        let own_chains = settings.chains.get(DEFAULT_CHAIN).into_iter().chain(settings.chains.values());
+        let local_chains = settings.chains.get(DEFAULT_CHAIN).into_iter().chain(settings.chains.values());
         let mut names: Vec<&str> = Vec::new();
-        for chain in own_chains {
+        for chain in local_chains {
             names.extend(chain.providers());
         }
-        let mut of_others: Vec<_> = shared.records.iter().filter(|(_, record)| !record.chains.is_empty()).collect();
-        of_others.sort_by_key(|(_, record)| !record.chains.iter().any(|chain| chain == DEFAULT_CHAIN));
-        names.extend(of_others.into_iter().map(|(name, _)| name.as_str()));
+        let mut shared_providers: Vec<_> =
+            shared.records.iter().filter(|(_, record)| !record.chains.is_empty()).collect();
+        shared_providers.sort_by_key(|(_, record)| !record.chains.iter().any(|chain| chain == DEFAULT_CHAIN));
+        names.extend(shared_providers.into_iter().map(|(name, _)| name.as_str()));
         let mut seen = BTreeSet::new();
         names.retain(|name| seen.insert(*name));
         names.into_iter().map(|name| self.candidate(name, settings, email, shared)).collect()
@@ -197,8 +196,20 @@ impl NoticeEmailResult {
     }
 }
 
-fn email_of(notice: &Notice, settings: &Settings) -> Option<NoticeEmail> {
-    let installation = wording::Installation::of(&settings.alerts);
+/// The recipients that were not accepted. `steps` has the result for each recipient, in the same order.
+fn open_recipients(recipients: &[String], steps: &[CheckStep]) -> Vec<String> {
+    let mut open = Vec::new();
+    for (index, address) in recipients.iter().enumerate() {
+        let is_accepted = steps.get(index).is_some_and(|step| step.result == StepResult::Passed);
+        if !is_accepted {
+            open.push(address.clone());
+        }
+    }
+    open
+}
+
+fn build_email(notice: &Notice, settings: &Settings) -> Option<NoticeEmail> {
+    let installation = wording::Installation::from_settings(&settings.alerts);
     Some(NoticeEmail {
         from: settings.alerts.from.clone()?,
         to: settings.alerts.to.clone(),
@@ -209,10 +220,11 @@ fn email_of(notice: &Notice, settings: &Settings) -> Option<NoticeEmail> {
 
 fn rank(state: &ProviderState, record: &ProviderRecord, email: &NoticeEmail, now: OffsetDateTime) -> Rank {
     let sender = domain_of(&email.from);
-    let is_demoted_for = |to: &String| state.demotions.iter().any(|each| each.scope.covers(&sender, &domain_of(to)));
+    let is_demoted =
+        email.to.iter().any(|to| state.demotions.iter().any(|demotion| demotion.scope.covers(&sender, &domain_of(to))));
     let is_failing = state.health.unavailable(now).is_some()
         || record.evidence.assess(&state.health, &[], now).condition == Condition::Failing;
-    if email.to.iter().any(is_demoted_for) {
+    if is_demoted {
         Rank::Demoted
     } else if state.mode == ProviderMode::Drain {
         Rank::Draining

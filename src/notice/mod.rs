@@ -47,9 +47,8 @@ named_enum! {
 
 /// What became of a test notice in one channel. No `Debug`, since the detail may hold an address.
 pub struct ChannelTest {
-    /// The channel that was tested.
     pub channel: Channel,
-    /// Whether the webhook, or any recipient, was not reached.
+    /// Whether the webhook failed, or any recipient of the email was not accepted.
     pub has_failed: bool,
     /// What happened, with the replies of providers.
     pub detail: String,
@@ -88,7 +87,10 @@ impl NoticeSender {
     /// cannot be built are left out.
     pub fn without_database(settings: &Settings) -> Self {
         let registry = ProviderRegistry::default();
-        let adapters = settings.providers.iter().filter_map(|(name, own)| Some((build(name, own).ok()?, own.clone())));
+        let adapters = settings
+            .providers
+            .iter()
+            .filter_map(|(name, provider)| Some((build(name, provider).ok()?, provider.clone())));
         let providers = ManagedProviders::new(adapters, &registry, &Clock::default());
         Self { settings: Reloadable::new(settings.clone()), providers, registry, cluster: None }
     }
@@ -96,8 +98,14 @@ impl NoticeSender {
     /// The channels that are set up.
     pub fn channels(&self) -> Vec<Channel> {
         let settings = self.settings.get();
-        let email = (!settings.alerts.to.is_empty()).then_some(Channel::Email);
-        email.into_iter().chain(settings.alerts.webhook_url.as_ref().map(|_| Channel::Webhook)).collect()
+        let mut channels = Vec::new();
+        if !settings.alerts.to.is_empty() {
+            channels.push(Channel::Email);
+        }
+        if settings.alerts.webhook_url.is_some() {
+            channels.push(Channel::Webhook);
+        }
+        channels
     }
 
     /// Makes one attempt, which can take half a minute for each provider. The error is safe to log.
@@ -123,7 +131,7 @@ impl NoticeSender {
     async fn post(&self, notice: &Notice) -> Result<(), String> {
         let settings = self.settings.get();
         let url = settings.alerts.webhook_url.as_ref().ok_or("alerts.webhook_url is not set")?;
-        let payload = chat::payload(notice, &wording::Installation::of(&settings.alerts));
+        let payload = chat::payload(notice, &wording::Installation::from_settings(&settings.alerts));
         post_json(url.expose_secret(), payload.to_string()).await
     }
 }

@@ -12,10 +12,10 @@ use crate::{
     telemetry::printable,
 };
 
-/// The most characters of a summary, a detail or a next step.
+/// The maximum length of a summary, a detail or a next step, in characters.
 const MAX_TEXT: usize = 600;
 
-/// The most characters of the summary in a subject.
+/// The maximum length of the summary in a subject, in characters.
 const MAX_SUBJECT_SUMMARY: usize = 120;
 
 const MASK: &str = "[address]";
@@ -47,7 +47,7 @@ pub(super) struct Entry<'a> {
 }
 
 impl Installation {
-    pub(super) fn of(settings: &Alerts) -> Self {
+    pub(super) fn from_settings(settings: &Alerts) -> Self {
         let url = settings.console_url.as_deref().and_then(|url| Url::parse(url).ok());
         let host = url.as_ref().and_then(Url::host_str).map(str::to_owned);
         let name = host.or_else(|| hostname::get().ok()?.into_string().ok());
@@ -67,13 +67,16 @@ impl State {
 
 impl<'a> Entry<'a> {
     fn new(state: State, problem: &'a Problem) -> Self {
-        let while_it_lasts = |text: &str| if state == State::Ended { String::new() } else { clean(text) };
+        let summary = clean(&problem.summary);
+        if state == State::Ended {
+            return Self { state, problem, summary, detail: String::new(), next_step: String::new() };
+        }
         Self {
             state,
             problem,
-            summary: clean(&problem.summary),
-            detail: while_it_lasts(&problem.detail_with_reply()),
-            next_step: while_it_lasts(&problem.next_step),
+            summary,
+            detail: clean(&problem.detail_with_reply()),
+            next_step: clean(&problem.next_step),
         }
     }
 
@@ -88,9 +91,9 @@ impl<'a> Entry<'a> {
     }
 
     /// Such as ` (since 2026-12-01 12:00 UTC)`; empty if the start is not known.
-    pub(super) fn start(&self) -> String {
+    pub(super) fn since_text(&self) -> String {
         let word = if self.state == State::Ended { "began" } else { "since" };
-        self.problem.since.map(|since| format!(" ({word} {})", minute(since))).unwrap_or_default()
+        self.problem.since.map(|since| format!(" ({word} {})", format_minute(since))).unwrap_or_default()
     }
 }
 
@@ -119,9 +122,13 @@ pub(super) fn subject(notice: &Notice, installation: &Installation) -> String {
 pub(super) fn email_text(notice: &Notice, installation: &Installation) -> String {
     let mut paragraphs = Vec::from_iter(notice.is_test.then(|| TEST_TEXT.to_owned()));
     for entry in entries(notice) {
-        let mut lines = vec![format!("{}: {}{}", entry.label(), entry.summary, entry.start())];
-        lines.extend((!entry.detail.is_empty()).then(|| entry.detail.clone()));
-        lines.extend((!entry.next_step.is_empty()).then(|| format!("Next step: {}", entry.next_step)));
+        let mut lines = vec![format!("{}: {}{}", entry.label(), entry.summary, entry.since_text())];
+        if !entry.detail.is_empty() {
+            lines.push(entry.detail.clone());
+        }
+        if !entry.next_step.is_empty() {
+            lines.push(format!("Next step: {}", entry.next_step));
+        }
         paragraphs.push(lines.join("\n"));
     }
     paragraphs.extend(installation.console_url.as_ref().map(|url| format!("Console: {url}")));
@@ -159,9 +166,9 @@ fn shorten(text: &str, max: usize) -> String {
     }
 }
 
-fn minute(time: OffsetDateTime) -> String {
+fn format_minute(time: OffsetDateTime) -> String {
     let time = time.to_offset(UtcOffset::UTC);
-    format!("{} {:02}:{:02} UTC", time.date(), time.hour(), time.minute())
+    format!("{} {:02}:{:02} UTC", time.date(), time.hour(), time.format_minute())
 }
 
 #[cfg(test)]
@@ -204,7 +211,7 @@ mod tests {
             is_test: false,
         };
         let console_url = Some("https://mail.example.com/console/".to_owned());
-        let installation = Installation::of(&Alerts { console_url, ..Alerts::default() });
+        let installation = Installation::from_settings(&Alerts { console_url, ..Alerts::default() });
         assert_eq!(
             subject(&notice, &installation),
             "[Postrider on mail.example.com] Critical: Nothing is sent (and 3 more)"

@@ -8,12 +8,12 @@ use crate::delivery::{HealthCause, Outcome, OutcomeClass, ProviderSignal, StepRe
 
 /// A failed email counts as a problem only if the provider has accepted no email for this long. So a busy provider that
 /// fails occasionally is not reported.
-const QUIET: Duration = Duration::seconds(10);
+const RECENT_SUCCESS_WINDOW: Duration = Duration::seconds(10);
 
 /// An outage is over if a check passes at least this long after the last failed email. An earlier check may only show
 /// that the provider accepts logins. This time plus the wait for the next check stays below the default of
 /// `alerts.after`, so a single failed email causes no notice.
-const OUTAGE_LASTS: Duration = Duration::minutes(3);
+const MIN_OUTAGE: Duration = Duration::minutes(3);
 
 /// A check that failed at most this long before an email is assumed to have failed for the same cause.
 const SAME_CAUSE_WITHIN: Duration = Duration::MINUTE;
@@ -35,12 +35,12 @@ named_enum! {
     /// Why an email failed. The kind decides what evidence shows that the cause is gone.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum FailureKind {
-        /// The provider was down, which can pass by itself.
+        /// The provider was down. This can end without an operator.
         Outage = "OUTAGE",
         /// Our credentials or settings were wrong.
         Setup = "SETUP",
-        /// The provider accepts our login, and refuses to send, or the quota is used up. Only an accepted email shows
-        /// that this is over.
+        /// The provider accepts our login but refuses to send, or the quota is used up. Only an accepted email shows
+        /// that this has ended.
         Refusal = "REFUSAL",
     }
 }
@@ -83,7 +83,6 @@ named_enum! {
 /// Why a provider does not work. No `Debug`, since the reply may hold an address.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ProviderProblem {
-    /// The kind of evidence that revealed the problem.
     pub source: ProblemOrigin,
     /// When it was last seen, if that is known.
     pub at: Option<OffsetDateTime>,
@@ -96,7 +95,6 @@ pub struct ProviderProblem {
 /// A failed check, email or test email.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Failure {
-    /// When the failure happened.
     pub at: OffsetDateTime,
     /// Its cause, in text that is safe to log.
     pub cause: String,
@@ -134,7 +132,6 @@ pub struct Evidence {
 /// Whether a provider works, and when it last did.
 #[derive(Clone)]
 pub struct Assessment {
-    /// Whether the provider is working, failing or untested.
     pub condition: Condition,
     /// When it last passed a check or accepted an email with its present account.
     pub worked_at: Option<OffsetDateTime>,
@@ -170,8 +167,11 @@ impl Evidence {
 
     /// Whether the present account is a sandbox, and when a check showed that; `None` if none has shown either.
     pub fn sandbox_finding(&self) -> Option<(bool, OffsetDateTime)> {
-        let latest = self.sandbox_at.map(|at| (true, at)).or(self.passed_at.map(|at| (false, at)));
-        latest.filter(|(_, at)| !self.is_of_earlier_account(*at))
+        let (is_sandbox, at) = match self.sandbox_at {
+            Some(at) => (true, at),
+            None => (false, self.passed_at?),
+        };
+        if self.predates_account_change(at) { None } else { Some((is_sandbox, at)) }
     }
 
     /// When the last check began.
@@ -195,7 +195,7 @@ impl Evidence {
 
     /// A sandbox accepts emails, so an accepted email does not end this problem. An operator cannot clear it either.
     fn sandbox_problem(&self) -> Option<ProviderProblem> {
-        let at = self.sandbox_at.filter(|at| !self.is_of_earlier_account(*at))?;
+        let at = self.sandbox_at.filter(|at| !self.predates_account_change(*at))?;
         let summary = format!("the check failed: {}", HealthCause::SANDBOX);
         Some(ProviderProblem { source: ProblemOrigin::Check, at: Some(at), summary, reply: String::new() })
     }
@@ -224,7 +224,7 @@ impl Evidence {
             Some((reason @ (UnavailableReason::CircuitOpen | UnavailableReason::Misconfigured), _)) => {
                 with_cause(&reason, health.causes.get(&reason))
             }
-            _ if self.accepted_since(now - QUIET) => return None,
+            _ if self.accepted_since(now - RECENT_SUCCESS_WINDOW) => return None,
             _ => failure?.cause.clone(),
         };
         Some(ProviderProblem {
@@ -238,14 +238,14 @@ impl Evidence {
     /// The last failed email, unless its cause is known to be gone.
     fn current_email_failure(&self) -> Option<&Failure> {
         let (kind, failure) = self.failed_email.as_ref()?;
-        let is_over = self.is_ended_by_passed_check(*kind, failure) || self.has_recovered(*kind, failure);
-        (self.is_current(failure) && !is_over).then_some(failure)
+        let is_resolved = self.is_ended_by_passed_check(*kind, failure) || self.has_recovered(*kind, failure);
+        (self.is_current(failure) && !is_resolved).then_some(failure)
     }
 
     /// Whether a passed check shows that the cause of a failed email is gone, even if no check noticed the failure.
     fn is_ended_by_passed_check(&self, kind: FailureKind, failure: &Failure) -> bool {
         match kind {
-            FailureKind::Outage => self.passed_at.is_some_and(|at| at > failure.at + OUTAGE_LASTS),
+            FailureKind::Outage => self.passed_at.is_some_and(|at| at > failure.at + MIN_OUTAGE),
             // A start or a reload may have corrected the settings.
             FailureKind::Setup => self.first_passed_at.is_some_and(|at| at > failure.at),
             FailureKind::Refusal => false,
@@ -255,18 +255,19 @@ impl Evidence {
     /// Whether a check failed around the time of this email failure or later, and the last check since then did not
     /// fail. Always `false` for a refusal, which checks cannot detect.
     fn has_recovered(&self, kind: FailureKind, failure: &Failure) -> bool {
-        let has_noticed = self.failed_check.as_ref().is_some_and(|check| check.at > failure.at - SAME_CAUSE_WITHIN);
+        let check_also_failed =
+            self.failed_check.as_ref().is_some_and(|check| check.at > failure.at - SAME_CAUSE_WITHIN);
         let is_checked_since = self.checked_at().is_some_and(|at| at > failure.at);
-        kind != FailureKind::Refusal && has_noticed && is_checked_since && !self.last_check_failed()
+        kind != FailureKind::Refusal && check_also_failed && is_checked_since && !self.last_check_failed()
     }
 
     /// When it last passed a check or accepted an email with its present account.
     fn worked_at(&self) -> Option<OffsetDateTime> {
         let at = self.passed_at.into_iter().chain(self.accepted_at).max()?;
-        (!self.is_of_earlier_account(at)).then_some(at)
+        (!self.predates_account_change(at)).then_some(at)
     }
 
-    fn is_of_earlier_account(&self, time: OffsetDateTime) -> bool {
+    fn predates_account_change(&self, time: OffsetDateTime) -> bool {
         self.account_changed_at.is_some_and(|changed_at| changed_at > time)
     }
 
@@ -322,15 +323,14 @@ impl Failure {
 /// The providers of a chain, grouped by their mode and condition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ChainCondition {
-    /// The name of the chain.
     pub chain: String,
-    /// Those that are on, and known to work.
+    /// The providers that are on and known to work.
     pub working: Vec<String>,
-    /// Those that are on, and fail.
+    /// The providers that are on and fail.
     pub failing: Vec<String>,
-    /// Those that are on, and not known to work.
+    /// The providers that are on and not known to work.
     pub unknown: Vec<String>,
-    /// Those that an operator has turned off or is draining.
+    /// The providers that an operator has turned off or is draining.
     pub off: Vec<String>,
 }
 
@@ -341,17 +341,17 @@ impl ChainCondition {
         providers: impl IntoIterator<Item = &'a str>,
         state: impl Fn(&str) -> Option<(ProviderMode, Condition)>,
     ) -> Self {
-        let mut sorted = Self { chain: chain.to_owned(), ..Self::default() };
+        let mut groups = Self { chain: chain.to_owned(), ..Self::default() };
         for provider in providers {
             let list = match state(provider) {
-                Some((ProviderMode::Off | ProviderMode::Drain, _)) => &mut sorted.off,
-                Some((_, Condition::Working)) => &mut sorted.working,
-                Some((_, Condition::Failing)) => &mut sorted.failing,
-                Some((_, Condition::Unknown)) | None => &mut sorted.unknown,
+                Some((ProviderMode::Off | ProviderMode::Drain, _)) => &mut groups.off,
+                Some((_, Condition::Working)) => &mut groups.working,
+                Some((_, Condition::Failing)) => &mut groups.failing,
+                Some((_, Condition::Unknown)) | None => &mut groups.unknown,
             };
             list.push(provider.to_owned());
         }
-        sorted
+        groups
     }
 
     /// Whether at least two providers are known to work, so that the chain survives the failure of one.
@@ -376,34 +376,36 @@ mod tests {
     }
 
     /// The condition at second 1,000 after these things have happened, each at its second.
-    fn after(story: &[(i64, &str)]) -> Condition {
-        let mut found = Evidence::default();
-        for &(second, what) in story {
+    fn condition_after(history: &[(i64, &str)]) -> Condition {
+        let mut evidence = Evidence::default();
+        for &(second, what) in history {
             let (now, failure) = (at(second), Failure { at: at(second), cause: "503".into(), reply: String::new() });
             match what.split_once(' ').unwrap_or((what, "")) {
                 ("passed", first) => {
-                    (found.check, found.passed_at) = (Some((now, StepResult::Passed)), Some(now));
-                    found.first_passed_at = found.first_passed_at.max((first == "first").then_some(now));
+                    (evidence.check, evidence.passed_at) = (Some((now, StepResult::Passed)), Some(now));
+                    evidence.first_passed_at = evidence.first_passed_at.max((first == "first").then_some(now));
                 }
-                ("failed", _) => (found.check, found.failed_check) = (Some((now, StepResult::Failed)), Some(failure)),
-                ("inconclusive", _) => found.check = Some((now, StepResult::Inconclusive)),
-                ("sandbox", _) => found.sandbox_at = Some(now),
-                ("accepted", _) => found.accepted_at = Some(now),
-                ("email", kind) => found.failed_email = Some((FailureKind::parse(kind).unwrap(), failure)),
-                ("test", kind) => found.failed_test_email = Some((FailureKind::parse(kind).unwrap(), failure)),
-                ("bounced", _) => found.failed_delivery = Some(failure),
-                ("changed", _) => found.account_changed_at = Some(now),
-                ("on", _) => found.cleared_at = Some(now),
+                ("failed", _) => {
+                    (evidence.check, evidence.failed_check) = (Some((now, StepResult::Failed)), Some(failure))
+                }
+                ("inconclusive", _) => evidence.check = Some((now, StepResult::Inconclusive)),
+                ("sandbox", _) => evidence.sandbox_at = Some(now),
+                ("accepted", _) => evidence.accepted_at = Some(now),
+                ("email", kind) => evidence.failed_email = Some((FailureKind::parse(kind).unwrap(), failure)),
+                ("test", kind) => evidence.failed_test_email = Some((FailureKind::parse(kind).unwrap(), failure)),
+                ("bounced", _) => evidence.failed_delivery = Some(failure),
+                ("changed", _) => evidence.account_changed_at = Some(now),
+                ("on", _) => evidence.cleared_at = Some(now),
                 _ => unreachable!("{what}"),
             }
         }
-        found.assess(&ProviderHealth::default(), &[], at(1_000)).condition
+        evidence.assess(&ProviderHealth::default(), &[], at(1_000)).condition
     }
 
     #[test]
     fn a_failure_counts_until_something_shows_that_its_cause_is_gone() {
         use Condition::{Failing, Unknown, Working};
-        let stories: &[(&[(i64, &str)], Condition)] = &[
+        let histories: &[(&[(i64, &str)], Condition)] = &[
             (&[], Unknown),
             (&[(0, "inconclusive")], Unknown),
             (&[(0, "passed")], Working),
@@ -431,8 +433,8 @@ mod tests {
             (&[(0, "sandbox"), (1, "failed"), (2, "accepted"), (3, "on")], Failing),
             (&[(0, "sandbox"), (1, "changed"), (2, "accepted")], Working),
         ];
-        for (story, expected) in stories {
-            assert_eq!(after(story), *expected, "{story:?}");
+        for (history, expected) in histories {
+            assert_eq!(condition_after(history), *expected, "{history:?}");
         }
     }
 
@@ -441,8 +443,8 @@ mod tests {
         let verdict = Verdict::new(OutcomeClass::QuotaUsedUp, OutcomeScope::Account, "401", "Maximum credits exceeded");
         let outcome = Outcome::uniform(&[RecipientIndex(0)], &verdict, ProviderSignal::Cooldown { retry_after: None });
         let refused = format!("email {}", FailureKind::of(&outcome).unwrap().as_str());
-        assert_eq!(after(&[(0, refused.as_str()), (900, "passed")]), Condition::Failing);
-        assert_eq!(after(&[(0, refused.as_str()), (900, "accepted")]), Condition::Working);
+        assert_eq!(condition_after(&[(0, refused.as_str()), (900, "passed")]), Condition::Failing);
+        assert_eq!(condition_after(&[(0, refused.as_str()), (900, "accepted")]), Condition::Working);
     }
 
     #[test]
@@ -459,19 +461,19 @@ mod tests {
 
     #[test]
     fn a_provider_that_accepts_emails_fails_if_it_is_demoted_for_all_of_them() {
-        let found = Evidence { accepted_at: Some(at(1)), ..Evidence::default() };
+        let evidence = Evidence { accepted_at: Some(at(1)), ..Evidence::default() };
         for (domain, expected) in [(None, Condition::Failing), (Some("example.net".to_owned()), Condition::Working)] {
             let scope = DemotionScope { recipient_domain: domain, sender_domain: None };
             let demotion = Demotion::new(scope, DemotionReason::Silent, at(0), std::time::Duration::ZERO);
-            assert_eq!(found.assess(&ProviderHealth::default(), &[demotion], at(2)).condition, expected);
+            assert_eq!(evidence.assess(&ProviderHealth::default(), &[demotion], at(2)).condition, expected);
         }
     }
 
     #[test]
     fn a_provider_with_an_open_circuit_fails_whatever_its_check_says() {
-        let found = Evidence { passed_at: Some(at(0)), ..Evidence::default() };
+        let evidence = Evidence { passed_at: Some(at(0)), ..Evidence::default() };
         let circuit = Some(OpenCircuit { until: at(5), reopened: 0 });
-        let problem = found.assess(&ProviderHealth { circuit, ..ProviderHealth::default() }, &[], at(1)).problem;
+        let problem = evidence.assess(&ProviderHealth { circuit, ..ProviderHealth::default() }, &[], at(1)).problem;
         assert_eq!(problem.unwrap().summary, "emails fail: circuit is open");
     }
 }

@@ -8,21 +8,21 @@
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LimitShare {
     rank: usize,
-    of: usize,
+    processes: usize,
 }
 
 impl LimitShare {
     /// The share of a single process.
-    pub const WHOLE: LimitShare = LimitShare { rank: 0, of: 1 };
+    pub const WHOLE: LimitShare = LimitShare { rank: 0, processes: 1 };
 
     /// The share of a process that has `others` peers, `before` of which rank ahead of it.
     pub fn new(before: usize, others: usize) -> Self {
-        Self { rank: before.min(others), of: others + 1 }
+        Self { rank: before.min(others), processes: others + 1 }
     }
 
     /// How many processes there are.
     pub fn processes(self) -> usize {
-        self.of
+        self.processes
     }
 
     /// Whether this process ranks first, and so runs the tasks that only one process should run.
@@ -30,15 +30,15 @@ impl LimitShare {
         self.rank == 0
     }
 
-    /// How many of `all` slots this process has.
-    pub fn slots(self, all: usize) -> usize {
-        all / self.of + usize::from(self.rank < all % self.of)
+    /// How many of `total` slots this process has.
+    pub fn slots(self, total: usize) -> usize {
+        total / self.processes + usize::from(self.rank < total % self.processes)
     }
 
-    /// How many of `all` messages per second this process may send, given the account's slots. Only processes with a
+    /// How many of `total` messages per second this process may send, given the account's slots. Only processes with a
     /// slot get a part.
-    pub fn rate(self, all: f64, slots: usize) -> f64 {
-        all / self.of.min(slots.max(1)) as f64
+    pub fn rate(self, total: f64, slots: usize) -> f64 {
+        total / self.processes.min(slots.max(1)) as f64
     }
 }
 
@@ -60,9 +60,9 @@ mod tests {
     fn the_shares_of_all_processes_add_up_to_the_whole() {
         for processes in 1..40 {
             for slots in [1, 2, 3, 7, 32, 33, 10_000] {
-                let mine: Vec<usize> = shares(processes).map(|share| share.slots(slots)).collect();
-                assert_eq!(mine.iter().sum::<usize>(), slots, "{processes} {slots}");
-                assert!(mine[0] - mine[processes - 1] <= 1, "{mine:?}");
+                let per_process: Vec<usize> = shares(processes).map(|share| share.slots(slots)).collect();
+                assert_eq!(per_process.iter().sum::<usize>(), slots, "{processes} {slots}");
+                assert!(per_process[0] - per_process[processes - 1] <= 1, "{per_process:?}");
                 let has_slot = shares(processes).filter(|share| share.slots(slots) > 0);
                 let rate: f64 = has_slot.map(|share| share.rate(0.5, slots)).sum();
                 assert!((rate - 0.5).abs() < 1e-9, "{processes} {slots}: {rate}");

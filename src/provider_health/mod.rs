@@ -74,9 +74,7 @@ pub struct OpenCircuit<T = OffsetDateTime> {
 /// A period in which a provider takes no messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cooldown<T = OffsetDateTime> {
-    /// Why the cooldown began.
     pub reason: UnavailableReason,
-    /// When it ends.
     pub until: T,
 }
 
@@ -299,7 +297,6 @@ impl<T: Clone + PartialEq> HealthChange<T> {
         changes
     }
 
-    /// Whether there are no changes.
     pub fn is_empty(&self) -> bool {
         *self == Self { known_version: self.known_version, ..Self::default() }
     }
@@ -389,7 +386,7 @@ impl fmt::Display for UnavailableReason {
 mod tests {
     use super::*;
 
-    fn of_domain(domain: &str) -> UnavailableReason {
+    fn domain_reason(domain: &str) -> UnavailableReason {
         UnavailableReason::MisconfiguredForSenderDomain(domain.to_owned())
     }
 
@@ -401,7 +398,7 @@ mod tests {
             domains: BTreeMap::from([("a.example".into(), 3), ("b.example".into(), 4)]),
             causes: BTreeMap::from([
                 (UnavailableReason::Misconfigured, HealthCause::CERTIFICATE_EXPIRED),
-                (of_domain("a.example"), HealthCause::SENDER_NOT_VERIFIED),
+                (domain_reason("a.example"), HealthCause::SENDER_NOT_VERIFIED),
             ]),
         }
     }
@@ -413,13 +410,14 @@ mod tests {
         after.circuit = None;
         after.domains.remove("a.example");
         after.domains.insert("c.example".into(), 8);
-        after.causes.remove(&of_domain("a.example"));
-        after.causes.insert(of_domain("c.example"), HealthCause::SENDER_NOT_VERIFIED);
+        after.causes.remove(&domain_reason("a.example"));
+        after.causes.insert(domain_reason("c.example"), HealthCause::SENDER_NOT_VERIFIED);
         let changes = HealthChange::changes_since(&known(), &after);
         assert_eq!((changes.circuit, changes.cooldown, changes.misconfigured_until), (Some(None), None, None));
         let domains = [("a.example".to_owned(), None), ("c.example".to_owned(), Some(8))];
         assert_eq!(changes.domains, BTreeMap::from(domains));
-        let causes = [(of_domain("a.example"), None), (of_domain("c.example"), Some(HealthCause::SENDER_NOT_VERIFIED))];
+        let causes =
+            [(domain_reason("a.example"), None), (domain_reason("c.example"), Some(HealthCause::SENDER_NOT_VERIFIED))];
         assert_eq!(changes.causes, BTreeMap::from(causes));
         assert_eq!(
             HealthChange::changes_since(&known(), &ProviderHealth::default()).cooldown,
@@ -436,7 +434,7 @@ mod tests {
         after.misconfigured_until = None;
         after.domains.remove("a.example");
         after.domains.insert("c.example".into(), 8);
-        after.causes = BTreeMap::from([(of_domain("c.example"), HealthCause::SENDER_NOT_VERIFIED)]);
+        after.causes = BTreeMap::from([(domain_reason("c.example"), HealthCause::SENDER_NOT_VERIFIED)]);
         let mut applied = known();
         applied.apply(&HealthChange::changes_since(&known(), &after));
         assert_eq!(applied, after);

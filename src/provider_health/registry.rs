@@ -39,7 +39,6 @@ impl ProviderRegistry {
         self.chains.write().retain(|name, _| keep(name));
     }
 
-    /// Forgets a provider.
     pub fn remove(&self, provider: &ProviderName) {
         self.states.write().remove(provider);
     }
@@ -51,16 +50,15 @@ impl ProviderRegistry {
 
     /// Replaces all states with the shared ones. It is for a process that has no providers of its own.
     pub fn publish_shared(&self, providers: &[ProviderStatus]) {
-        let state = |shared: &ProviderStatus| ProviderState {
-            health: shared.known.clone(),
-            mode: shared.mode,
-            demotions: shared.demotions.clone(),
-        };
-        let states = providers.iter().map(|shared| (shared.provider.clone(), state(shared))).collect();
+        let mut states = BTreeMap::new();
+        for shared in providers {
+            let state =
+                ProviderState { health: shared.known.clone(), mode: shared.mode, demotions: shared.demotions.clone() };
+            states.insert(shared.provider.clone(), state);
+        }
         *self.states.write() = states;
     }
 
-    /// The state of a provider.
     pub fn provider(&self, provider: &ProviderName) -> Option<ProviderState> {
         self.states.read().get(provider).cloned()
     }
@@ -90,16 +88,18 @@ impl ProviderRegistry {
             return Some(reason.of(provider));
         }
         let (reason, until) = health.unavailable(now)?;
-        let words = format!("{} until {}", reason.of(provider), rfc3339::rounded_up(until));
-        Some(with_cause(words, health.causes.get(&reason)))
+        let text = format!("{} until {}", reason.of(provider), rfc3339::rounded_up(until));
+        Some(with_cause(text, health.causes.get(&reason)))
     }
 
     /// What the messages of a chain wait for, as text; `None` if a provider is available.
     pub fn waiting_for(&self, chain: &str, now: OffsetDateTime) -> Option<String> {
         let providers = self.providers_of(chain)?;
-        let reasons: Vec<String> =
-            providers.iter().map(|provider| self.unavailable_text(provider, now)).collect::<Option<_>>()?;
-        (!reasons.is_empty()).then(|| reasons.join("; "))
+        let mut reasons = Vec::new();
+        for provider in &providers {
+            reasons.push(self.unavailable_text(provider, now)?);
+        }
+        if reasons.is_empty() { None } else { Some(reasons.join("; ")) }
     }
 }
 
@@ -181,8 +181,8 @@ mod tests {
         let registry = ProviderRegistry::default();
         let (open, off) = (shared("a", ProviderMode::On, Some(opened)), shared("b", ProviderMode::Off, None));
         registry.publish_shared(&[open.clone(), off]);
-        let words = "circuit of provider a is open until 2026-12-01T12:01:00Z; provider b is turned off by an operator";
-        assert_eq!(registry.waiting_for("default", NOW).as_deref(), Some(words));
+        let text = "circuit of provider a is open until 2026-12-01T12:01:00Z; provider b is turned off by an operator";
+        assert_eq!(registry.waiting_for("default", NOW).as_deref(), Some(text));
         registry.publish_shared(&[open, shared("c", ProviderMode::On, None)]);
         assert_eq!(registry.waiting_for("default", NOW), None);
     }

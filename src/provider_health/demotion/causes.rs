@@ -11,40 +11,38 @@ use std::{
 };
 
 use super::{
-    AddressResult, DecisionInput, DecisionState, Demotion, DemotionReason, DemotionScope, ReportedEvent, ResultWindow,
-    input::Cutoffs,
+    AddressResult, DecisionInput, DecisionState, Demotion, DemotionReason, DemotionScope, ResultWindow, input::Cutoffs,
 };
 use crate::delivery::{DeliveryEventKind, EventCause};
 
-/// A rule is met if at least `hits` of the last `of` addresses are hits, spread over at least `domains` domains.
+/// A rule is met if at least `hits` of the last `examined` addresses are hits, spread over at least `domains` domains.
 struct Rule {
     hits: usize,
-    of: usize,
+    examined: usize,
     domains: usize,
     /// If set, only hits with this cause count.
     cause: Option<EventCause>,
 }
 
-const FOR_ALL: &[Rule] = &[
-    Rule { hits: 3, of: 3, domains: 1, cause: Some(EventCause::Account) },
-    Rule { hits: 10, of: 20, domains: 3, cause: None },
+const RULES_FOR_ALL: &[Rule] = &[
+    Rule { hits: 3, examined: 3, domains: 1, cause: Some(EventCause::Account) },
+    Rule { hits: 10, examined: 20, domains: 3, cause: None },
 ];
 
-const FOR_A_DOMAIN: &[Rule] = &[Rule { hits: 3, of: 6, domains: 1, cause: None }];
+const RULES_FOR_DOMAIN: &[Rule] = &[Rule { hits: 3, examined: 6, domains: 1, cause: None }];
 
 /// A rule applies only if at least one in this many of the scope's results since the last decision is a hit. With
 /// little traffic, a single hit satisfies this. With much traffic, it rules out a few hits that are close together by
 /// chance.
 const AT_LEAST_ONE_IN: usize = 4;
 
-/// The most windows that are kept.
 const MAX_WINDOWS: usize = 200;
 
 /// Adds the results since the last decision to the windows. Returns a demotion for each that meets a rule.
 pub(super) fn find(state: &mut DecisionState, input: &DecisionInput, cutoffs: &Cutoffs) -> Vec<Demotion> {
-    let mut new = new_results(state, input);
-    new.retain(|result| cutoffs.is_evidence(&result.email));
-    for result in &new {
+    let mut results = new_results(state, input);
+    results.retain(|result| cutoffs.is_evidence(&result.email));
+    for result in &results {
         for scope in scopes_hit_by(result) {
             let since = result.email.accepted_at;
             let window = state.windows.entry(scope).or_insert(ResultWindow { since, results: Vec::new() });
@@ -55,9 +53,10 @@ pub(super) fn find(state: &mut DecisionState, input: &DecisionInput, cutoffs: &C
     let has_several_senders = state.sender_changed_at.is_some();
     let mut found = Vec::new();
     for (scope, window) in &mut state.windows {
-        let rules = if scope.recipient_domain.is_some() { FOR_A_DOMAIN } else { FOR_ALL };
-        let in_scope: Vec<&AddressResult> = new.iter().filter(|result| result.email.is_in(scope)).collect();
-        window.add(&in_scope, rules.iter().map(|rule| rule.of).fold(0, usize::max), cutoffs);
+        let rules = if scope.recipient_domain.is_some() { RULES_FOR_DOMAIN } else { RULES_FOR_ALL };
+        let in_scope: Vec<&AddressResult> = results.iter().filter(|result| result.email.is_in(scope)).collect();
+        let window_size = rules.iter().map(|rule| rule.examined).fold(0, usize::max);
+        window.add(&in_scope, window_size, cutoffs);
         if has_enough_hits(&in_scope)
             && let Some(hits) = rules.iter().find_map(|rule| rule.apply(&window.results))
         {
@@ -70,20 +69,23 @@ pub(super) fn find(state: &mut DecisionState, input: &DecisionInput, cutoffs: &C
 
 /// What has become of emails since the last decision, newest first.
 fn new_results(state: &DecisionState, input: &DecisionInput) -> Vec<AddressResult> {
-    // A late delivery or bounce does not show that the provider works, and must not hide the deferral before it.
-    let is_evidence = |report: &&ReportedEvent| {
-        report.cause.is_some() || report.received_at <= report.email.sent_at + input.settings.slow_after
-    };
-    let reported = input.reports.iter().filter(is_evidence).map(|report| AddressResult {
-        email: report.email.clone(),
-        cause: report.cause,
-        is_deferral: report.kind == DeliveryEventKind::Delayed,
-    });
-    let mut results: Vec<AddressResult> = reported.collect();
+    let mut results = Vec::new();
+    for report in &input.reports {
+        // A late delivery or bounce does not show that the provider works, and must not hide the deferral before it.
+        if report.cause.is_none() && report.received_at > report.email.sent_at + input.settings.slow_after {
+            continue;
+        }
+        let is_deferral = report.kind == DeliveryEventKind::Delayed;
+        results.push(AddressResult { email: report.email.clone(), cause: report.cause, is_deferral });
+    }
     if !state.expects_deliveries(input) {
         // If only bounces are reported, an email counts as delivered until it bounces.
-        let quiet = input.emails.iter().filter(|sent| !sent.has_event && state.is_newly_sampled(&sent.email));
-        results.extend(quiet.map(|sent| AddressResult { email: sent.email.clone(), cause: None, is_deferral: false }));
+        let without_event = input.emails.iter().filter(|sent| !sent.has_event && state.is_newly_sampled(&sent.email));
+        results.extend(without_event.map(|sent| AddressResult {
+            email: sent.email.clone(),
+            cause: None,
+            is_deferral: false,
+        }));
     }
     results
 }
@@ -147,16 +149,16 @@ impl ResultWindow {
 /// The addresses that have met a rule.
 struct Hits<'a> {
     hits: Vec<&'a AddressResult>,
-    of: usize,
+    examined: usize,
 }
 
 impl Rule {
     fn apply<'a>(&self, results: &'a [AddressResult]) -> Option<Hits<'a>> {
-        let last = &results[..results.len().min(self.of)];
-        let counts = |cause: EventCause| self.cause.is_none_or(|only| only == cause);
-        let hits: Vec<&AddressResult> = last.iter().filter(|result| result.cause.is_some_and(counts)).collect();
+        let latest = &results[..results.len().min(self.examined)];
+        let is_counted = |cause: EventCause| self.cause.is_none_or(|only| only == cause);
+        let hits: Vec<&AddressResult> = latest.iter().filter(|result| result.cause.is_some_and(is_counted)).collect();
         let domains: BTreeSet<&str> = hits.iter().map(|hit| hit.email.recipient_domain.as_str()).collect();
-        (hits.len() >= self.hits && domains.len() >= self.domains).then_some(Hits { hits, of: last.len() })
+        (hits.len() >= self.hits && domains.len() >= self.domains).then_some(Hits { hits, examined: latest.len() })
     }
 }
 
@@ -168,13 +170,16 @@ impl Hits<'_> {
         let sender_domain = self.only_sender_domain().filter(|_| has_several_senders && cause != EventCause::Ip);
         let scope = DemotionScope { recipient_domain: window.recipient_domain.clone(), sender_domain };
         let deferrals = self.hits.iter().filter(|hit| hit.is_deferral).count();
-        let found = input.demotion(scope, DemotionReason::Cause(cause)).with_counts(self.hits.len(), self.of);
+        let found = input.demotion(scope, DemotionReason::Cause(cause)).with_counts(self.hits.len(), self.examined);
         Demotion { is_deferral: deferrals * 2 > self.hits.len(), ..found }
     }
 
     fn most_frequent_cause(&self) -> EventCause {
-        let count = |cause: &EventCause| self.hits.iter().filter(|hit| hit.cause == Some(*cause)).count();
-        EventCause::ALL.into_iter().max_by_key(count).expect("there are causes")
+        EventCause::ALL.into_iter().max_by_key(|cause| self.count_with_cause(*cause)).expect("there are causes")
+    }
+
+    fn count_with_cause(&self, cause: EventCause) -> usize {
+        self.hits.iter().filter(|hit| hit.cause == Some(cause)).count()
     }
 
     fn only_sender_domain(&self) -> Option<String> {

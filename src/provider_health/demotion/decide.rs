@@ -119,7 +119,7 @@ impl Decision {
         // A demotion for silence always needs a reported delivery to pass a trial, however long the silence lasts.
         let is_silent = input.settings.can_report_deliveries && demotion.reason == DemotionReason::Silent;
         trials::advance(&mut demotion, input, is_silent || self.state.expects_deliveries(input));
-        let Some(end) = end_of(&demotion, input) else {
+        let Some(end) = end_reason(&demotion, input) else {
             self.demotions.push(demotion);
             return;
         };
@@ -137,8 +137,12 @@ impl Decision {
         if is_covered || is_full {
             return;
         }
-        let is_replaced = |old: &Demotion| found.scope.includes(&old.scope) && old.reason == found.reason;
-        let replaced: Vec<Demotion> = self.demotions.extract_if(.., |old| is_replaced(old)).collect();
+
+        // It replaces the narrower demotions with the same reason.
+        let replaced: Vec<Demotion> = self
+            .demotions
+            .extract_if(.., |old| found.scope.includes(&old.scope) && old.reason == found.reason)
+            .collect();
         for old in replaced {
             found.since = found.since.min(old.since);
             self.ended.push((old, DemotionEnd::Widened));
@@ -150,7 +154,7 @@ impl Decision {
     }
 }
 
-fn end_of(demotion: &Demotion, input: &DecisionInput) -> Option<DemotionEnd> {
+fn end_reason(demotion: &Demotion, input: &DecisionInput) -> Option<DemotionEnd> {
     if input.reenabled_at.is_some_and(|at| at >= demotion.demoted_at) {
         Some(DemotionEnd::Reenabled)
     } else if demotion.trials_passed >= TRIALS_TO_PASS {
@@ -162,10 +166,16 @@ fn end_of(demotion: &Demotion, input: &DecisionInput) -> Option<DemotionEnd> {
     }
 }
 
+/// Whether another demotion of the same scope would be a relapse. An operator who sets the provider to `on` resets this.
+fn is_recent_end(ended: &RememberedEnd, input: &DecisionInput) -> bool {
+    let was_reenabled_since = input.reenabled_at.is_some_and(|at| at >= ended.ended_at);
+    ended.ended_at + RELAPSE_WITHIN > input.now && !was_reenabled_since
+}
+
 fn find_suspension(input: &DecisionInput, cutoffs: &Cutoffs) -> Option<Demotion> {
     let suspended_at = input.suspended_at.filter(|at| *at > cutoffs.for_all)?;
     let found = input.demotion(DemotionScope::default(), DemotionReason::Cause(EventCause::Account));
-    // The emails of the minutes before may not have left the provider either.
+    // Emails that the provider accepted shortly before the suspension may not have been delivered either.
     Some(Demotion { since: suspended_at - input.settings.slow_after, ..found })
 }
 
@@ -244,18 +254,14 @@ impl DecisionState {
         }
     }
 
-    /// Whether this one of [`DecisionInput::emails`] was sent after the last decision's sample.
+    /// Whether an email in [`DecisionInput::emails`] was sent after the last decision's sample.
     pub(super) fn is_newly_sampled(&self, email: &EmailFacts) -> bool {
         self.sampled_until.is_none_or(|until| email.sent_at > until)
     }
 
     fn trial_interval_for(&self, scope: &DemotionScope, input: &DecisionInput) -> Duration {
-        let is_relapse = |ended: &&RememberedEnd| {
-            ended.scope == *scope
-                && ended.ended_at + RELAPSE_WITHIN > input.now
-                && input.reenabled_at.is_none_or(|at| at < ended.ended_at)
-        };
-        let doubled = self.ended.iter().rfind(is_relapse).map(|ended| ended.trial_interval.saturating_mul(2));
+        let relapse_of = self.ended.iter().rfind(|ended| ended.scope == *scope && is_recent_end(ended, input));
+        let doubled = relapse_of.map(|ended| ended.trial_interval.saturating_mul(2));
         doubled.unwrap_or_default().min(MAX_TRIAL_INTERVAL).max(input.settings.trial_interval)
     }
 }

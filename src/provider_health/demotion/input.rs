@@ -9,10 +9,10 @@ use uuid::Uuid;
 use super::DemotionScope;
 use crate::delivery::{DeliveryEventKind, EventCause};
 
-/// The most events that a decision gets. If more have arrived, it gets the newest.
+/// The maximum number of events that a decision gets. If more have arrived, it gets the newest.
 pub const MAX_REPORTS: usize = 2_000;
 
-/// The most sent emails that a decision gets.
+/// The maximum number of sent emails that a decision gets.
 pub const MAX_EMAILS: usize = 100;
 
 /// Emails older than this are ignored as evidence.
@@ -35,9 +35,7 @@ pub struct DemotionSettings {
 /// An email to one address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EmailFacts {
-    /// The domain of its sender.
     pub sender_domain: String,
-    /// The domain of the address.
     pub recipient_domain: String,
     /// A hash of the address. It can tell a few addresses apart, but is too short to identify one.
     pub address_hash: u16,
@@ -67,7 +65,6 @@ pub struct SentEmail {
     pub id: Uuid,
     /// The facts for one recipient, which represents all recipients of the email.
     pub email: EmailFacts,
-    /// Whether it has any event.
     pub has_event: bool,
     /// Whether one of its events has a cause.
     pub has_cause: bool,
@@ -80,7 +77,6 @@ pub struct SentEmail {
 pub struct DecisionInput {
     /// The time of the decision.
     pub now: OffsetDateTime,
-    /// The provider's settings for demotion.
     pub settings: DemotionSettings,
     /// The events that have arrived since the last decision, newest first: [`MAX_REPORTS`] at most.
     pub reports: Vec<ReportedEvent>,
@@ -127,7 +123,6 @@ pub struct ResultWindow {
 /// What became of the last email to an address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AddressResult {
-    /// The email's domains, address hash and times.
     pub email: EmailFacts,
     /// The cause, if the email bounced or was deferred through the provider's fault.
     pub cause: Option<EventCause>,
@@ -140,9 +135,7 @@ pub struct AddressResult {
 pub struct RememberedEnd {
     /// The emails that it applied to.
     pub scope: DemotionScope,
-    /// When it ended.
     pub ended_at: OffsetDateTime,
-    /// The time between its trials.
     pub trial_interval: Duration,
 }
 
@@ -152,8 +145,8 @@ impl DemotionSettings {
         if slow_after.is_zero() { MAX_DECISION_INTERVAL } else { MAX_DECISION_INTERVAL.min(slow_after / 4) }
     }
 
-    /// The latest send time of [`DecisionInput::emails`]. If the provider can report deliveries, this is `slow_after` ago, so
-    /// that only emails whose event is due are sampled.
+    /// The latest send time of [`DecisionInput::emails`]. If the provider can report deliveries, this is `slow_after`
+    /// ago, so that only emails whose event is due are sampled.
     pub fn sample_until(&self, now: OffsetDateTime) -> OffsetDateTime {
         if self.can_report_deliveries { now - self.slow_after } else { now }
     }
@@ -180,7 +173,9 @@ impl Cutoffs {
     }
 
     pub(super) fn is_evidence(&self, email: &EmailFacts) -> bool {
-        let predates = |ended: &RememberedEnd| email.sent_at <= ended.ended_at && email.is_in(&ended.scope);
-        email.sent_at > self.for_all && !self.ended.iter().any(predates)
+        if email.sent_at <= self.for_all {
+            return false;
+        }
+        !self.ended.iter().any(|ended| email.sent_at <= ended.ended_at && email.is_in(&ended.scope))
     }
 }

@@ -45,11 +45,9 @@ pub enum DemotionReason {
 pub struct Demotion {
     /// The emails that it applies to.
     pub scope: DemotionScope,
-    /// Why it began.
     pub reason: DemotionReason,
     /// When Postrider accepted the first email that was hit, or a little earlier.
     pub since: OffsetDateTime,
-    /// When it began.
     pub demoted_at: OffsetDateTime,
     /// When the fault was last seen.
     pub confirmed_at: OffsetDateTime,
@@ -117,7 +115,7 @@ impl DemotionReason {
         }
     }
 
-    /// The reason with that name.
+    /// The reverse of [`as_str`](Self::as_str).
     pub fn parse(name: &str) -> Option<Self> {
         if name == Self::Silent.as_str() { Some(Self::Silent) } else { EventCause::parse(name).map(Self::Cause) }
     }

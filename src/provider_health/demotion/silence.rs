@@ -32,14 +32,14 @@ const AMONG_THE_LAST: Rule = Rule { overdue: 15, elsewhere: 12 };
 
 const LAST_ADDRESSES: usize = 50;
 
-/// The most domains that are remembered as delivering on time.
+/// The maximum number of domains that are remembered as delivering on time.
 const MAX_ON_TIME_DOMAINS: usize = 100;
 
 /// A domain that is missing from the on-time list counts as always slow only if the list has at least this many.
 const MIN_ON_TIME_DOMAINS: usize = 10;
 
 /// A safety margin: earlier decisions may have seen the start of a silence, but too little of it to meet a rule.
-const UNNOTICED_FOR: Duration = Duration::from_secs(60);
+const DETECTION_MARGIN: Duration = Duration::from_secs(60);
 
 /// Returns a demotion for each rule that is met.
 pub(super) fn find(state: &DecisionState, input: &DecisionInput, cutoffs: &Cutoffs) -> Vec<Demotion> {
@@ -47,29 +47,42 @@ pub(super) fn find(state: &DecisionState, input: &DecisionInput, cutoffs: &Cutof
         return Vec::new();
     };
     // Emails before the first reported delivery may have been sent before the webhook was set up.
-    let is_evidence = |sent: &&SentEmail| sent.email.sent_at >= first_delivery && cutoffs.is_evidence(&sent.email);
-    let emails: Vec<&SentEmail> = input.emails.iter().filter(is_evidence).collect();
-    let is_unanswered = |sent: &SentEmail| state.reported_until.is_none_or(|until| sent.email.sent_at > until);
-    let unanswered = emails.iter().take_while(|sent| is_unanswered(sent)).count();
+    let emails: Vec<&SentEmail> = input
+        .emails
+        .iter()
+        .filter(|sent| sent.email.sent_at >= first_delivery && cutoffs.is_evidence(&sent.email))
+        .collect();
+    let since_last_event = emails.iter().take_while(|sent| state.is_after_last_event(sent)).count();
 
-    let found =
-        [SINCE_THE_LAST_EVENT.apply(&emails[..unanswered], input), AMONG_THE_LAST.apply(&emails, input)].into_iter();
-    let unseen = unseen_time(state, input);
-    let is_unusual =
-        |found: &Demotion| !found.scope.recipient_domain.as_ref().is_some_and(|domain| state.is_always_slow(domain));
-    found.flatten().filter(is_unusual).map(|found| Demotion { since: found.since - unseen, ..found }).collect()
+    let candidates =
+        [SINCE_THE_LAST_EVENT.apply(&emails[..since_last_event], input), AMONG_THE_LAST.apply(&emails, input)];
+    let unsampled = unsampled_time(state, input);
+    let mut demotions = Vec::new();
+    for demotion in candidates.into_iter().flatten() {
+        let is_always_slow =
+            demotion.scope.recipient_domain.as_ref().is_some_and(|domain| state.is_always_slow(domain));
+        if !is_always_slow {
+            demotions.push(Demotion { since: demotion.since - unsampled, ..demotion });
+        }
+    }
+    demotions
 }
 
 impl DecisionState {
     pub(super) fn record_on_time_domains(&mut self, input: &DecisionInput) {
         for sent in input.emails.iter().rev() {
-            let is_on_time = |at| at <= sent.email.sent_at + input.settings.slow_after;
-            if self.is_newly_sampled(&sent.email) && sent.delivered_at.is_some_and(is_on_time) {
+            let is_on_time = sent.delivered_at.is_some_and(|at| at <= sent.email.sent_at + input.settings.slow_after);
+            if self.is_newly_sampled(&sent.email) && is_on_time {
                 self.on_time_domains.retain(|domain| *domain != sent.email.recipient_domain);
                 self.on_time_domains.push(sent.email.recipient_domain.clone());
             }
         }
         self.on_time_domains.drain(..self.on_time_domains.len().saturating_sub(MAX_ON_TIME_DOMAINS));
+    }
+
+    /// Whether the email was sent after the newest one that has an event.
+    fn is_after_last_event(&self, sent: &SentEmail) -> bool {
+        self.reported_until.is_none_or(|until| sent.email.sent_at > until)
     }
 
     fn is_always_slow(&self, domain: &str) -> bool {
@@ -80,10 +93,10 @@ impl DecisionState {
 impl Rule {
     fn apply(&self, emails: &[&SentEmail], input: &DecisionInput) -> Option<Demotion> {
         let mut seen = HashSet::new();
-        let different = emails.iter().copied().filter(|sent| seen.insert(sent.email.address_hash));
-        let last: Vec<&SentEmail> = different.take(LAST_ADDRESSES).collect();
+        let distinct = emails.iter().copied().filter(|sent| seen.insert(sent.email.address_hash));
+        let latest: Vec<&SentEmail> = distinct.take(LAST_ADDRESSES).collect();
         let mut by_domain: BTreeMap<&str, usize> = BTreeMap::new();
-        for sent in last.iter().filter(|sent| !sent.has_event) {
+        for sent in latest.iter().filter(|sent| !sent.has_event) {
             *by_domain.entry(sent.email.recipient_domain.as_str()).or_default() += 1;
         }
         let overdue: usize = by_domain.values().sum();
@@ -97,7 +110,7 @@ impl Rule {
             return None;
         };
         let scope = DemotionScope { recipient_domain, sender_domain: None };
-        let examined = last.iter().filter(|sent| sent.email.is_in(&scope)).count();
+        let examined = latest.iter().filter(|sent| sent.email.is_in(&scope)).count();
         let silent = emails.iter().filter(|sent| !sent.has_event && sent.email.is_in(&scope));
         let since = silent.map(|sent| sent.email.accepted_at).min()?;
         Some(Demotion { since, ..input.demotion(scope, DemotionReason::Silent).with_counts(affected, examined) })
@@ -106,8 +119,8 @@ impl Rule {
 
 /// How long before the oldest sampled email a silence may have begun. A busy provider gets more emails between two
 /// decisions than a decision samples.
-fn unseen_time(state: &DecisionState, input: &DecisionInput) -> time::Duration {
+fn unsampled_time(state: &DecisionState, input: &DecisionInput) -> time::Duration {
     let oldest: Option<OffsetDateTime> = input.emails.get(MAX_EMAILS - 1).map(|sent| sent.email.sent_at);
-    let Some((oldest, seen_until)) = oldest.zip(state.sampled_until) else { return time::Duration::ZERO };
-    (oldest - (seen_until - UNNOTICED_FOR)).max(time::Duration::ZERO)
+    let Some((oldest, sampled_until)) = oldest.zip(state.sampled_until) else { return time::Duration::ZERO };
+    (oldest - (sampled_until - DETECTION_MARGIN)).max(time::Duration::ZERO)
 }

@@ -28,12 +28,14 @@ pub(super) fn advance(demotion: &mut Demotion, input: &DecisionInput, expects_de
     }
 }
 
-/// Uses an email that the provider got while a trial was due as the trial. That is a test email, or one that no other
-/// provider took.
+/// If the provider got an email while a trial was due, that email becomes the trial. It is a test email, or one that no
+/// other provider took.
 fn adopt_trial(demotion: &mut Demotion, input: &DecisionInput) {
-    let is_eligible =
-        |sent: &&SentEmail| demotion.is_trial_due(sent.email.sent_at) && sent.email.is_in(&demotion.scope);
-    if let Some(sent) = input.emails.iter().rfind(is_eligible) {
+    let oldest_eligible = input
+        .emails
+        .iter()
+        .rfind(|sent| demotion.is_trial_due(sent.email.sent_at) && sent.email.is_in(&demotion.scope));
+    if let Some(sent) = oldest_eligible {
         demotion.start_trial(sent.id, sent.email.sent_at);
     }
 }
