@@ -8,7 +8,8 @@ use super::reader::{Problems, Value};
 
 /// The host as an IP address, which may be in square brackets.
 pub(super) fn address(host: &str) -> Option<IpAddr> {
-    host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(host).parse().ok()
+    let bracketed = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
+    bracketed.unwrap_or(host).parse().ok()
 }
 
 /// Whether the host of a URL is this machine.
@@ -53,7 +54,7 @@ fn is_public_v6(address: Ipv6Addr) -> bool {
     }
 }
 
-/// Checks the URL of an API or a gateway. It must not contain the secret, which has its own setting.
+/// Checks the URL of an API or a gateway. It must not contain credentials; `secret` names the setting for them.
 pub(super) fn check_url(path: &str, text: &String, secret: &str, problems: &mut Problems) {
     if !problems.is_valid(path) {
         return;
@@ -62,9 +63,9 @@ pub(super) fn check_url(path: &str, text: &String, secret: &str, problems: &mut 
     let has_host = !text.contains(":///");
     match Url::parse(text) {
         Ok(url) if matches!(url.scheme(), "http" | "https") && url.host().is_some() && has_host => {
-            let bare = url.username().is_empty() && url.password().is_none();
+            let has_no_credentials = url.username().is_empty() && url.password().is_none();
             let what = format!("expected no user and no password in it, give a {secret} instead");
-            problems.require(bare, &[path], text, &what);
+            problems.require(has_no_credentials, &[path], text, &what);
         }
         _ => problems.add(path, Some(&text.show_refused()), "expected an http:// or https:// URL"),
     }

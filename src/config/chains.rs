@@ -19,7 +19,6 @@ pub struct Chain(Vec<Position>);
 pub struct Position(Vec<(String, u32)>);
 
 impl Chain {
-    /// A chain of these positions.
     pub fn new(positions: Vec<Position>) -> Self {
         Self(positions)
     }
@@ -57,17 +56,23 @@ impl Position {
 
     fn read(raw: &RawValue) -> Option<Self> {
         let RawValue::Table(table) = raw else { return String::read(raw).map(|provider| Self::new([(provider, 1)])) };
-        let weighted = table.iter().map(|(provider, node)| Some((provider, u32::read(&node.value).filter(is_weight)?)));
-        weighted.collect::<Option<Vec<_>>>().filter(|weighted| !weighted.is_empty()).map(Self::new)
+        let mut weighted = Vec::new();
+        for (provider, node) in table {
+            let weight = u32::read(&node.value).filter(is_weight)?;
+            weighted.push((provider, weight));
+        }
+        if weighted.is_empty() { None } else { Some(Self::new(weighted)) }
     }
 
     /// Reads the form of an environment variable: `relay`, or `east=3|west=1`.
     fn read_word(word: &str) -> Option<Self> {
-        let one = |text: &str| {
+        let mut weighted = Vec::new();
+        for text in word.split('|') {
             let (provider, weight) = text.split_once('=').unwrap_or((text, "1"));
-            Some((provider.trim().to_owned(), weight.trim().parse().ok().filter(is_weight)?))
-        };
-        word.split('|').map(one).collect::<Option<Vec<_>>>().map(Self::new)
+            let weight = weight.trim().parse().ok().filter(is_weight)?;
+            weighted.push((provider.trim(), weight));
+        }
+        Some(Self::new(weighted))
     }
 
     fn show(&self) -> String {
@@ -121,17 +126,17 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
 /// Valid settings that are probably a mistake.
 pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     let mut warnings = Vec::new();
-    if let Some(all) = settings.routes.iter().position(Route::matches_all) {
-        for index in all + 1..settings.routes.len() {
-            warnings.push(format!("routes[{index}]: is never used, since every message matches routes[{all}]"));
+    if let Some(catch_all) = settings.routes.iter().position(Route::matches_all) {
+        for index in catch_all + 1..settings.routes.len() {
+            warnings.push(format!("routes[{index}]: is never used, since every message matches routes[{catch_all}]"));
         }
     }
     // Only the role `api` chooses chains.
     if settings.process.roles.has(Role::Api) {
-        let mut reached: BTreeSet<&str> = settings.routes.iter().map(|route| route.chain.as_str()).collect();
-        reached.insert(DEFAULT_CHAIN);
-        let idle = settings.chains.keys().filter(|name| !reached.contains(name.as_str()));
-        warnings.extend(idle.map(|name| format!("chains.{name}: no route leads to it, so no message takes it")));
+        let mut routed: BTreeSet<&str> = settings.routes.iter().map(|route| route.chain.as_str()).collect();
+        routed.insert(DEFAULT_CHAIN);
+        let unused = settings.chains.keys().filter(|name| !routed.contains(name.as_str()));
+        warnings.extend(unused.map(|name| format!("chains.{name}: no route leads to it, so no message takes it")));
     }
     warnings
 }
@@ -182,8 +187,8 @@ fn check_route(path: &str, route: &Route, settings: &Settings, problems: &mut Pr
 }
 
 fn did_you_mean<'a>(name: &str, known: impl Iterator<Item = &'a String>) -> String {
-    let meant = nearest(name, known.map(String::as_str));
-    meant.map(|meant| format!(", did you mean \"{meant}\"?")).unwrap_or_default()
+    let suggestion = nearest(name, known.map(String::as_str));
+    suggestion.map(|suggestion| format!(", did you mean \"{suggestion}\"?")).unwrap_or_default()
 }
 
 section! {

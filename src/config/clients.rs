@@ -87,12 +87,13 @@ impl EnumValue for ClientScope {
     ];
 }
 
-const LONGEST_NAME: usize = 64;
+const MAX_NAME_BYTES: usize = 64;
 
 /// Whether a client can have this name, in the settings and in `x-client-id`.
 pub fn is_client_name(name: &str) -> bool {
-    let allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
-    (1..=LONGEST_NAME).contains(&name.len()) && name.bytes().all(allowed)
+    let has_valid_characters =
+        name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-'));
+    (1..=MAX_NAME_BYTES).contains(&name.len()) && has_valid_characters
 }
 
 pub(super) fn check(settings: &Settings, problems: &mut Problems) {
@@ -116,8 +117,8 @@ fn check_client(path: &str, client: &Client, settings: &Settings, problems: &mut
     let what = "expected a DNS name such as \"billing.internal\", or a URI such as \"spiffe://shop/billing\"";
     problems.require_each(&names, &client.certificate_names, is_certificate_name, what);
     let what = "expected server.tls.client_ca_file as well: without it no client is asked for a certificate";
-    let is_asked = client.certificate_names.is_empty() || settings.server.tls.client_ca_file.is_some();
-    problems.require(is_asked, &[&names, "server.tls"], &client.certificate_names, what);
+    let can_get_certificate = client.certificate_names.is_empty() || settings.server.tls.client_ca_file.is_some();
+    problems.require(can_get_certificate, &[&names, "server.tls"], &client.certificate_names, what);
     if let Some(header) = &client.user_header {
         let setting = format!("{path}.user_header");
         let is_name = HeaderName::try_from(header).is_ok_and(|name| name != PROXY_KEY_HEADER);
@@ -143,8 +144,5 @@ fn check_owners(settings: &Settings, problems: &mut Problems) {
 }
 
 fn is_certificate_name(name: &str) -> bool {
-    match name.contains("://") {
-        true => Url::parse(name).is_ok(),
-        false => is_domain(name) && !name.ends_with('.'),
-    }
+    if name.contains("://") { Url::parse(name).is_ok() } else { is_domain(name) && !name.ends_with('.') }
 }

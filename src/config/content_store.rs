@@ -70,31 +70,39 @@ impl EnumValue for WhenUnavailable {
 pub(super) fn check(settings: &Settings, problems: &mut Problems) {
     let store = &settings.content_store;
     let Some(bucket) = &store.bucket else {
-        let given = ["region", "url", "access_key_id", "role"].map(at).into_iter().find(|path| problems.is_given(path));
-        if let Some(given) = given.or(store.write.then(|| at("write")))
-            && !problems.is_given(&at("bucket"))
+        let set_path = ["region", "url", "access_key_id", "role"]
+            .map(setting_path)
+            .into_iter()
+            .find(|path| problems.is_given(path));
+        if let Some(set_path) = set_path.or(store.write.then(|| setting_path("write")))
+            && !problems.is_given(&setting_path("bucket"))
         {
-            problems.add_missing(&at("bucket"), &given);
+            problems.add_missing(&setting_path("bucket"), &set_path);
         }
         return;
     };
     let what = "expected only the name of a bucket: letters, digits, dots, hyphens and underscores";
-    problems.require(is_name(bucket), &[&at("bucket")], bucket, what);
+    problems.require(is_name(bucket), &[&setting_path("bucket")], bucket, what);
     let what = "expected names of letters, digits, dots, hyphens and underscores, with / between them";
-    problems.require(store.prefix.trim_matches('/').split('/').all(is_name), &[&at("prefix")], &store.prefix, what);
+    problems.require(
+        store.prefix.trim_matches('/').split('/').all(is_name),
+        &[&setting_path("prefix")],
+        &store.prefix,
+        what,
+    );
     let what = "expected false while database.compression is false, since content in the store is compressed";
-    problems.require(!store.write || settings.database.compression, &[&at("write")], &store.write, what);
+    problems.require(!store.write || settings.database.compression, &[&setting_path("write")], &store.write, what);
     check_address(store, problems);
-    if store.role.is_none() && !problems.has_secret(&at("key")) {
-        problems.add(&at("key"), None, "missing, expected the secret of the access key, here or in key_file");
+    if store.role.is_none() && !problems.has_secret(&setting_path("key")) {
+        problems.add(&setting_path("key"), None, "missing, expected the secret of the access key, here or in key_file");
     }
-    check_secret(&at("key"), store.key.as_ref(), problems);
+    check_secret(&setting_path("key"), store.key.as_ref(), problems);
     check_aws_keys("content_store", store.access_key_id.as_ref(), store.session_token.as_ref(), store.role, problems);
     if let Some(id) = &store.access_key_id {
         // The id is part of a header, in which these characters separate values.
         let is_id = !id.is_empty() && id.chars().all(|c| c.is_ascii_graphic() && !"/,=".contains(c));
         let what = "expected printable ASCII without spaces, slashes, commas and equals signs";
-        problems.require(is_id, &[&at("access_key_id")], id, what);
+        problems.require(is_id, &[&setting_path("access_key_id")], id, what);
     }
 }
 
@@ -102,11 +110,11 @@ fn check_address(store: &ContentStoreSettings, problems: &mut Problems) {
     match &store.region {
         Some(region) => {
             let what = "expected the name of a region, such as \"eu-central-1\"";
-            problems.require(is_region(region), &[&at("region")], region, what);
+            problems.require(is_region(region), &[&setting_path("region")], region, what);
         }
-        None if !problems.is_given(&at("url")) && !problems.is_given(&at("region")) => {
+        None if !problems.is_given(&setting_path("url")) && !problems.is_given(&setting_path("region")) => {
             problems.add(
-                &at("region"),
+                &setting_path("region"),
                 None,
                 "missing, expected the region of the bucket, or the url of another store",
             );
@@ -114,13 +122,13 @@ fn check_address(store: &ContentStoreSettings, problems: &mut Problems) {
         None => {}
     }
     if let Some(url) = &store.url {
-        check_url(&at("url"), url, "key", problems);
-        problems.require(!url.contains(['?', '#']), &[&at("url")], url, "expected no query and no fragment");
+        check_url(&setting_path("url"), url, "key", problems);
+        problems.require(!url.contains(['?', '#']), &[&setting_path("url")], url, "expected no query and no fragment");
     }
-    check_file(&at("ca_file"), store.ca_file.as_deref(), read_ca_certificates, problems);
+    check_file(&setting_path("ca_file"), store.ca_file.as_deref(), read_ca_certificates, problems);
 }
 
-fn at(key: &str) -> String {
+fn setting_path(key: &str) -> String {
     format!("content_store.{key}")
 }
 

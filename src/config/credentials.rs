@@ -69,15 +69,16 @@ pub fn read_identity(certificate: &Path, key: &Path) -> Result<CertifiedKey, Cer
 /// `SSL_CERT_DIR` replace the latter. They are read once per process.
 pub fn trusted_roots() -> RootCertStore {
     static ROOTS: OnceLock<RootCertStore> = OnceLock::new();
-    let read = || {
-        let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() };
-        let mut of_machine = RootCertStore::empty();
-        of_machine.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        of_machine.roots.retain(|root| !roots.roots.contains(root));
-        roots.extend(of_machine.roots);
-        roots
-    };
-    ROOTS.get_or_init(read).clone()
+    ROOTS.get_or_init(load_trusted_roots).clone()
+}
+
+fn load_trusted_roots() -> RootCertStore {
+    let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() };
+    let mut native = RootCertStore::empty();
+    native.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    native.roots.retain(|root| !roots.roots.contains(root));
+    roots.extend(native.roots);
+    roots
 }
 
 /// Warns if certificates that the environment names cannot be read.
@@ -96,8 +97,8 @@ pub(super) fn check_file<T>(
     problems: &mut Problems,
 ) {
     let Some(file) = file else { return };
-    if let Err(wrong) = read(file) {
-        problems.add_of_file(path, file, &wrong.to_string());
+    if let Err(error) = read(file) {
+        problems.add_for_file(path, file, &error.to_string());
     }
 }
 
@@ -110,8 +111,8 @@ pub(super) fn check_identity(path: &str, certificate: Option<&Path>, key: Option
         (Some(_), None) => problems.add_missing(&key_path, &certificate_path),
         (None, Some(_)) => problems.add_missing(&certificate_path, &key_path),
         (Some(certificate), Some(key)) if problems.is_valid(&certificate_path) && problems.is_valid(&key_path) => {
-            if let Err(wrong) = read_identity(certificate, key) {
-                problems.add_of_file(&key_path, key, &wrong.to_string());
+            if let Err(error) = read_identity(certificate, key) {
+                problems.add_for_file(&key_path, key, &error.to_string());
             }
         }
         _ => {}
@@ -125,7 +126,6 @@ const PREFIX: &str = "sha256:";
 pub struct KeyHash([u8; 32]);
 
 impl KeyHash {
-    /// Hashes a key.
     pub fn of(key: &[u8]) -> Self {
         Self(sha256::hash(key))
     }
@@ -136,11 +136,10 @@ impl KeyHash {
     }
 
     fn read(text: &str) -> Option<Self> {
-        let digits = text.trim().strip_prefix(PREFIX)?.as_bytes();
-        let digit = |byte: u8| char::from(byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok());
-        let (pairs, rest) = digits.as_chunks::<2>();
-        let bytes: Option<Vec<u8>> = pairs.iter().map(|[high, low]| Some(digit(*high)? << 4 | digit(*low)?)).collect();
-        rest.is_empty().then_some(Self(bytes?.try_into().ok()?))
+        let digits = text.trim().strip_prefix(PREFIX)?;
+        let mut hash = [0; 32];
+        hex::decode_to_slice(digits, &mut hash).ok()?;
+        Some(Self(hash))
     }
 }
 
@@ -180,10 +179,10 @@ mod tests {
     #[test]
     fn a_hash_is_written_as_sha256sum_has_it() {
         // printf %s abc | sha256sum
-        let written = "sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
-        assert_eq!(KeyHash::of(b"abc").to_string(), written);
-        assert_eq!(KeyHash::read(written), Some(KeyHash::of(b"abc")));
-        assert_eq!(KeyHash::read(&written.to_uppercase().replace("SHA256", "sha256")), Some(KeyHash::of(b"abc")));
+        let text = "sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
+        assert_eq!(KeyHash::of(b"abc").to_string(), text);
+        assert_eq!(KeyHash::read(text), Some(KeyHash::of(b"abc")));
+        assert_eq!(KeyHash::read(&text.to_uppercase().replace("SHA256", "sha256")), Some(KeyHash::of(b"abc")));
         assert!(
             KeyHash::of(b"abc").matches(&KeyHash::of(b"abc")) && !KeyHash::of(b"abc").matches(&KeyHash::of(b"abd"))
         );

@@ -79,9 +79,9 @@ fn is_identifier(name: &str) -> bool {
 
 /// Warns of probable mistakes in the database URLs of the outbox and of the SQL intake.
 pub(super) fn warnings(settings: &Settings) -> Vec<String> {
-    let of_sources = settings.intake.iter().map(|(name, source)| (format!("intake.{name}"), &source.url));
+    let intake_urls = settings.intake.iter().map(|(name, source)| (format!("intake.{name}"), &source.url));
     let mut warnings = Vec::new();
-    for (table, url) in [("database".to_owned(), &settings.database.url)].into_iter().chain(of_sources) {
+    for (table, url) in [("database".to_owned(), &settings.database.url)].into_iter().chain(intake_urls) {
         let Some(Ok(url)) = url.as_ref().map(|url| DatabaseUrl::parse(url.expose_secret())) else { continue };
         warnings.extend(url.warnings.iter().map(|warning| format!("{table}.url: {warning}")));
     }
@@ -104,7 +104,7 @@ section! {
         days_ahead: u32 = 7 => within(2..=60),
         /// How often the cleanup runs.
         interval: Duration = MINUTE => within(millis(100)..=DAY),
-        /// The most messages or keys that one cleanup statement removes.
+        /// The maximum number of messages or keys that one cleanup statement removes.
         batch: u32 = 1000 => within(1..=100_000),
     }
 }

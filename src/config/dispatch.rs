@@ -16,9 +16,9 @@ section! {
         /// Whether an accepted message is sent immediately, without a claim. This applies only while no other message
         /// has waited for 50 ms.
         express: bool = true => any,
-        /// The most messages that one claim takes.
+        /// The maximum number of messages that one claim takes.
         claim_size: usize = 100 => within(1..=1000),
-        /// The most bytes of content, with its MIME form, held in memory for sending.
+        /// The maximum bytes of content, with its MIME form, held in memory for sending.
         content_bytes: usize = 64 * 1024 * 1024 => within(1024 * 1024..=1 << 36),
         /// The shortest delay between two polls, and the delay after a failed statement.
         poll_shortest: Duration = millis(50) => within(millis(1)..=MINUTE),

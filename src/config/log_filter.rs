@@ -27,20 +27,22 @@ pub fn read_log_filter(text: &str) -> Result<EnvFilter, String> {
                 has_level = true;
                 directives.push(target.map_or(level.to_owned(), |target| format!("{target}={level}")));
             }
-            (Some(_), None) => return Err(no_level(level)),
+            (Some(_), None) => return Err(unknown_level_error(level)),
             (None, None) if nearest(&directive.to_ascii_lowercase(), LEVELS).is_some() => {
-                return Err(no_level(directive));
+                return Err(unknown_level_error(directive));
             }
             (None, None) => {
                 let is_ours = directive.starts_with("postrider") || directive.contains([':', '[']);
-                unknown = unknown.or(Some(directive).filter(|_| !is_ours));
+                if unknown.is_none() && !is_ours {
+                    unknown = Some(directive);
+                }
                 directives.push(directive.to_owned());
             }
         }
     }
     match unknown {
         // Without any level, an unknown word would count as a library's name and hide all of Postrider's log lines.
-        Some(word) if !has_level => Err(no_level(word)),
+        Some(word) if !has_level => Err(unknown_level_error(word)),
         _ if directives.is_empty() => Err(EXPECTED.to_owned()),
         _ => EnvFilter::builder().parse(directives.join(",")).map_err(|_| EXPECTED.to_owned()),
     }
@@ -50,12 +52,16 @@ pub fn read_log_filter(text: &str) -> Result<EnvFilter, String> {
 fn read_level(word: &str) -> Option<&str> {
     let is_number = matches!(word, "" | "0" | "1" | "2" | "3" | "4" | "5");
     let known = LEVELS.into_iter().find(|level| level.eq_ignore_ascii_case(word));
-    known.map(|level| if level == "warning" { "warn" } else { level }).or(is_number.then_some(word))
+    match known {
+        Some("warning") => Some("warn"),
+        Some(level) => Some(level),
+        None => is_number.then_some(word),
+    }
 }
 
-fn no_level(word: &str) -> String {
-    let meant = nearest(&word.to_ascii_lowercase(), LEVELS).map(|level| format!(", did you mean {level}?"));
-    format!("{word:?} is not a level{}; {EXPECTED}", meant.unwrap_or_default())
+fn unknown_level_error(word: &str) -> String {
+    let hint = nearest(&word.to_ascii_lowercase(), LEVELS).map(|level| format!(", did you mean {level}?"));
+    format!("{word:?} is not a level{}; {EXPECTED}", hint.unwrap_or_default())
 }
 
 #[cfg(test)]
@@ -94,8 +100,8 @@ mod tests {
             (",", "expected error, warn"),
             ("info,-=[", "\"[\" is not a level;"),
         ] {
-            let said = read_log_filter(text).expect_err(text);
-            assert!(said.starts_with(error) && said.ends_with(EXPECTED), "{text}: {said}");
+            let message = read_log_filter(text).expect_err(text);
+            assert!(message.starts_with(error) && message.ends_with(EXPECTED), "{text}: {message}");
         }
     }
 }

@@ -136,11 +136,15 @@ impl Settings {
 
     /// Valid settings that are probably a mistake, one line each.
     pub fn warnings(&self) -> Vec<String> {
-        let of_sections =
-            [database::warnings, server::warnings, providers::warnings, chains::warnings, policy::warnings];
-        let warnings = of_sections.into_iter().flat_map(|warnings| warnings(self));
-        let of_variables = source::warnings(&section::entries(Self::default()));
-        warnings.chain(credentials::warnings()).chain(of_variables).chain(policy::empty_recipient_variables()).collect()
+        let mut warnings = database::warnings(self);
+        warnings.extend(server::warnings(self));
+        warnings.extend(providers::warnings(self));
+        warnings.extend(chains::warnings(self));
+        warnings.extend(policy::warnings(self));
+        warnings.extend(credentials::warnings());
+        warnings.extend(source::warnings(&section::entries(Self::default())));
+        warnings.extend(policy::empty_recipient_variables());
+        warnings
     }
 
     /// Applies the environment to the tables of the file, reads them into settings, and checks the result.
@@ -247,9 +251,9 @@ fn load_tables<K: Into<OsString>, V: Into<OsString>>(
     let settings = Settings::read(tree, file.as_deref(), &environment, &mut problems);
     let problems = match tables {
         Tables::All => problems,
-        Tables::ForDatabase => problems.of(&["database", "retention", "telemetry"]),
-        Tables::ForIntake => problems.of(&["database", "intake"]),
-        Tables::One(table) => problems.of(&[table]),
+        Tables::ForDatabase => problems.only_in(&["database", "retention", "telemetry"]),
+        Tables::ForIntake => problems.only_in(&["database", "intake"]),
+        Tables::One(table) => problems.only_in(&[table]),
     };
     if problems.is_empty() { Ok(settings) } else { Err(problems.into_errors(file)) }
 }

@@ -16,11 +16,11 @@ section! {
     /// What may be sent.
     #[derive(Clone, Debug)]
     pub struct Policy {
-        /// The most recipients of one message, `to`, `cc` and `bcc` together.
+        /// The maximum number of recipients of one message, `to`, `cc` and `bcc` together.
         max_recipients: usize = 100 => within(RECIPIENTS),
-        /// The most bytes of bodies and attachments together, before encoding.
+        /// The maximum bytes of bodies and attachments together, before encoding.
         max_message_bytes: usize = 25 * 1024 * 1024 => within(MESSAGE_BYTES),
-        /// The most attachments of one message.
+        /// The maximum number of attachments of one message.
         max_attachments: usize = 50 => within(ATTACHMENTS),
         /// The domains that `from` may have: `example.com` is that domain alone, `*.example.com` all its subdomains.
         sender_domains: Vec<String> => any,
@@ -102,18 +102,17 @@ section! {
 impl ClientPolicy {
     /// Returns the client's effective policy: the general policy `all`, overridden by these settings.
     pub fn over(&self, all: &Policy) -> Policy {
-        let list = |own: &Option<Vec<String>>, all: &Vec<String>| own.as_ref().unwrap_or(all).clone();
         // A client with its own list of types may send no others.
         let extra = if self.attachment_types.is_some() { &Vec::new() } else { &all.extra_attachment_types };
         Policy {
             max_recipients: self.max_recipients.unwrap_or(all.max_recipients),
             max_message_bytes: self.max_message_bytes.unwrap_or(all.max_message_bytes),
             max_attachments: self.max_attachments.unwrap_or(all.max_attachments),
-            sender_domains: list(&self.sender_domains, &all.sender_domains),
-            recipients: list(&self.recipients, &all.recipients),
-            document_types: list(&self.document_types, &all.document_types),
-            attachment_types: list(&self.attachment_types, &all.attachment_types),
-            extra_attachment_types: list(&self.extra_attachment_types, extra),
+            sender_domains: list_or(self.sender_domains.as_deref(), &all.sender_domains),
+            recipients: list_or(self.recipients.as_deref(), &all.recipients),
+            document_types: list_or(self.document_types.as_deref(), &all.document_types),
+            attachment_types: list_or(self.attachment_types.as_deref(), &all.attachment_types),
+            extra_attachment_types: list_or(self.extra_attachment_types.as_deref(), extra),
             emails_per_recipient_per_hour: self
                 .emails_per_recipient_per_hour
                 .unwrap_or(all.emails_per_recipient_per_hour),
@@ -122,13 +121,18 @@ impl ClientPolicy {
     }
 }
 
+fn list_or(client_list: Option<&[String]>, general_list: &[String]) -> Vec<String> {
+    client_list.unwrap_or(general_list).to_vec()
+}
+
 /// Lists each policy with its path. A client's policy has only what the client sets, so that a problem is reported
 /// once.
 fn policies(settings: &Settings) -> impl Iterator<Item = (String, Policy)> {
     let empty = Policy { attachment_types: Vec::new(), ..Policy::default() };
-    let own = settings.clients.iter();
-    let own = own.map(move |(name, client)| (format!("clients.{name}.policy"), client.policy.over(&empty)));
-    std::iter::once(("policy".to_owned(), settings.policy.clone())).chain(own)
+    let client_policies = settings.clients.iter();
+    let client_policies =
+        client_policies.map(move |(name, client)| (format!("clients.{name}.policy"), client.policy.over(&empty)));
+    std::iter::once(("policy".to_owned(), settings.policy.clone())).chain(client_policies)
 }
 
 /// Checks the general policy and those of the clients.
@@ -183,10 +187,14 @@ fn is_document_type(word: &str) -> bool {
 }
 
 fn is_media_type(word: &str) -> bool {
-    let allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"!#$&-^_.+".contains(&byte);
-    let token = |part: &str| !part.is_empty() && part.bytes().all(allowed);
-    let is_pattern = |(kind, subtype)| token(kind) && (subtype == "*" || token(subtype));
-    word == "*/*" || word.split_once('/').is_some_and(is_pattern)
+    let Some((kind, subtype)) = word.split_once('/') else { return false };
+    word == "*/*" || (is_token(kind) && (subtype == "*" || is_token(subtype)))
+}
+
+/// Whether the text is a valid type or subtype in lower case.
+fn is_token(text: &str) -> bool {
+    !text.is_empty()
+        && text.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"!#$&-^_.+".contains(&byte))
 }
 
 fn is_recipient(word: &str) -> bool {

@@ -95,8 +95,8 @@ mod tests {
         assert_eq!(one.ca_file.as_deref(), Some(Path::new("/home/ada/ca.pem")));
         assert!(!format!("{one:?}").contains("s3cret"));
         assert!(load(text, "three").unwrap().is_none());
-        let wrong = load(text, "two").unwrap_err();
-        assert_eq!(wrong.lines().len(), 2, "{wrong}");
+        let errors = load(text, "two").unwrap_err();
+        assert_eq!(errors.lines().len(), 2, "{errors}");
     }
 
     #[test]
@@ -107,8 +107,8 @@ mod tests {
             "[a]\napi_key = \"1234567",
             "[a]\napi_key = \"1234567\"\napi_key_file = \"key\"",
         ] {
-            let wrong = load(text, "a").unwrap_err();
-            assert!(!wrong.to_string().contains("1234567"), "{wrong}");
+            let errors = load(text, "a").unwrap_err();
+            assert!(!errors.to_string().contains("1234567"), "{errors}");
         }
     }
 }

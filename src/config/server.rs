@@ -34,7 +34,7 @@ section! {
         /// The memory budget in bytes for all requests in progress (decompressed, including their lists) and for large
         /// responses.
         max_inflight_bytes: usize = 256 * 1024 * 1024 => within(128 * 1024..=64 * GIB),
-        /// The most bytes of content waiting to be stored; further calls get RESOURCE_EXHAUSTED.
+        /// The maximum bytes of content waiting to be stored; further calls get RESOURCE_EXHAUSTED.
         waiting_bytes: usize = 64 * 1024 * 1024 => within(1024 * 1024..=64 * GIB),
         /// The timeout of a call. If the caller's deadline is shorter, that applies.
         call_timeout: Duration = 30 * SECOND => within(millis(100)..=10 * MINUTE),
@@ -76,15 +76,18 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
 fn check_ports(settings: &Settings, problems: &mut Problems) {
     let (server, Some(web)) = (settings.server.listen, settings.web.listen) else { return };
     let what = format!("expected another port than that of server.listen ({})", server.show());
-    problems.require(!is_shared(server, web), &["web.listen", "server.listen"], &web, &what);
+    problems.require(!addresses_conflict(server, web), &["web.listen", "server.listen"], &web, &what);
 }
 
 /// Whether two listen addresses conflict. `0.0.0.0` covers every IPv4 address, and `[::]` every address.
-pub(super) fn is_shared(one: SocketAddr, other: SocketAddr) -> bool {
+pub(super) fn addresses_conflict(one: SocketAddr, other: SocketAddr) -> bool {
     let ips = [one, other].map(|address| address.ip().to_canonical());
-    let covers = |all: IpAddr, ip: IpAddr| all.is_unspecified() && (all.is_ipv6() || ip.is_ipv4());
-    let is_one_port = one.port() == other.port() && one.port() != 0;
-    is_one_port && (ips[0] == ips[1] || covers(ips[0], ips[1]) || covers(ips[1], ips[0]))
+    let is_same_port = one.port() == other.port() && one.port() != 0;
+    is_same_port && (ips[0] == ips[1] || covers(ips[0], ips[1]) || covers(ips[1], ips[0]))
+}
+
+fn covers(wildcard: IpAddr, ip: IpAddr) -> bool {
+    wildcard.is_unspecified() && (wildcard.is_ipv6() || ip.is_ipv4())
 }
 
 /// A process without the role `api` serves only health checks, which need no protection.
@@ -97,8 +100,8 @@ fn check_listen(settings: &Settings, problems: &mut Problems) {
     problems.require(!settings.clients.is_empty(), &["server.listen", "clients"], &server.listen, what);
     let what = "expected a loopback address, or a certificate in [server.tls], or plain_text = \"anywhere\" where a \
                 load balancer or sidecar speaks TLS";
-    let is_guarded = server.tls.certificate_file.is_some() || server.plain_text == PlainText::Anywhere;
-    problems.require(is_guarded, &["server.listen", "server.plain_text", "server.tls"], &server.listen, what);
+    let is_protected = server.tls.certificate_file.is_some() || server.plain_text == PlainText::Anywhere;
+    problems.require(is_protected, &["server.listen", "server.plain_text", "server.tls"], &server.listen, what);
 }
 
 fn check_tls(tls: &ServerTls, problems: &mut Problems) {
@@ -110,25 +113,30 @@ fn check_tls(tls: &ServerTls, problems: &mut Problems) {
         problems.add_missing(&certificate, &ca);
     }
     let what = "expected client_ca_file as well: without it no client is asked for a certificate";
-    let is_asked = !tls.require_client_certificate || tls.client_ca_file.is_some();
-    problems.require(is_asked, &[&required, &ca], &tls.require_client_certificate, what);
+    let can_get_certificate = !tls.require_client_certificate || tls.client_ca_file.is_some();
+    problems.require(can_get_certificate, &[&required, &ca], &tls.require_client_certificate, what);
 }
 
 /// Valid settings that are probably a mistake.
 pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     let server = &settings.server;
-    let is_unused = server.plain_text == PlainText::Anywhere && server.tls.certificate_file.is_some();
-    let warning = "server.plain_text: has no effect, since there is a certificate in [server.tls]: only TLS is spoken";
-    let compatibility_problems =
-        server.tls.certificate_file.as_deref().map(server_verifier::compatibility_problems).unwrap_or_default();
-    let of_certificate = (!compatibility_problems.is_empty()).then(|| {
-        format!(
+    let Some(certificate_file) = &server.tls.certificate_file else { return Vec::new() };
+
+    let mut warnings = Vec::new();
+    if server.plain_text == PlainText::Anywhere {
+        let warning =
+            "server.plain_text: has no effect, since there is a certificate in [server.tls]: only TLS is spoken";
+        warnings.push(warning.to_owned());
+    }
+    let problems = server_verifier::compatibility_problems(certificate_file);
+    if !problems.is_empty() {
+        warnings.push(format!(
             "server.tls.certificate_file: {}, so some gRPC clients refuse it; give openssl req -x509 the options \
              -addext basicConstraints=critical,CA:FALSE -addext subjectAltName=DNS:HOST",
-            compatibility_problems.join(" and ")
-        )
-    });
-    is_unused.then(|| warning.to_owned()).into_iter().chain(of_certificate).collect()
+            problems.join(" and ")
+        ));
+    }
+    warnings
 }
 
 section! {
@@ -160,7 +168,7 @@ mod tests {
 
     #[test]
     fn two_addresses_share_a_port_if_one_covers_the_other() {
-        for (one, other, is_one) in [
+        for (one, other, expected) in [
             ("127.0.0.1:1", "127.0.0.1:1", true),
             ("0.0.0.0:1", "127.0.0.1:1", true),
             ("[::]:1", "127.0.0.1:1", true),
@@ -172,7 +180,7 @@ mod tests {
             ("127.0.0.1:0", "127.0.0.1:0", false),
         ] {
             let [a, b]: [SocketAddr; 2] = [one, other].map(|address| address.parse().expect("an address"));
-            assert_eq!((is_shared(a, b), is_shared(b, a)), (is_one, is_one), "{one} {other}");
+            assert_eq!((addresses_conflict(a, b), addresses_conflict(b, a)), (expected, expected), "{one} {other}");
         }
     }
 }

@@ -25,38 +25,39 @@ use super::credentials;
 #[derive(Debug)]
 pub struct ServerVerifier {
     standard: Arc<WebPkiServerVerifier>,
-    named: Vec<CertificateDer<'static>>,
+    /// The certificates that the user has listed as trusted.
+    pinned: Vec<CertificateDer<'static>>,
     checks_name: bool,
 }
 
 impl ServerVerifier {
-    /// Trusts `roots` and the `named` certificates, except those that are `revoked`. Fails if nothing is trusted, or a
+    /// Trusts `roots` and the `pinned` certificates, except those that are `revoked`. Fails if nothing is trusted, or a
     /// revocation list is invalid.
     pub fn new(
         mut roots: RootCertStore,
-        named: Vec<CertificateDer<'static>>,
+        pinned: Vec<CertificateDer<'static>>,
         revoked: Vec<CertificateRevocationListDer<'static>>,
     ) -> Result<Self, VerifierBuilderError> {
-        roots.add_parsable_certificates(named.iter().cloned());
+        roots.add_parsable_certificates(pinned.iter().cloned());
         let builder = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(ring::default_provider()));
         // The standard verifier refuses a CA certificate before it reads the revocation lists, so accepting one anyway
         // would bypass them.
-        let named = if revoked.is_empty() { named } else { Vec::new() };
+        let pinned = if revoked.is_empty() { pinned } else { Vec::new() };
         Ok(Self {
             standard: builder.with_crls(revoked).enforce_revocation_expiration().build()?,
-            named,
+            pinned,
             checks_name: true,
         })
     }
 
     /// Trusts `roots`, and the certificates in the file if one is given.
     pub fn with_file(roots: RootCertStore, file: Option<&Path>) -> Result<Self, credentials::CertificateError> {
-        let named = file.map(credentials::read_certificates).transpose()?.unwrap_or_default();
-        let are_valid = named.iter().all(|certificate| webpki::anchor_from_trusted_cert(certificate).is_ok());
-        Self::new(roots, named, Vec::new())
-            .ok()
-            .filter(|_| are_valid)
-            .ok_or(credentials::CertificateError::NoCertificate)
+        let pinned = file.map(credentials::read_certificates).transpose()?.unwrap_or_default();
+        let are_valid = pinned.iter().all(|certificate| webpki::anchor_from_trusted_cert(certificate).is_ok());
+        match Self::new(roots, pinned, Vec::new()) {
+            Ok(verifier) if are_valid => Ok(verifier),
+            _ => Err(credentials::CertificateError::NoCertificate),
+        }
     }
 
     /// Accepts a trusted certificate for any host.
@@ -73,8 +74,8 @@ impl ServerVerifier {
             .with_custom_certificate_verifier(Arc::new(self))
     }
 
-    fn is_named(&self, certificate: &CertificateDer<'_>) -> bool {
-        self.named.iter().any(|named| named.as_ref() == certificate.as_ref())
+    fn is_pinned(&self, certificate: &CertificateDer<'_>) -> bool {
+        self.pinned.iter().any(|pinned| pinned.as_ref() == certificate.as_ref())
     }
 }
 
@@ -90,13 +91,13 @@ impl ServerCertVerifier for ServerVerifier {
         match self.standard.verify_server_cert(certificate, intermediates, name, ocsp_response, now) {
             // The standard verifier checks the validity period before it returns either error, and checks the name
             // last.
-            Err(error) if is_for_another_name(&error) || (is_ca_certificate(&error) && self.is_named(certificate)) => {}
+            Err(error) if is_for_another_name(&error) || (is_ca_certificate(&error) && self.is_pinned(certificate)) => {
+            }
             verified => return verified,
         }
-        let is_common_name =
-            || common_name(certificate).is_some_and(|own| own.eq_ignore_ascii_case(name.to_str().as_bytes()));
         match verify_server_name(&ParsedCertificate::try_from(certificate)?, name) {
-            Err(error) if has_no_names(&error) && self.is_named(certificate) && is_common_name() => {}
+            Err(error) if has_no_names(&error) && self.is_pinned(certificate) && has_common_name(certificate, name) => {
+            }
             Err(error) if self.checks_name => return Err(error),
             _ => {}
         }
@@ -156,19 +157,23 @@ pub fn explain_certificate(error: &Error, setting: &str) -> Option<String> {
 
 /// Lists the reasons why other TLS clients may refuse the certificate in this file even if they trust it.
 pub(super) fn compatibility_problems(file: &Path) -> Vec<&'static str> {
-    let Some(own) = credentials::read_certificates(file).ok().and_then(|chain| chain.into_iter().next()) else {
+    let Some(leaf) = credentials::read_certificates(file).ok().and_then(|chain| chain.into_iter().next()) else {
         return Vec::new();
     };
     let any_name = ServerName::from(std::net::Ipv4Addr::UNSPECIFIED);
-    let verifier = ServerVerifier::new(RootCertStore::empty(), vec![own.clone()], Vec::new()).ok();
-    let as_server =
-        verifier.and_then(|it| it.standard.verify_server_cert(&own, &[], &any_name, &[], UnixTime::now()).err());
-    let by_name = ParsedCertificate::try_from(&own).and_then(|parsed| verify_server_name(&parsed, &any_name)).err();
-    let compatibility_problems = [
-        as_server.filter(is_ca_certificate).map(|_| "is marked as a CA's (CA:TRUE)"),
-        by_name.filter(has_no_names).map(|_| "has no subjectAltName"),
-    ];
-    compatibility_problems.into_iter().flatten().collect()
+    let verifier = ServerVerifier::new(RootCertStore::empty(), vec![leaf.clone()], Vec::new()).ok();
+    let verification_error =
+        verifier.and_then(|it| it.standard.verify_server_cert(&leaf, &[], &any_name, &[], UnixTime::now()).err());
+    let name_error = ParsedCertificate::try_from(&leaf).and_then(|parsed| verify_server_name(&parsed, &any_name)).err();
+
+    let mut problems = Vec::new();
+    if verification_error.as_ref().is_some_and(is_ca_certificate) {
+        problems.push("is marked as a CA's (CA:TRUE)");
+    }
+    if name_error.as_ref().is_some_and(has_no_names) {
+        problems.push("has no subjectAltName");
+    }
+    problems
 }
 
 fn webpki_error(error: &Error) -> Option<&webpki::Error> {
@@ -182,6 +187,10 @@ fn has_no_names(error: &Error) -> bool {
         return false;
     };
     presented.is_empty()
+}
+
+fn has_common_name(certificate: &CertificateDer<'_>, name: &ServerName<'_>) -> bool {
+    common_name(certificate).is_some_and(|common| common.eq_ignore_ascii_case(name.to_str().as_bytes()))
 }
 
 /// Returns the first common name of the subject. A common name has at most 64 characters (RFC 5280, appendix A.1), so

@@ -5,7 +5,7 @@ use std::{net::SocketAddr, time::Duration};
 use super::{
     PlainText, Role, Settings,
     reader::{DAY, MINUTE, Problems, Value, is_domain, millis, section},
-    server::is_shared,
+    server::addresses_conflict,
 };
 
 section! {
@@ -31,9 +31,14 @@ section! {
 impl Submission {
     /// The name in the greeting.
     pub fn greeting_name(&self) -> String {
-        let of_machine = || hostname::get().ok()?.into_string().ok().filter(|name| is_domain(name));
-        self.hostname.clone().or_else(of_machine).unwrap_or_else(|| "localhost".to_owned())
+        self.hostname.clone().or_else(machine_name).unwrap_or_else(|| "localhost".to_owned())
     }
+}
+
+/// The host name of this machine, if it is a valid DNS name.
+fn machine_name() -> Option<String> {
+    let name = hostname::get().ok()?.into_string().ok()?;
+    is_domain(&name).then_some(name)
 }
 
 /// Checks that clients from other machines log in, and that no key is sent unencrypted by mistake.
@@ -47,7 +52,7 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
     if !settings.process.roles.has(Role::Api) {
         return;
     }
-    let mut taken = vec![
+    let mut listeners = vec![
         ("server.listen", Some(settings.server.listen)),
         ("web.listen", settings.web.listen),
         ("events.listen", settings.events.listen),
@@ -55,11 +60,11 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
     for (path, address) in [("submission.listen", submission.listen), ("submission.listen_tls", submission.listen_tls)]
     {
         let Some(address) = address else { continue };
-        for (other_path, other) in taken.iter().filter_map(|(path, other)| Some((*path, (*other)?))) {
+        for (other_path, other) in listeners.iter().filter_map(|(path, other)| Some((*path, (*other)?))) {
             let what = format!("expected another port than that of {other_path} ({})", other.show());
-            problems.require(!is_shared(address, other), &[path, other_path], &address, &what);
+            problems.require(!addresses_conflict(address, other), &[path, other_path], &address, &what);
         }
-        taken.push((path, Some(address)));
+        listeners.push((path, Some(address)));
         let what = "expected a loopback address, since there are no [clients] and so anyone could send";
         problems.require(
             address.ip().is_loopback() || !settings.clients.is_empty(),
@@ -80,8 +85,8 @@ fn check_tls(settings: &Settings, problems: &mut Problems) {
     let is_anywhere = submission.plain_text == PlainText::Anywhere;
     let what = "expected a loopback address, or a certificate in [server.tls], or plain_text = \"anywhere\" where the \
                 network is trusted or a proxy speaks TLS";
-    let is_guarded = listen.ip().is_loopback() || tls.certificate_file.is_some() || is_anywhere;
-    problems.require(is_guarded, &["submission.listen", "submission.plain_text", "server.tls"], &listen, what);
+    let is_protected = listen.ip().is_loopback() || tls.certificate_file.is_some() || is_anywhere;
+    problems.require(is_protected, &["submission.listen", "submission.plain_text", "server.tls"], &listen, what);
     let what =
         "expected \"loopback\", since server.tls.require_client_certificate is set and only TLS has certificates";
     let paths = ["submission.plain_text", "server.tls"];

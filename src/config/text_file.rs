@@ -37,7 +37,7 @@ pub fn decode_text(bytes: Vec<u8>) -> Result<String, EncodingError> {
             EncodingError::NotUtf8(before.iter().filter(|byte| **byte == b'\n').count() + 1)
         })?,
     };
-    Ok(with_newlines(text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text)))
+    Ok(replace_lone_cr(text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text)))
 }
 
 fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, EncodingError> {
@@ -46,7 +46,7 @@ fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, Encodi
     text.ok().filter(|_| rest.is_empty()).ok_or(EncodingError::DamagedUtf16)
 }
 
-fn with_newlines(text: String) -> String {
+fn replace_lone_cr(text: String) -> String {
     let has_lone_cr = text.contains('\r')
         && text.bytes().zip(text.bytes().skip(1).chain([0])).any(|pair| pair.0 == b'\r' && pair.1 != b'\n');
     if has_lone_cr { text.replace("\r\n", "\n").replace('\r', "\n") } else { text }
@@ -58,31 +58,31 @@ pub fn find_typographic(text: &str, error: usize) -> Option<String> {
     let before = &text.as_bytes()[..error.min(text.len())];
     let start = before.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
     let line = before.iter().filter(|byte| **byte == b'\n').count() + 1;
-    let (column, found) = misplaced(text[start..].lines().next()?)?;
-    let instead = replacement(found)?;
-    Some(format!("line {line}, column {} has U+{:04X} \"{found}\": {instead}", column + 1, u32::from(found)))
+    let (column, found) = find_misplaced_character(text[start..].lines().next()?)?;
+    let advice = replacement(found)?;
+    Some(format!("line {line}, column {} has U+{:04X} \"{found}\": {advice}", column + 1, u32::from(found)))
 }
 
 /// Finds the first typographic character outside of strings, or else the curly quote that was meant to end a string.
-fn misplaced(line: &str) -> Option<(usize, char)> {
-    let (mut string, mut meant_as_end) = (None, None);
+fn find_misplaced_character(line: &str) -> Option<(usize, char)> {
+    let (mut open_quote, mut intended_closing_quote) = (None, None);
     let mut characters = line.chars().enumerate();
     while let Some((column, character)) = characters.next() {
-        match string {
-            None if matches!(character, '"' | '\'') => string = Some(character),
+        match open_quote {
+            None if matches!(character, '"' | '\'') => open_quote = Some(character),
             // The rest of the line is a TOML comment.
             None if character == '#' => return None,
             None if replacement(character).is_some() => return Some((column, character)),
             Some('"') if character == '\\' => drop(characters.next()),
-            Some(mark) if mark == character => string = None,
-            Some(_) if meant_as_end.is_none() && replacement(character) == Some(QUOTATION_MARK) => {
+            Some(mark) if mark == character => open_quote = None,
+            Some(_) if intended_closing_quote.is_none() && replacement(character) == Some(QUOTATION_MARK) => {
                 let next = characters.clone().map(|(_, next)| next).find(|next| !next.is_whitespace());
-                meant_as_end = next.is_none_or(|next| ",:]}#".contains(next)).then_some((column, character));
+                intended_closing_quote = next.is_none_or(|next| ",:]}#".contains(next)).then_some((column, character));
             }
             _ => {}
         }
     }
-    meant_as_end.filter(|_| string.is_some())
+    intended_closing_quote.filter(|_| open_quote.is_some())
 }
 
 const QUOTATION_MARK: &str = "write a straight quotation mark (\") instead";

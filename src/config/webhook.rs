@@ -72,6 +72,10 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
     }
 }
 
+fn is_kind(kind: &str) -> bool {
+    DELIVERY_KINDS.contains(&kind) || STATUS_KINDS.contains(&kind)
+}
+
 fn check_webhook(path: &str, webhook: &Webhook, settings: &Settings, problems: &mut Problems) {
     let at = |key: &str| format!("{path}.{key}");
     let Some(url) = &webhook.url else {
@@ -93,7 +97,6 @@ fn check_webhook(path: &str, webhook: &Webhook, settings: &Settings, problems: &
     }
     let what = format!("expected one or more of {}, {}", DELIVERY_KINDS.join(", "), STATUS_KINDS.join(", "));
     problems.require(!webhook.kinds.is_empty(), &[&at("kinds")], &webhook.kinds, &what);
-    let is_kind = |kind: &str| DELIVERY_KINDS.contains(&kind) || STATUS_KINDS.contains(&kind);
     problems.require_each(&at("kinds"), &webhook.kinds, is_kind, &what);
     check_file(&at("ca_file"), webhook.ca_file.as_deref(), read_ca_certificates, problems);
     problems.require_at_most((&at("pause"), webhook.pause), (&at("ceiling"), webhook.ceiling));

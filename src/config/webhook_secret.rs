@@ -9,7 +9,7 @@ use ring::hmac;
 use subtle::ConstantTimeEq as _;
 
 /// The specification asks for 24 bytes, but some senders hand out shorter keys.
-const SHORTEST_KEY: usize = 16;
+const MIN_KEY_BYTES: usize = 16;
 
 /// A key that signs webhooks. Its `Debug` output does not show it.
 #[derive(Clone, Debug)]
@@ -20,7 +20,7 @@ impl WebhookSecret {
     pub fn parse(text: &str) -> Result<Self, &'static str> {
         let encoded = text.trim().trim_start_matches("whsec_").trim_end_matches('=');
         match BASE64_STANDARD_NO_PAD.decode(encoded) {
-            Ok(key) if key.len() >= SHORTEST_KEY => Ok(Self(hmac::Key::new(hmac::HMAC_SHA256, &key))),
+            Ok(key) if key.len() >= MIN_KEY_BYTES => Ok(Self(hmac::Key::new(hmac::HMAC_SHA256, &key))),
             _ => Err("expected \"whsec_\" and at least 16 bytes in base64 (`openssl rand -base64 32` makes them)"),
         }
     }

@@ -62,7 +62,7 @@ impl Policies {
     }
 
     /// The general policy, which applies to clients that are not in the settings.
-    pub fn of_all(&self) -> &Arc<Policy> {
+    pub fn general(&self) -> &Arc<Policy> {
         &self.general
     }
 

@@ -90,7 +90,7 @@ where
         // The service refuses an invalid client name later.
         let policy = match context::client_id(request.headers()) {
             Ok(client) => policies.of(&client),
-            Err(_) => policies.of_all(),
+            Err(_) => policies.general(),
         };
         let call = Call {
             reservation: reservation.clone(),

@@ -52,9 +52,9 @@ impl DatabaseUrl {
             return Err("its scheme is not postgres".to_owned());
         }
         let (authority, path) = split_authority(rest);
-        if let Some(sign) = unescaped(authority, path) {
-            let escaped = percent_encoding::utf8_percent_encode(sign, percent_encoding::NON_ALPHANUMERIC);
-            return Err(format!("the password has a \"{sign}\" that is not escaped: write {escaped}"));
+        if let Some(character) = unescaped_password_character(authority, path) {
+            let escaped = percent_encoding::utf8_percent_encode(character, percent_encoding::NON_ALPHANUMERIC);
+            return Err(format!("the password has a \"{character}\" that is not escaped: write {escaped}"));
         }
         let (login, hosts) = authority.rsplit_once('@').unwrap_or(("", authority));
         let (user, password) = login.split_once(':').unwrap_or((login, ""));
@@ -63,15 +63,18 @@ impl DatabaseUrl {
         let common = [("user", decode(user)?), ("password", decode(password)?), ("dbname", database)];
         let parameters = Parameters::parse(query, variables)?;
 
-        let listed = LISTED.iter().filter_map(|name| Some(parameters.get(name)?.value.as_str()));
-        let count = listed.chain([hosts]).map(|list| list.split(',').count()).max().unwrap_or(1);
-        let server = |index| Ok(Address::of(index, hosts, &parameters, variables)?.url(&common, &parameters));
-        let servers = (0..count).map(server).collect::<Result<_, String>>()?;
+        let lists = PER_SERVER.iter().filter_map(|name| Some(parameters.get(name)?.value.as_str()));
+        let count = lists.chain([hosts]).map(|list| list.split(',').count()).max().unwrap_or(1);
+        let mut servers = Vec::with_capacity(count);
+        for index in 0..count {
+            let address = Address::nth(index, hosts, &parameters, variables)?;
+            servers.push(address.url(&common, &parameters));
+        }
         let target = parameters.get(TARGET).map(|target| Target::parse(&target.value)).transpose()?;
         let target = target.unwrap_or(if count > 1 { Target::ReadWrite } else { Target::Any });
 
         let mut warnings = parameters.warnings();
-        let tls = DatabaseTls::of(&parameters, home, &mut warnings)?;
+        let tls = DatabaseTls::from_parameters(&parameters, home, &mut warnings)?;
         if login.contains('@') {
             let advice = "write it as %40, since other programs end the password there";
             warnings.push(format!("the user or the password has an \"@\"; {advice}"));
@@ -86,18 +89,18 @@ impl DatabaseUrl {
 }
 
 /// The parameters that list a value for each server.
-const LISTED: [&str; 3] = ["host", "hostaddr", "port"];
+const PER_SERVER: [&str; 3] = ["host", "hostaddr", "port"];
 
-/// The address of one server: its values of [`LISTED`]. An empty value stands for the default.
+/// The address of one server: its values of [`PER_SERVER`]. An empty value stands for the default.
 struct Address([String; 3]);
 
 impl Address {
-    fn of(index: usize, hosts: &str, parameters: &Parameters, variables: Variables<'_>) -> Result<Self, String> {
+    /// The address of the server at `index` in the URL's lists.
+    fn nth(index: usize, hosts: &str, parameters: &Parameters, variables: Variables<'_>) -> Result<Self, String> {
         let (host, port) = split_port(list_item(hosts, index, "host")?)?;
-        let [listed_host, ip, listed_port] =
-            LISTED.map(|name| parameters.get(name).map(|list| list_item(&list.value, index, name)).transpose());
-        let (ip, port) = (ip?.unwrap_or_default(), listed_port?.unwrap_or(port));
-        let mut host = listed_host?.map_or(host, str::to_owned);
+        let ip = server_parameter(parameters, "hostaddr", index)?.unwrap_or_default();
+        let port = server_parameter(parameters, "port", index)?.unwrap_or(port);
+        let mut host = server_parameter(parameters, "host", index)?.map_or(host, str::to_owned);
         if host.is_empty() {
             host = variables("PGHOST").unwrap_or_default();
         }
@@ -114,17 +117,23 @@ impl Address {
     /// Builds a URL with every value in the query string, since sqlx accepts any value there.
     fn url(&self, common: &[(&str, String)], parameters: &Parameters) -> SecretString {
         let common = common.iter().map(|(name, value)| (*name, value));
-        let own = common.chain(LISTED.into_iter().zip(&self.0)).filter(|(_, value)| !value.is_empty());
-        let given = parameters.driver_parameters().map(|parameter| (parameter.name.as_str(), &parameter.value));
-        let all = own.chain(given.filter(|(name, _)| !LISTED.contains(name)));
+        let resolved = common.chain(PER_SERVER.into_iter().zip(&self.0)).filter(|(_, value)| !value.is_empty());
+        let passed_on = parameters.driver_parameters().map(|parameter| (parameter.name.as_str(), &parameter.value));
+        let all = resolved.chain(passed_on.filter(|(name, _)| !PER_SERVER.contains(name)));
         format!("postgres:///?{}", form_urlencoded::Serializer::new(String::new()).extend_pairs(all).finish()).into()
     }
 }
 
+/// The value of a parameter for the server at `index`, if the parameter is set.
+fn server_parameter<'a>(parameters: &'a Parameters, name: &str, index: usize) -> Result<Option<&'a str>, String> {
+    let Some(list) = parameters.get(name) else { return Ok(None) };
+    list_item(&list.value, index, name).map(Some)
+}
+
 /// Splits `host:port` or `[IPv6]:port`. Either part may be empty.
 fn split_port(server: &str) -> Result<(String, &str), String> {
-    let host_ends = if server.starts_with('[') { server.find(']').map(|at| at + 1) } else { server.find(':') };
-    let (host, port) = server.split_at(host_ends.unwrap_or(server.len()));
+    let host_end = if server.starts_with('[') { server.find(']').map(|at| at + 1) } else { server.find(':') };
+    let (host, port) = server.split_at(host_end.unwrap_or(server.len()));
     Host::parse_opaque(host).map_err(|error| error.to_string())?;
     let port = port.strip_prefix(':').unwrap_or(port);
     if !port.is_empty() && port.parse::<u16>().is_err() {
@@ -140,7 +149,7 @@ fn split_authority(rest: &str) -> (&str, &str) {
 
 /// Finds an unescaped `/`, `?` or `#` in the password, which ends the authority too early. In that case the apparent
 /// host and port are really the user and the start of the password, and an `@` and the real host follow.
-fn unescaped<'a>(authority: &str, path: &'a str) -> Option<&'a str> {
+fn unescaped_password_character<'a>(authority: &str, path: &'a str) -> Option<&'a str> {
     let (before, after) = path.split_once('@')?;
     let is_password = (authority.contains(':') && !authority.contains('@')) || after.contains('/');
     // Parameters may contain an `@`.

@@ -18,7 +18,7 @@ const PASSED_ON: [&str; 7] =
 
 /// The parameters that Postrider interprets itself, each with the variable that gives its default, if any. The order
 /// matters: a later variable overrides an earlier one.
-const READ_HERE: [(&str, &str); 19] = [
+const INTERPRETED: [(&str, &str); 19] = [
     ("host", ""),
     ("hostaddr", "PGHOSTADDR"),
     (TARGET, ""),
@@ -64,7 +64,7 @@ impl Parameters {
     /// Reads the part of a URL after the `?`.
     pub fn parse(query: &str, variables: Variables<'_>) -> Result<Self, String> {
         let mut parameters = Self(Vec::new());
-        for (name, variable) in READ_HERE.into_iter().filter(|(_, variable)| !variable.is_empty()) {
+        for (name, variable) in INTERPRETED.into_iter().filter(|(_, variable)| !variable.is_empty()) {
             if let Some(value) = variables(variable).filter(|value| !value.is_empty()) {
                 parameters.add(name, variable, value);
             }
@@ -78,7 +78,12 @@ impl Parameters {
             let value = if name.starts_with("options") { decode(&value.replace('+', " ")) } else { decode(value) };
             parameters.add(name, &given_as, value?);
         }
-        parameters.0.iter().filter_map(|given| parameters.last(&given.name)).try_for_each(Parameter::check)?;
+        // Only the last value of each parameter counts, so only that one is checked.
+        for parameter in &parameters.0 {
+            if let Some(effective) = parameters.last(&parameter.name) {
+                effective.check()?;
+            }
+        }
         Ok(parameters)
     }
 
@@ -87,7 +92,7 @@ impl Parameters {
         let given_as = given_as.to_owned();
         if !asks_for_tls {
             self.0.push(Parameter { name: name.to_owned(), given_as, value });
-        } else if !self.word("sslmode").is_some_and(|mode| mode.starts_with("verify-")) {
+        } else if !self.lowercase_value("sslmode").is_some_and(|mode| mode.starts_with("verify-")) {
             self.0.push(Parameter { name: "sslmode".to_owned(), given_as, value: "require".to_owned() });
         }
     }
@@ -102,13 +107,13 @@ impl Parameters {
     }
 
     /// The value of that parameter in lower case.
-    pub fn word(&self, name: &str) -> Option<String> {
+    pub fn lowercase_value(&self, name: &str) -> Option<String> {
         self.get(name).map(|parameter| parameter.value.to_ascii_lowercase())
     }
 
     /// The parameter of that name, if it has that value.
-    pub fn with_value(&self, name: &str, word: &str) -> Option<&Parameter> {
-        self.get(name).filter(|parameter| parameter.value.eq_ignore_ascii_case(word))
+    pub fn with_value(&self, name: &str, value: &str) -> Option<&Parameter> {
+        self.get(name).filter(|parameter| parameter.value.eq_ignore_ascii_case(value))
     }
 
     pub fn driver_parameters(&self) -> impl Iterator<Item = &Parameter> {
@@ -117,15 +122,19 @@ impl Parameters {
 
     /// A line for each parameter that is unknown.
     pub fn warnings(&self) -> Vec<String> {
-        let known = || PASSED_ON.into_iter().chain(READ_HERE.map(|(name, _)| name));
-        let is_unknown = |one: &&Parameter| !one.is_passed_on() && known().all(|name| name != one.name);
-        let warning = |Parameter { name, value, .. }: &Parameter| {
+        let known: Vec<&str> = PASSED_ON.into_iter().chain(INTERPRETED.map(|(name, _)| name)).collect();
+        let mut warnings = Vec::new();
+        for parameter in &self.0 {
+            if parameter.is_passed_on() || known.contains(&parameter.name.as_str()) {
+                continue;
+            }
             // If the value contains an `@`, the name may really be a part of the password.
-            let name = if value.contains('@') { "…" } else { name };
-            let hint = nearest(name, known()).map(|meant| format!(", did you mean {meant}?")).unwrap_or_default();
-            format!("the parameter \"{name}\" is unknown and has no effect{hint}")
-        };
-        self.0.iter().filter(is_unknown).map(warning).collect()
+            let name = if parameter.value.contains('@') { "…" } else { parameter.name.as_str() };
+            let suggestion = nearest(name, known.iter().copied());
+            let hint = suggestion.map(|suggestion| format!(", did you mean {suggestion}?")).unwrap_or_default();
+            warnings.push(format!("the parameter \"{name}\" is unknown and has no effect{hint}"));
+        }
+        warnings
     }
 }
 
@@ -139,8 +148,8 @@ impl Parameter {
         let value = self.value.as_str();
         // The words that the message lists are the valid ones.
         let one_of = |words: &'static str| {
-            let mut valid = words.split([',', ' ']).filter(|word| !matches!(*word, "" | "or"));
-            (valid.any(|word| word.eq_ignore_ascii_case(value)), words)
+            let mut valid = words.split([',', ' ']).filter(|choice| !matches!(*choice, "" | "or"));
+            (valid.any(|choice| choice.eq_ignore_ascii_case(value)), words)
         };
         let (is_valid, expected) = match self.name.as_str() {
             "port" => (value.split(',').all(|port| port.parse::<u16>().is_ok()), "a number up to 65535"),

@@ -68,10 +68,14 @@ pub struct PemSource {
 impl DatabaseTls {
     /// Reads the parameters and the default files in `home`. Adds a warning for each one whose effect may surprise the
     /// user.
-    pub(super) fn of(given: &Parameters, home: Option<&Path>, warnings: &mut Vec<String>) -> Result<Self, String> {
-        let sources = Sources { given, home };
+    pub(super) fn from_parameters(
+        parameters: &Parameters,
+        home: Option<&Path>,
+        warnings: &mut Vec<String>,
+    ) -> Result<Self, String> {
+        let sources = Sources { parameters, home };
         let mode = sources.mode(warnings)?;
-        refuse_unsupported(given, &mode)?;
+        refuse_unsupported(parameters, &mode)?;
         let identity = sources.identity(&mode, warnings)?;
         Ok(Self { mode, identity })
     }
@@ -82,7 +86,12 @@ impl DatabaseTls {
             verification.roots.as_ref().map(PemSource::certificates).transpose()?;
             verification.revoked.as_ref().map(PemSource::revocation_lists).transpose()?;
         }
-        self.identity.as_ref().filter(|_| self.mode.needs_tls()).map(ClientIdentity::read).transpose().map(drop)
+        if let Some(identity) = &self.identity
+            && self.mode.needs_tls()
+        {
+            identity.read()?;
+        }
+        Ok(())
     }
 }
 
@@ -127,14 +136,15 @@ impl PemSource {
 
     fn read<T: PemObject>(&self, what: &str) -> Result<Vec<T>, String> {
         let pem = self.file().map_or_else(|| Ok(self.value.clone().into_bytes()), read_pem);
-        let pem = pem.map_err(|error| format!("{}: the file cannot be read: {error}{}", self.name, self.folder()))?;
+        let pem =
+            pem.map_err(|error| format!("{}: the file cannot be read: {error}{}", self.name, self.directory_hint()))?;
         let items = T::pem_slice_iter(&pem).collect::<Result<Vec<T>, _>>().ok().filter(|items| !items.is_empty());
         items.ok_or_else(|| format!("{}: expected a file with {what} in PEM", self.name))
     }
 
     /// Names the directory that a relative path starts from, for an error message. The path itself is left out, since
     /// it may really be a damaged inline key.
-    fn folder(&self) -> String {
+    fn directory_hint(&self) -> String {
         let folder = env::current_dir().ok().filter(|_| self.file().is_some_and(Path::is_relative));
         folder.map(|folder| format!("; the path is relative to {}", folder.display())).unwrap_or_default()
     }
@@ -153,28 +163,28 @@ impl fmt::Debug for PemSource {
 
 /// Finds TLS files as libpq does: in the parameters, then in `~/.postgresql`.
 struct Sources<'a> {
-    given: &'a Parameters,
+    parameters: &'a Parameters,
     home: Option<&'a Path>,
 }
 
 impl Sources<'_> {
     fn mode(&self, warnings: &mut Vec<String>) -> Result<SslMode, String> {
-        let is_system = self.given.get("sslrootcert").is_some_and(|root| root.value == "system");
-        let word = self.given.word("sslmode");
-        let word = word.as_deref().unwrap_or(if is_system { "verify-full" } else { "prefer" });
-        if is_system && word != "verify-full" {
-            return Err(format!("sslrootcert=system needs sslmode=verify-full, not {word}"));
+        let is_system = self.parameters.get("sslrootcert").is_some_and(|root| root.value == "system");
+        let sslmode = self.parameters.lowercase_value("sslmode");
+        let sslmode = sslmode.as_deref().unwrap_or(if is_system { "verify-full" } else { "prefer" });
+        if is_system && sslmode != "verify-full" {
+            return Err(format!("sslrootcert=system needs sslmode=verify-full, not {sslmode}"));
         }
         let roots = self.pem("sslrootcert", "root.crt").filter(|_| !is_system);
-        if let Some(binding) = self.given.with_value("channel_binding", "require") {
+        if let Some(binding) = self.parameters.with_value("channel_binding", "require") {
             let asked_by = format!("{}=require", binding.given_as);
-            if word == "disable" {
+            if sslmode == "disable" {
                 return Err(format!("{asked_by} needs TLS: use sslmode=verify-full in its place"));
             }
             warnings.push(format!("{asked_by} is not supported: sslmode=verify-full applies in its place"));
             return Ok(self.verify(roots, true, format!("sslmode=verify-full in place of {asked_by}")));
         }
-        Ok(match (word, roots) {
+        Ok(match (sslmode, roots) {
             ("disable", _) => SslMode::Disable,
             ("verify-full", roots) => self.verify(roots, true, "sslmode=verify-full".to_owned()),
             // Anybody can get a certificate from a public CA, so the host name must be checked too.
@@ -185,34 +195,38 @@ impl Sources<'_> {
                 self.verify(Some(roots), false, asked_by)
             }
             ("require", roots) => {
-                let warning = |name| format!("{name}: the file does not exist, so the server is not verified");
-                warnings.extend(roots.map(|roots| warning(roots.name)));
+                if let Some(PemSource { name, .. }) = roots {
+                    warnings.push(format!("{name}: the file does not exist, so the server is not verified"));
+                }
                 SslMode::Require
             }
-            (word, _) => {
-                let warning = |name| format!("{name} has no effect with sslmode={word}: use sslmode=verify-full");
-                warnings.extend(self.given.get("sslrootcert").map(|root| warning(&root.given_as)));
-                if word == "allow" { SslMode::Allow } else { SslMode::Prefer }
+            (sslmode, _) => {
+                if let Some(Parameter { given_as, .. }) = self.parameters.get("sslrootcert") {
+                    warnings.push(format!("{given_as} has no effect with sslmode={sslmode}: use sslmode=verify-full"));
+                }
+                if sslmode == "allow" { SslMode::Allow } else { SslMode::Prefer }
             }
         })
     }
 
     fn verify(&self, roots: Option<PemSource>, checks_name: bool, asked_by: String) -> SslMode {
-        let needs_tls13 = self.given.with_value("ssl_min_protocol_version", "TLSv1.3").is_some();
+        let needs_tls13 = self.parameters.with_value("ssl_min_protocol_version", "TLSv1.3").is_some();
         let revoked = self.pem("sslcrl", "root.crl");
         SslMode::Verify(Verification { roots, revoked, checks_name, needs_tls13, asked_by })
     }
 
     fn identity(&self, mode: &SslMode, warnings: &mut Vec<String>) -> Result<Option<ClientIdentity>, String> {
-        let named = self.given.get("sslcert");
-        if let Some(off) = self.given.with_value("sslcertmode", "disable") {
-            let both = |named: &Parameter| format!("{}=disable excludes {}: remove one", off.given_as, named.given_as);
-            return named.map_or(Ok(None), |named| Err(both(named)));
+        let sslcert = self.parameters.get("sslcert");
+        if let Some(off) = self.parameters.with_value("sslcertmode", "disable") {
+            return match sslcert {
+                Some(sslcert) => Err(format!("{}=disable excludes {}: remove one", off.given_as, sslcert.given_as)),
+                None => Ok(None),
+            };
         }
         let Some(certificate) = self.pem("sslcert", "postgresql.crt").filter(|_| *mode != SslMode::Disable) else {
             return Ok(None);
         };
-        let is_optional = named.is_none() || (certificate.is_missing() && !mode.needs_tls());
+        let is_optional = sslcert.is_none() || (certificate.is_missing() && !mode.needs_tls());
         // The key can follow the certificate in one file.
         let key = self.pem("sslkey", "postgresql.key").unwrap_or_else(|| certificate.clone());
         let identity = ClientIdentity { certificate, key };
@@ -225,7 +239,7 @@ impl Sources<'_> {
 
     /// The parameter, or else the default file if it exists.
     fn pem(&self, parameter: &str, default: &str) -> Option<PemSource> {
-        if let Some(Parameter { given_as, value, .. }) = self.given.get(parameter) {
+        if let Some(Parameter { given_as, value, .. }) = self.parameters.get(parameter) {
             return Some(PemSource { name: given_as.clone(), value: value.clone() });
         }
         let file = self.home?.join(".postgresql").join(default);
@@ -235,23 +249,35 @@ impl Sources<'_> {
 }
 
 /// Refuses security parameters that libpq supports and Postrider does not.
-fn refuse_unsupported(given: &Parameters, mode: &SslMode) -> Result<(), String> {
+fn refuse_unsupported(parameters: &Parameters, mode: &SslMode) -> Result<(), String> {
     let (verifies, may_use_tls) = (matches!(mode, SslMode::Verify(_)), *mode != SslMode::Disable);
     let refusals = [
-        (given.get("require_auth"), " is not supported: remove it, and use sslmode=verify-full to verify the server"),
-        (given.with_value("gssencmode", "require"), "=require is not supported: use sslmode=verify-full in its place"),
         (
-            given.with_value("sslcertmode", "require"),
+            parameters.get("require_auth"),
+            " is not supported: remove it, and use sslmode=verify-full to verify the server",
+        ),
+        (
+            parameters.with_value("gssencmode", "require"),
+            "=require is not supported: use sslmode=verify-full in its place",
+        ),
+        (
+            parameters.with_value("sslcertmode", "require"),
             "=require is not supported: remove it, and set clientcert in the server's pg_hba.conf",
         ),
-        (given.get("sslcrldir").filter(|_| verifies), " is not supported: put the lists into one file, for sslcrl"),
         (
-            given.with_value("ssl_min_protocol_version", "TLSv1.3").filter(|_| may_use_tls && !verifies),
+            parameters.get("sslcrldir").filter(|_| verifies),
+            " is not supported: put the lists into one file, for sslcrl",
+        ),
+        (
+            parameters.with_value("ssl_min_protocol_version", "TLSv1.3").filter(|_| may_use_tls && !verifies),
             "=TLSv1.3 is supported only with sslmode=verify-ca or verify-full",
         ),
-        (given.with_value("sslnegotiation", "direct").filter(|_| !mode.needs_tls()), "=direct needs sslmode=require"),
         (
-            given.get("service").filter(|_| may_use_tls),
+            parameters.with_value("sslnegotiation", "direct").filter(|_| !mode.needs_tls()),
+            "=direct needs sslmode=require",
+        ),
+        (
+            parameters.get("service").filter(|_| may_use_tls),
             " is not supported, and a service may ask for TLS: remove it, and put its parameters into the URL",
         ),
     ];
@@ -259,20 +285,25 @@ fn refuse_unsupported(given: &Parameters, mode: &SslMode) -> Result<(), String> 
 }
 
 /// Refuses security parameters that cannot be honoured on a Unix socket.
-pub(super) fn refuse_for_socket(given: &Parameters) -> Result<(), String> {
+pub(super) fn refuse_for_socket(parameters: &Parameters) -> Result<(), String> {
     refuse_first([
         (
-            given.get("requirepeer"),
+            parameters.get("requirepeer"),
             " is not supported: remove it, and let only the server write to its socket's folder",
         ),
         (
-            given.with_value("channel_binding", "require"),
+            parameters.with_value("channel_binding", "require"),
             "=require needs TLS, which a Unix socket has not: name a host",
         ),
     ])
 }
 
+/// Fails for the first parameter that is set. The error is its name, followed by the text beside it.
 fn refuse_first<const N: usize>(refusals: [(Option<&Parameter>, &str); N]) -> Result<(), String> {
-    let refusal = refusals.into_iter().find_map(|(given, reason)| Some(format!("{}{reason}", given?.given_as)));
-    refusal.map_or(Ok(()), Err)
+    for (parameter, reason) in refusals {
+        if let Some(parameter) = parameter {
+            return Err(format!("{}{reason}", parameter.given_as));
+        }
+    }
+    Ok(())
 }

@@ -11,10 +11,10 @@ use crate::config::{
 };
 
 /// The shortest password or signing key. Anyone on the internet can try to guess it.
-const SHORTEST_SECRET: usize = 16;
+const MIN_SECRET_BYTES: usize = 16;
 
 /// A local part has at most 64 octets (RFC 5321, section 4.5.3.1.1). The plus sign, the message ID and the MAC take 49.
-const LONGEST_BOUNCE_MAILBOX: usize = 15;
+const MAX_BOUNCE_MAILBOX_BYTES: usize = 15;
 
 /// How a kind of provider authenticates its delivery events. This decides which settings its table `events` has.
 #[derive(Clone, Copy)]
@@ -130,7 +130,7 @@ pub(super) fn check(path: &str, kind: Kind, events: &ProviderEvents, problems: &
     }
     if let Some(address) = &events.bounce_address {
         let what = format!(
-            "expected an address with at most {LONGEST_BOUNCE_MAILBOX} letters, digits, hyphens or underscores before the @"
+            "expected an address with at most {MAX_BOUNCE_MAILBOX_BYTES} letters, digits, hyphens or underscores before the @"
         );
         problems.require(is_bounce_address(address), &[&at("bounce_address")], address, &what);
     }
@@ -153,14 +153,14 @@ fn secret_problem(kind: Kind, secret: &str) -> Option<String> {
     if matches!(kind.authentication(), Authentication::StandardWebhooks) {
         return WebhookSecret::parse(secret).err().map(str::to_owned);
     }
-    let is_valid = secret.len() >= SHORTEST_SECRET && secret.bytes().all(|byte| byte.is_ascii_graphic());
-    (!is_valid).then(|| format!("expected at least {SHORTEST_SECRET} characters of printable ASCII without spaces"))
+    let is_valid = secret.len() >= MIN_SECRET_BYTES && secret.bytes().all(|byte| byte.is_ascii_graphic());
+    (!is_valid).then(|| format!("expected at least {MIN_SECRET_BYTES} characters of printable ASCII without spaces"))
 }
 
 fn is_bounce_address(address: &str) -> bool {
     let Some((mailbox, domain)) = address.split_once('@') else { return false };
     let is_plain = mailbox.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_'));
-    is_plain && (1..=LONGEST_BOUNCE_MAILBOX).contains(&mailbox.len()) && is_domain(domain)
+    is_plain && (1..=MAX_BOUNCE_MAILBOX_BYTES).contains(&mailbox.len()) && is_domain(domain)
 }
 
 #[cfg(test)]

@@ -75,13 +75,7 @@ impl Kind {
     }
 
     pub(super) fn of(settings: &ProviderKind) -> Self {
-        let is_same = |kind: &Self| match (&kind.blank(), settings) {
-            (ProviderKind::Api(one), ProviderKind::Api(other)) => {
-                discriminant(&one.service) == discriminant(&other.service)
-            }
-            (one, other) => discriminant(one) == discriminant(other),
-        };
-        Self::all().find(is_same).expect("each kind has a row in KINDS")
+        Self::all().find(|kind| is_same_kind(&kind.blank(), settings)).expect("each kind has a row in KINDS")
     }
 
     pub(in crate::config) fn name(self) -> &'static str {
@@ -92,8 +86,18 @@ impl Kind {
         KINDS[self.0].1
     }
 
+    /// The settings of this kind before any is read.
     pub(in crate::config) fn blank(self) -> ProviderKind {
         KINDS[self.0].2()
+    }
+}
+
+fn is_same_kind(one: &ProviderKind, other: &ProviderKind) -> bool {
+    match (one, other) {
+        (ProviderKind::Api(one), ProviderKind::Api(other)) => {
+            discriminant(&one.service) == discriminant(&other.service)
+        }
+        _ => discriminant(one) == discriminant(other),
     }
 }
 
@@ -312,10 +316,12 @@ pub(in crate::config) fn check_aws_keys(
         }
         Some(role) => {
             let keys = ["access_key_id", "key", "key_file", "session_token", "session_token_file"];
-            let of_key = keys.into_iter().find(|key| problems.is_given(&at(key)));
-            let what =
-                format!("expected no {} together with it: a role has its own keys", at(of_key.unwrap_or_default()));
-            problems.require(of_key.is_none(), &[&at("role")], role, &what);
+            let key_setting = keys.into_iter().find(|key| problems.is_given(&at(key)));
+            let what = format!(
+                "expected no {} together with it: a role has its own keys",
+                at(key_setting.unwrap_or_default())
+            );
+            problems.require(key_setting.is_none(), &[&at("role")], role, &what);
         }
     }
 }

@@ -228,8 +228,8 @@ fn check_api(path: &str, api: &ApiProvider, problems: &mut Problems) {
 
 /// Checks a secret that is sent in a header.
 pub(super) fn check_secret(path: &str, secret: Option<&SecretString>, problems: &mut Problems) {
-    let is_sendable = |secret: &SecretString| secret.expose_secret().chars().all(|c| c.is_ascii_graphic());
-    if !secret.is_none_or(is_sendable) {
+    let Some(secret) = secret else { return };
+    if !secret.expose_secret().chars().all(|c| c.is_ascii_graphic()) {
         problems.add(path, None, "expected printable ASCII without spaces, as it goes into a header");
     }
 }

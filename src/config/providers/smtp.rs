@@ -187,9 +187,10 @@ fn check_credentials(path: &str, smtp: &SmtpProvider, problems: &mut Problems) {
         let has_secret = has_password || has_token;
         problems.require(has_secret, &[&at("auth"), &at("username")], &auth, "expected a username as well");
     }
-    let in_clear = smtp.tls == SmtpTls::None && (smtp.username.is_some() || has_password) && !is_loopback(&smtp.host);
+    let is_clear_text =
+        smtp.tls == SmtpTls::None && (smtp.username.is_some() || has_password) && !is_loopback(&smtp.host);
     let what = "expected \"starttls\" or \"implicit\": credentials are not sent to another machine in clear text";
-    problems.require(!in_clear, &[&at("tls"), &at("host")], &smtp.tls, what);
+    problems.require(!is_clear_text, &[&at("tls"), &at("host")], &smtp.tls, what);
 }
 
 /// Checks the OAuth settings, and returns whether OAuth is used. It needs the token URL, the client ID, the client
@@ -222,10 +223,13 @@ fn check_dkim(path: &str, dkim: &Dkim, problems: &mut Problems) {
     problems.require(is_domain(&dkim.selector), &[&at("selector")], &dkim.selector, what);
     let key_file = Some(dkim.key_file.as_path()).filter(|file| !file.as_os_str().is_empty());
     check_file(&at("key_file"), key_file, read_private_key, problems);
-    let is_name =
-        |name: &String| !name.is_empty() && name.bytes().all(|b| b.is_ascii_graphic() && !matches!(b, b':' | b';'));
-    let sound = dkim.headers.iter().all(is_name) && dkim.headers.iter().any(|name| name.eq_ignore_ascii_case("From"));
-    problems.require(sound, &[&at("headers")], &dkim.headers, "expected names of header fields, From among them");
+    let has_from = dkim.headers.iter().any(|name| name.eq_ignore_ascii_case("From"));
+    let are_valid = has_from && dkim.headers.iter().all(|name| is_header_name(name));
+    problems.require(are_valid, &[&at("headers")], &dkim.headers, "expected names of header fields, From among them");
+}
+
+fn is_header_name(name: &str) -> bool {
+    !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_graphic() && !matches!(byte, b':' | b';'))
 }
 
 fn is_hello_name(name: &str) -> bool {

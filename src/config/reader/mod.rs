@@ -37,7 +37,7 @@ impl<'a> SettingsReader<'a> {
         for (key, node) in &reader.table {
             let path = reader.path_of(key);
             let hint = match nearest(key, reader.known.iter().map(String::as_str)) {
-                Some(meant) => format!("unknown setting, did you mean {}?", reader.path_of(meant)),
+                Some(suggestion) => format!("unknown setting, did you mean {}?", reader.path_of(suggestion)),
                 None => "unknown setting".to_owned(),
             };
             reader.problems.set_origin(&path, &node.origin);
@@ -80,10 +80,10 @@ impl<'a> SettingsReader<'a> {
     /// Resolves two mutually exclusive settings: if only one comes from the environment, the one from the file is
     /// dropped.
     fn override_by_environment(&mut self, one: &str, other: &str) {
-        let is_variable = |key| self.table.get(key).map(|node| matches!(node.origin, ValueOrigin::Variable(_)));
-        match (is_variable(one), is_variable(other)) {
-            (Some(true), Some(false)) => drop(self.table.remove(other)),
-            (Some(false), Some(true)) => drop(self.table.remove(one)),
+        let (Some(one_node), Some(other_node)) = (self.table.get(one), self.table.get(other)) else { return };
+        match (&one_node.origin, &other_node.origin) {
+            (ValueOrigin::Variable(_), ValueOrigin::Line(_)) => drop(self.table.remove(other)),
+            (ValueOrigin::Line(_), ValueOrigin::Variable(_)) => drop(self.table.remove(one)),
             _ => {}
         }
     }
@@ -99,13 +99,13 @@ impl<'a> SettingsReader<'a> {
         }
     }
 
-    fn secret_in(&mut self, key: &str, file: &Path) -> Option<SecretString> {
-        let wrong = match source::read_secret(file) {
+    fn read_secret_file(&mut self, key: &str, file: &Path) -> Option<SecretString> {
+        let reason = match source::read_secret(file) {
             Ok(Some(secret)) => return Some(secret),
             Ok(None) => "the file is empty".to_owned(),
             Err(error) => format!("the file cannot be read: {error}"),
         };
-        self.problems.add_of_file(&self.path_of(key), file, &wrong);
+        self.problems.add_for_file(&self.path_of(key), file, &reason);
         None
     }
 }
@@ -138,16 +138,16 @@ impl Visitor for SettingsReader<'_> {
     ) -> Option<SecretString> {
         let file_key = &format!("{key}_file");
         self.override_by_environment(key, file_key);
-        let secret;
-        (secret, *file) = match (self.secret_value(key), self.optional::<PathBuf>(file_key, None)) {
-            (given, None) => (given.or(value), None),
-            (None, Some(file)) => (self.secret_in(file_key, &file), Some(file)),
-            (given, Some(_)) => {
+        let (secret, secret_file) = match (self.secret_value(key), self.optional::<PathBuf>(file_key, None)) {
+            (inline, None) => (inline.or(value), None),
+            (None, Some(path)) => (self.read_secret_file(file_key, &path), Some(path)),
+            (inline, Some(_)) => {
                 let what = format!("given together with {}, expected only one of the two", self.path_of(file_key));
                 self.problems.add(&self.path_of(key), None, &what);
-                (given, None)
+                (inline, None)
             }
         };
+        *file = secret_file;
         secret
     }
 
@@ -162,9 +162,9 @@ impl Visitor for SettingsReader<'_> {
         mut known: BTreeMap<String, S>,
         blank: fn() -> S,
     ) -> BTreeMap<String, S> {
-        let above = self.path_of(key);
+        let parent = self.path_of(key);
         for (name, node) in self.take_table(key) {
-            let path = format!("{above}.{name}");
+            let path = format!("{parent}.{name}");
             self.problems.set_origin(&path, &node.origin);
             match node.value {
                 RawValue::Table(table) => {
@@ -202,9 +202,9 @@ impl Visitor for SettingsReader<'_> {
     }
 
     fn values<T: Value>(&mut self, key: &str, mut known: BTreeMap<String, T>) -> BTreeMap<String, T> {
-        let above = self.path_of(key);
+        let parent = self.path_of(key);
         for (name, node) in self.take_table(key) {
-            let path = format!("{above}.{name}");
+            let path = format!("{parent}.{name}");
             self.problems.set_origin(&path, &node.origin);
             if let Some(value) = self.value(&path, &node.value, &ValueRule::Any) {
                 known.insert(name, value);

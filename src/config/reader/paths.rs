@@ -43,13 +43,23 @@ fn locate(file: &Path, folder: Option<&Path>) -> Location {
     if file.is_absolute() {
         return Location::Absolute;
     }
-    // Accept anything but a directory, since a secret may come from a named pipe.
-    let is_there = |file: &Path| file.metadata().is_ok_and(|found| !found.is_dir());
-    let beside = folder.filter(|_| !is_there(file)).and_then(|folder| path::absolute(folder.join(file)).ok());
-    if let Some(found) = beside.as_deref().filter(|beside| is_there(beside)).and_then(Path::to_str) {
-        return Location::BesideSettings(found.to_owned());
+    let beside = match folder {
+        Some(folder) if !exists(file) => path::absolute(folder.join(file)).ok(),
+        _ => None,
+    };
+    if let Some(beside) = &beside
+        && exists(beside)
+        && let Some(text) = beside.to_str()
+    {
+        return Location::BesideSettings(text.to_owned());
     }
+
     let mut tried: Vec<PathBuf> = path::absolute(file).into_iter().chain(beside).collect();
     tried.dedup();
     Location::Tried(tried)
+}
+
+/// Anything but a directory counts, since a secret may come from a named pipe.
+fn exists(file: &Path) -> bool {
+    file.metadata().is_ok_and(|metadata| !metadata.is_dir())
 }

@@ -15,8 +15,9 @@ pub const DOMAIN_PATTERN: &str =
 /// Checks the name of a provider or a chain, which is used in logs, metrics and environment variables. `all` holds
 /// every entry of its section.
 pub fn check_name<T>(section: &str, name: &str, all: &BTreeMap<String, T>, problems: &mut Problems) {
-    let is_word = |word: &str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphanumeric());
-    if !name.split(['-', '_']).all(is_word) || name.len() > 40 {
+    let has_valid_words =
+        name.split(['-', '_']).all(|word| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphanumeric()));
+    if !has_valid_words || name.len() > 40 {
         let what = "expected a name of up to 40 letters and digits, with single - or _ between them";
         problems.add(&format!("{section}.{name}"), None, what);
     }
@@ -42,11 +43,11 @@ pub fn is_domain_pattern(pattern: &str) -> bool {
     domain.len() <= 253 && domain.split('.').all(|label| is_label(label, b"-"))
 }
 
-fn is_label(label: &str, besides: &[u8]) -> bool {
+fn is_label(label: &str, punctuation: &[u8]) -> bool {
     (1..=63).contains(&label.len())
         && !label.starts_with('-')
         && !label.ends_with('-')
-        && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || besides.contains(&byte))
+        && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || punctuation.contains(&byte))
 }
 
 /// All problems of the settings.
@@ -125,13 +126,13 @@ impl Problems {
     /// Adds a problem of a setting; `what` says what is expected.
     pub fn add(&mut self, path: &str, value: Option<&str>, what: &str) {
         let value = value.map(|value| format!(" = {value}")).unwrap_or_default();
-        let place = self.origins.get(path).map(|origin| format!(" ({origin})")).unwrap_or_default();
+        let origin_text = self.origins.get(path).map(|origin| format!(" ({origin})")).unwrap_or_default();
         let table = path.split(['.', '[']).next().unwrap_or_default().to_owned();
-        self.found.push(Problem { table, path: path.to_owned(), line: format!("{path}{value}: {what}{place}") });
+        self.found.push(Problem { table, path: path.to_owned(), line: format!("{path}{value}: {what}{origin_text}") });
     }
 
     /// Adds a problem of the file that a setting names. For a relative path, it says which full paths were tried.
-    pub fn add_of_file(&mut self, path: &str, file: &Path, what: &str) {
+    pub fn add_for_file(&mut self, path: &str, file: &Path, what: &str) {
         let tried: Vec<String> = self.tried.get(path).into_iter().flatten().map(Value::show).collect();
         let what = if tried.is_empty() { what.to_owned() } else { format!("{what}; tried {}", tried.join(" and ")) };
         self.add(path, Some(&file.to_owned().show()), &what);
@@ -178,7 +179,7 @@ impl Problems {
     }
 
     /// Keeps the problems of these tables.
-    pub fn of(mut self, tables: &[&str]) -> Self {
+    pub fn only_in(mut self, tables: &[&str]) -> Self {
         self.found.retain(|problem| tables.contains(&problem.table.as_str()));
         self
     }
@@ -200,8 +201,7 @@ pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
 
 /// Whether two names map to the same environment variable.
 pub fn same_name(a: &str, b: &str) -> bool {
-    let plain = |name: &str| name.to_lowercase().replace('-', "_");
-    plain(a) == plain(b)
+    a.to_lowercase().replace('-', "_") == b.to_lowercase().replace('-', "_")
 }
 
 #[cfg(test)]

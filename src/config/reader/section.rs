@@ -75,8 +75,8 @@ impl<T: Value> ValueRule<T> {
     /// What a problem message says about valid values.
     pub fn expectation(&self) -> String {
         let Self::Within(bounds) = self else { return format!("expected {}", T::expected().trim_end_matches(',')) };
-        let plain = |value: &T| value.show().trim_matches('"').to_owned();
-        format!("expected {} from {} to {}", T::expected(), plain(bounds.start()), plain(bounds.end()))
+        let (start, end) = (bounds.start().show(), bounds.end().show());
+        format!("expected {} from {} to {}", T::expected(), start.trim_matches('"'), end.trim_matches('"'))
     }
 }
 
@@ -188,9 +188,14 @@ pub fn print(section: impl Section) -> String {
 }
 
 /// Formats a name for a TOML table header, quoted if needed.
-fn part(name: &str) -> String {
-    let is_bare = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
-    if !name.is_empty() && name.bytes().all(is_bare) { name.to_owned() } else { name.to_owned().show() }
+fn header_name(name: &str) -> String {
+    let is_bare_key =
+        !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_'));
+    if is_bare_key { name.to_owned() } else { name.to_owned().show() }
+}
+
+fn join_path(parent: &str, name: &str) -> String {
+    if parent.is_empty() { name.to_owned() } else { format!("{parent}.{name}") }
 }
 
 struct SettingsPrinter {
@@ -205,13 +210,15 @@ impl SettingsPrinter {
         self.entries.push(SettingEntry { table, heading, key: key.to_owned(), value });
     }
 
-    /// Visits the subtable `key`. `part` is how its name is written in the TOML header.
-    fn below<T>(&mut self, key: &str, part: &str, visit: impl FnOnce(&mut Self) -> T) -> T {
-        let join = |above: &str, name: &str| if above.is_empty() { name.to_owned() } else { format!("{above}.{name}") };
-        let above = (self.table.clone(), self.heading.clone());
-        (self.table, self.heading) = (join(&above.0, key), join(&above.1, part));
+    /// Visits the subtable `key`. `header_name` is how its name is written in the TOML header.
+    fn in_table<T>(&mut self, key: &str, header_name: &str, visit: impl FnOnce(&mut Self) -> T) -> T {
+        let parent_table = self.table.clone();
+        let parent_heading = self.heading.clone();
+        self.table = join_path(&parent_table, key);
+        self.heading = join_path(&parent_heading, header_name);
         let result = visit(self);
-        (self.table, self.heading) = above;
+        self.table = parent_table;
+        self.heading = parent_heading;
         result
     }
 }
@@ -229,29 +236,31 @@ impl Visitor for SettingsPrinter {
     }
 
     fn section<S: Section>(&mut self, key: &str, section: S) -> S {
-        self.below(key, key, |printer| section.visit(printer))
+        self.in_table(key, key, |printer| section.visit(printer))
     }
 
     fn sections<S: Section>(&mut self, key: &str, known: BTreeMap<String, S>, _: fn() -> S) -> BTreeMap<String, S> {
-        let list = |printer: &mut Self| {
-            let one = |(name, section): (String, S)| {
-                let section = printer.below(&name, &part(&name), |printer| section.visit(printer));
-                (name, section)
-            };
-            known.into_iter().map(one).collect()
-        };
-        self.below(key, key, list)
+        self.in_table(key, key, |printer| {
+            let mut visited = BTreeMap::new();
+            for (name, section) in known {
+                let section = printer.in_table(&name, &header_name(&name), |printer| section.visit(printer));
+                visited.insert(name, section);
+            }
+            visited
+        })
     }
 
     fn list<S: Section + Default>(&mut self, key: &str, known: Vec<S>) -> Vec<S> {
-        let one = |(index, section): (usize, S)| {
-            self.below(&format!("{key}[{index}]"), &format!("[{key}]"), |printer| section.visit(printer))
-        };
-        known.into_iter().enumerate().map(one).collect()
+        let mut visited = Vec::with_capacity(known.len());
+        for (index, section) in known.into_iter().enumerate() {
+            visited
+                .push(self.in_table(&format!("{key}[{index}]"), &format!("[{key}]"), |printer| section.visit(printer)));
+        }
+        visited
     }
 
     fn values<T: Value>(&mut self, key: &str, known: BTreeMap<String, T>) -> BTreeMap<String, T> {
-        self.below(key, key, |printer| known.iter().for_each(|(name, value)| printer.add(name, Some(value.show()))));
+        self.in_table(key, key, |printer| known.iter().for_each(|(name, value)| printer.add(name, Some(value.show()))));
         known
     }
 }

@@ -20,7 +20,7 @@ use crate::config::text_file::{find_typographic, read_text};
 const FILE_VARIABLE: &str = "POSTRIDER_CONFIG";
 
 /// Variables of the client commands that, without the prefix, have the same name as a setting. They cause no warning.
-const OF_CLIENT_COMMANDS: [&str; 2] = ["CA_FILE", "KEY_FILE"];
+const CLIENT_COMMAND_VARIABLES: [&str; 2] = ["CA_FILE", "KEY_FILE"];
 
 /// Routes cannot be set in the environment, so this variable is reported as a problem.
 const ROUTES_VARIABLE: &str = "POSTRIDER_ROUTES";
@@ -45,27 +45,34 @@ impl Environment {
         K: Into<OsString>,
         V: Into<OsString>,
     {
-        let mut kept = BTreeMap::new();
+        let mut prefixed = BTreeMap::new();
         for (name, value) in variables {
             let Some(name) = name.into().into_string().ok().filter(|name| name.starts_with(PREFIX)) else { continue };
             match value.into().into_string() {
                 Ok(value) if value.is_empty() => {}
                 Ok(value) => {
-                    kept.insert(name, value);
+                    prefixed.insert(name, value);
                 }
                 Err(_) => problems.add_line("", format!("{name}: expected UTF-8")),
             }
         }
-        Self(kept)
+        Self(prefixed)
     }
 
-    /// Finds the settings file. The order is `asked_for`, then the file that `POSTRIDER_CONFIG` names, then
+    /// Finds the settings file. The order is `explicit`, then the file that `POSTRIDER_CONFIG` names, then
     /// `postrider.toml` in `directory` if it exists.
-    pub fn locate(&self, asked_for: Option<&Path>, directory: &Path) -> Option<PathBuf> {
-        asked_for.map(Path::to_owned).or_else(|| self.0.get(FILE_VARIABLE).map(PathBuf::from)).or_else(|| {
-            let usual = directory.join("postrider.toml");
-            usual.exists().then(|| usual.strip_prefix(".").map(Path::to_owned).unwrap_or(usual))
-        })
+    pub fn locate(&self, explicit: Option<&Path>, directory: &Path) -> Option<PathBuf> {
+        if let Some(file) = explicit {
+            return Some(file.to_owned());
+        }
+        if let Some(file) = self.0.get(FILE_VARIABLE) {
+            return Some(PathBuf::from(file));
+        }
+        let default = directory.join("postrider.toml");
+        if !default.exists() {
+            return None;
+        }
+        Some(default.strip_prefix(".").unwrap_or(&default).to_owned())
     }
 
     /// Overrides the tree with the variables. Names of providers, chains and clients match those in the file regardless
@@ -103,10 +110,10 @@ impl Environment {
         problems: &mut Problems,
     ) {
         for SettingEntry { table, key, .. } in known {
-            let meant = format!("{table}.{key}").replace('-', "_").to_uppercase();
-            let single = format!("{PREFIX}{}", meant.replace('.', "_"));
+            let intended = format!("{table}.{key}").replace('-', "_").to_uppercase();
+            let single = format!("{PREFIX}{}", intended.replace('.', "_"));
             if self.0.contains_key(&single) {
-                let double = format!("{PREFIX}{}", meant.replace('.', SEPARATOR));
+                let double = format!("{PREFIX}{}", intended.replace('.', SEPARATOR));
                 let section = table.split(['.', '[']).next().unwrap_or_default();
                 problems.add_line(section, format!("{single}: unknown setting, did you mean {double}?"));
             }
@@ -116,15 +123,23 @@ impl Environment {
 
 /// Warns of variables that name one of these settings without its table, or only a table. They have no effect.
 pub fn warnings(settings: &[SettingEntry]) -> Vec<String> {
-    let warning = |SettingEntry { table, key, .. }: &SettingEntry| {
-        let key = Some(key.to_uppercase()).filter(|key| !OF_CLIENT_COMMANDS.contains(&key.as_str()))?;
-        env::var_os(format!("{PREFIX}{key}"))?;
-        let meant = format!("{PREFIX}{}{SEPARATOR}{key}", table.to_uppercase());
-        Some(format!("{PREFIX}{key}: is ignored, did you mean {meant}?"))
-    };
-    let of_tables = settings.iter().filter(|setting| !setting.table.contains('.'));
-    let tables: BTreeSet<&str> = of_tables.clone().map(|setting| setting.table.as_str()).chain(NAMED_TABLES).collect();
-    of_tables.filter_map(warning).chain(tables.into_iter().filter_map(table_warning)).collect()
+    let mut warnings = Vec::new();
+    let mut tables: BTreeSet<&str> = BTreeSet::from(NAMED_TABLES);
+    for setting in settings.iter().filter(|setting| !setting.table.contains('.')) {
+        warnings.extend(setting_warning(setting));
+        tables.insert(setting.table.as_str());
+    }
+    warnings.extend(tables.into_iter().filter_map(table_warning));
+    warnings
+}
+
+fn setting_warning(setting: &SettingEntry) -> Option<String> {
+    let key = setting.key.to_uppercase();
+    if CLIENT_COMMAND_VARIABLES.contains(&key.as_str()) || env::var_os(format!("{PREFIX}{key}")).is_none() {
+        return None;
+    }
+    let intended = format!("{PREFIX}{}{SEPARATOR}{key}", setting.table.to_uppercase());
+    Some(format!("{PREFIX}{key}: is ignored, did you mean {intended}?"))
 }
 
 fn table_warning(table: &str) -> Option<String> {
@@ -133,7 +148,8 @@ fn table_warning(table: &str) -> Option<String> {
     Some(format!("{name}: is ignored, expected a variable for each setting, beginning with {name}{SEPARATOR}"))
 }
 
-fn insert(table: &mut Table, path: &[String], above: &str, variable: &str, value: &str, problems: &mut Problems) {
+/// Sets the value of a variable at `path`, and creates the tables on the way. `parent` is the path of `table`.
+fn insert(table: &mut Table, path: &[String], parent: &str, variable: &str, value: &str, problems: &mut Problems) {
     let [first, rest @ ..] = path else { return };
     let origin = ValueOrigin::Variable(variable.to_owned());
     if rest.is_empty() {
@@ -141,14 +157,14 @@ fn insert(table: &mut Table, path: &[String], above: &str, variable: &str, value
         return;
     }
     let node = table.entry(first.clone()).or_insert_with(|| Node { origin, value: RawValue::Table(Table::new()) });
-    let here = format!("{above}{first}");
+    let current = format!("{parent}{first}");
     if !matches!(node.value, RawValue::Table(_)) {
-        problems.set_origin(&here, &node.origin);
-        problems.add(&here, None, "expected a table");
+        problems.set_origin(&current, &node.origin);
+        problems.add(&current, None, "expected a table");
         node.value = RawValue::Table(Table::new());
     }
     if let RawValue::Table(inner) = &mut node.value {
-        insert(inner, rest, &format!("{here}."), variable, value, problems);
+        insert(inner, rest, &format!("{current}."), variable, value, problems);
     }
 }
 
@@ -161,13 +177,13 @@ pub fn read_file(path: &Path, problems: &mut Problems) -> Table {
             return Table::new();
         }
     };
-    let lines = TomlReader(&text);
+    let reader = TomlReader(&text);
     let (table, errors) = DeTable::parse_recoverable(&text);
-    let mut causes: Vec<String> = errors.iter().map(|error| lines.explain(error)).collect();
+    let mut causes: Vec<String> = errors.iter().map(|error| reader.explain(error)).collect();
     // One character can cause several errors.
     causes.dedup();
     causes.iter().for_each(|cause| problems.add_line("", format!("{}: not valid TOML: {cause}", path.display())));
-    lines.table(table.get_ref())
+    reader.table(table.get_ref())
 }
 
 /// Reads a secret from a file, without the final line break; `None` if the file is empty.
@@ -192,19 +208,23 @@ fn read_caching_pipes(file: &Path) -> io::Result<String> {
 struct TomlReader<'a>(&'a str);
 
 impl TomlReader<'_> {
-    fn at(&self, offset: usize) -> usize {
+    fn line_at(&self, offset: usize) -> usize {
         self.0.bytes().take(offset).filter(|&byte| byte == b'\n').count() + 1
     }
 
     fn explain(&self, error: &toml::de::Error) -> String {
         let Some(span) = error.span() else { return error.message().to_owned() };
         let typographic = find_typographic(self.0, span.start);
-        typographic.unwrap_or_else(|| format!("{} (line {})", error.message(), self.at(span.start)))
+        typographic.unwrap_or_else(|| format!("{} (line {})", error.message(), self.line_at(span.start)))
     }
 
     fn table(&self, table: &DeTable<'_>) -> Table {
-        let node = |offset, value| Node { origin: ValueOrigin::Line(self.at(offset)), value: self.raw(value) };
-        table.iter().map(|(key, value)| (key.get_ref().to_string(), node(key.span().start, value.get_ref()))).collect()
+        let mut nodes = Table::new();
+        for (key, value) in table.iter() {
+            let origin = ValueOrigin::Line(self.line_at(key.span().start));
+            nodes.insert(key.get_ref().to_string(), Node { origin, value: self.raw(value.get_ref()) });
+        }
+        nodes
     }
 
     fn raw(&self, value: &DeValue<'_>) -> RawValue {

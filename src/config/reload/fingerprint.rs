@@ -56,6 +56,7 @@ impl Fingerprint {
         }
     }
 
+    /// The paths that `other` lacks. For a missing table, its settings are left out.
     fn missing_in(&self, other: &Self) -> Vec<String> {
         let is_missing = |path: &str| self.0.contains_key(path) && !other.0.contains_key(path);
         let is_in_missing_table = |path: &str| path.match_indices('.').any(|(end, _)| is_missing(&path[..end]));
@@ -64,7 +65,6 @@ impl Fingerprint {
 }
 
 impl Changes {
-    /// Whether nothing differs.
     pub fn is_empty(&self) -> bool {
         self.paths().next().is_none()
     }
@@ -109,12 +109,12 @@ impl SettingsHasher {
         self.add(key, &bytes);
     }
 
-    fn below<T>(&mut self, key: &str, visit: impl FnOnce(&mut Self) -> T) -> T {
+    fn in_table<T>(&mut self, key: &str, visit: impl FnOnce(&mut Self) -> T) -> T {
         self.add(key, b"");
-        let above = self.table.clone();
-        self.table = format!("{above}{key}.");
+        let parent = self.table.clone();
+        self.table = format!("{parent}{key}.");
         let result = visit(self);
-        self.table = above;
+        self.table = parent;
         result
     }
 }
@@ -145,15 +145,16 @@ impl Visitor for SettingsHasher {
     }
 
     fn section<S: Section>(&mut self, key: &str, section: S) -> S {
-        self.below(key, |hasher| section.visit(hasher))
+        self.in_table(key, |hasher| section.visit(hasher))
     }
 
     fn sections<S: Section>(&mut self, key: &str, known: BTreeMap<String, S>, _: fn() -> S) -> BTreeMap<String, S> {
-        let one = |(name, section): (String, S)| {
+        let mut visited = BTreeMap::new();
+        for (name, section) in known {
             let section = self.section(&format!("{key}.{name}"), section);
-            (name, section)
-        };
-        known.into_iter().map(one).collect()
+            visited.insert(name, section);
+        }
+        visited
     }
 
     fn list<S: Section + Default>(&mut self, key: &str, known: Vec<S>) -> Vec<S> {

@@ -82,15 +82,15 @@ impl SettingsSource {
     ) -> Result<Self, SettingsErrors> {
         let mut problems = Problems::default();
         let environment = Environment::new(environment, &mut problems);
-        Self::of_file(environment.locate(file, Path::new(".")), environment, problems)
+        Self::from_file(environment.locate(file, Path::new(".")), environment, problems)
     }
 
     /// Reads the same file again.
     pub fn read_again(&self) -> Result<Self, SettingsErrors> {
-        Self::of_file(self.file.clone(), self.environment.clone(), Problems::default())
+        Self::from_file(self.file.clone(), self.environment.clone(), Problems::default())
     }
 
-    fn of_file(
+    fn from_file(
         file: Option<PathBuf>,
         environment: Environment,
         mut problems: Problems,
@@ -131,10 +131,10 @@ impl SettingsSource {
                 problems.add_line("", format!("{names}: needs a restart, and the value in use applies until then"));
             }
         }
-        match problems.is_empty() {
-            true => Ok(ReloadResult { settings, need_restart, files: problems.files().clone() }),
-            false => Err(problems.into_errors(self.file.clone())),
+        if !problems.is_empty() {
+            return Err(problems.into_errors(self.file.clone()));
         }
+        Ok(ReloadResult { settings, need_restart, files: problems.files().clone() })
     }
 
     /// Like [`reload`](Self::reload), after a file that the settings name has changed. `applied` is the fingerprint

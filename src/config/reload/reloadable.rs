@@ -10,7 +10,6 @@ use tokio::sync::watch;
 pub struct Reloadable<T>(watch::Sender<Arc<T>>);
 
 impl<T> Reloadable<T> {
-    /// Starts with this value.
     pub fn new(value: T) -> Self {
         Self(watch::Sender::new(Arc::new(value)))
     }
@@ -25,10 +24,10 @@ impl<T> Reloadable<T> {
         self.0.send_replace(Arc::new(value));
     }
 
-    /// Waits until `seen` has been replaced, and returns the current value.
-    pub async fn replaced(&self, seen: &Arc<T>) -> Arc<T> {
+    /// Waits until `previous` has been replaced, and returns the current value.
+    pub async fn replaced(&self, previous: &Arc<T>) -> Arc<T> {
         // Cannot fail: `self` holds the sender.
-        drop(self.0.subscribe().wait_for(|value| !Arc::ptr_eq(value, seen)).await);
+        drop(self.0.subscribe().wait_for(|value| !Arc::ptr_eq(value, previous)).await);
         self.get()
     }
 }
