@@ -296,8 +296,8 @@ impl Erase {
             let request =
                 EraseMessagesRequest { address: self.person.clone(), dry_run, page_size: ERASE_PAGE_SIZE, page_token };
             let page = client.erase_messages(self.service.request(request)).await?.into_inner();
-            sums.as_sender += page.as_sender;
-            sums.still_on_their_way += page.still_on_their_way;
+            totals.as_sender += page.as_sender;
+            totals.still_on_their_way += page.still_on_their_way;
             next_page = Some(page.next_page_token).filter(|token| !token.is_empty());
             Ok(Some(page.count))
         });
