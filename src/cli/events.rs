@@ -72,7 +72,7 @@ impl Events {
         }
     }
 
-    /// Prints one stream until it ends or nobody reads the output. Sets `printed_cursor` to the cursor of what was printed.
+    /// Prints one stream until it ends or nobody reads the output. Keeps `printed_cursor` up to date.
     async fn print_stream(
         &self,
         client: &mut EmailClient,

@@ -41,12 +41,11 @@ impl PageError {
     }
 
     pub fn page(self, process: ProcessState) -> Page {
-        let paragraph = |text: &str| html! { p { (format::capitalized(text)) "." } };
         let (status, title, body) = match self {
             Self::DatabaseUnavailable => return database_page(process),
             Self::Internal if process.readiness.database != DatabaseState::Healthy => return database_page(process),
             Self::Invalid(field) => (StatusCode::BAD_REQUEST, "The request is invalid", field.notice()),
-            Self::NotFound(what) => (StatusCode::NOT_FOUND, "Not found", paragraph(&what)),
+            Self::NotFound(text) => (StatusCode::NOT_FOUND, "Not found", paragraph(&text)),
             Self::ScopeMissing(access) => {
                 let text = format!("this needs a key with the scope {}", access.scope().as_str());
                 (StatusCode::FORBIDDEN, "Not allowed", paragraph(&text))
@@ -97,6 +96,10 @@ fn database_page(process: ProcessState) -> Page {
     error_page(StatusCode::SERVICE_UNAVAILABLE, &format::capitalized(&state), body)
 }
 
+fn paragraph(text: &str) -> Markup {
+    html! { p { (format::capitalized(text)) "." } }
+}
+
 fn error_page(status: StatusCode, title: &str, body: Markup) -> Page {
     Page::dialog(title, html! { (body) p { a href="./" { "Go to the overview" } } }).with_status(status)
 }
@@ -105,9 +108,11 @@ impl From<operator::Error> for PageError {
     fn from(error: operator::Error) -> Self {
         match error {
             // Page parameters are named like the API's fields, but without the path prefix.
-            operator::Error::Invalid(violations) => violations.listed().first().map_or(Self::Internal, |first| {
-                Self::invalid(first.field.rsplit('.').next().unwrap_or_default(), &first.description)
-            }),
+            operator::Error::Invalid(violations) => {
+                let Some(first) = violations.listed().first() else { return Self::Internal };
+                let name = first.field.rsplit('.').next().unwrap_or_default();
+                Self::invalid(name, &first.description)
+            }
             operator::Error::NotFound(missing) => Self::NotFound(missing.to_string()),
             operator::Error::Resend(refusal) => Self::invalid("id", refusal.to_string()),
             operator::Error::DatabaseUnavailable => Self::DatabaseUnavailable,

@@ -1,4 +1,4 @@
-//! How the pages write numbers, times, statuses and the other words of the API.
+//! Formats numbers, times, statuses and the other enum values of the API for the pages.
 
 use maud::{Markup, html};
 use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc3339, macros::format_description};
@@ -39,7 +39,10 @@ impl Severity {
 
     /// The severity of a message. Once the message is sent, its delivery event decides, if it has one.
     pub fn of_state(status: Status, delivery: Option<DeliveryEventKind>) -> Self {
-        delivery.filter(|_| status == Status::SuccessSent).map_or(Self::of(status), Self::of_delivery)
+        match delivery {
+            Some(kind) if status == Status::SuccessSent => Self::of_delivery(kind),
+            _ => Self::of(status),
+        }
     }
 
     /// Its class in the style sheet.
@@ -61,8 +64,11 @@ impl Severity {
 /// status that only a newer version knows.
 pub(super) fn state(status: Option<Status>, delivery: Option<DeliveryEventKind>) -> Markup {
     let Some(status) = status else { return Severity::Neutral.badge("Unknown") };
-    let word = delivery.filter(|_| status == Status::SuccessSent).map_or(status.as_str(), DeliveryEventKind::as_str);
-    Severity::of_state(status, delivery).badge(&label(word))
+    let name = match delivery {
+        Some(kind) if status == Status::SuccessSent => kind.as_str(),
+        _ => status.as_str(),
+    };
+    Severity::of_state(status, delivery).badge(&label(name))
 }
 
 /// Date and time, to the second. The script shows it in the browser's zone.

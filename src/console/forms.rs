@@ -63,16 +63,17 @@ impl Fields<'_> {
     }
 
     /// A dropdown of API enum values, plus "Any". An unlisted value from the URL is kept as an extra option.
-    pub fn select(&self, name: &str, label: &str, words: &[&str]) -> Markup {
-        let given = self.values.all(name).collect::<Vec<_>>().join(",").to_ascii_uppercase();
-        let other = Some(given.as_str()).filter(|given| !given.is_empty() && !words.contains(given));
+    pub fn select(&self, name: &str, label: &str, options: &[&str]) -> Markup {
+        let selected_value = self.values.all(name).collect::<Vec<_>>().join(",").to_ascii_uppercase();
+        let is_listed = selected_value.is_empty() || options.contains(&selected_value.as_str());
+        let other = if is_listed { None } else { Some(selected_value.as_str()) };
         html! {
             div.field {
                 label for=(name) { (label) }
                 select id=(name) name=(name) {
                     option value="" { "Any" }
-                    @for word in words.iter().copied().chain(other) {
-                        option value=(word) selected[word == given] { (format::label(word)) }
+                    @for value in options.iter().copied().chain(other) {
+                        option value=(value) selected[value == selected_value] { (format::label(value)) }
                     }
                 }
             }

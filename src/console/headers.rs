@@ -86,8 +86,11 @@ pub(super) fn is_live_update(request: &HeaderMap) -> bool {
 
 /// Whether the browser uses HTTPS, possibly terminated at a proxy. Browsers send `Origin` with every POST.
 pub(super) fn is_https(request: &HeaderMap) -> bool {
-    let says_https = |name: &str| request.get(name).is_some_and(|value| value.as_bytes().starts_with(b"https"));
-    says_https(ORIGIN.as_str()) || says_https("x-forwarded-proto")
+    starts_with_https(request, ORIGIN.as_str()) || starts_with_https(request, "x-forwarded-proto")
+}
+
+fn starts_with_https(request: &HeaderMap, header: &str) -> bool {
+    request.get(header).is_some_and(|value| value.as_bytes().starts_with(b"https"))
 }
 
 /// A cookie of the console. No cookie sets `Path`, so the browser limits each to the console's directory under any URL

@@ -38,7 +38,7 @@ const NAVIGATION: [(&str, Access, &[&str]); 6] = [
 ];
 
 /// A longer notice would not fit into a cookie, or into the header buffer of a proxy.
-const NOTICE_BYTES: usize = 1_500;
+const MAX_NOTICE_BYTES: usize = 1_500;
 
 /// The main part of a page.
 pub(super) struct Page {
@@ -95,7 +95,7 @@ impl PageReply {
 
     /// Redirects to a page, which shows `text` once as a flash message.
     pub fn notice(to: &str, severity: Severity, text: &str) -> Self {
-        let text = URL_SAFE_NO_PAD.encode(&text[..text.floor_char_boundary(NOTICE_BYTES)]);
+        let text = URL_SAFE_NO_PAD.encode(&text[..text.floor_char_boundary(MAX_NOTICE_BYTES)]);
         Self::redirect(to).with_cookie(Cookie::Notice, format!("{}.{text}", severity.class()))
     }
 
@@ -133,7 +133,8 @@ pub(super) struct Layout {
 
 impl Layout {
     pub fn new(request: &Request, now: OffsetDateTime) -> Self {
-        let (page, method) = (page_name(request).to_owned(), request.method().clone());
+        let page = page_name(request).to_owned();
+        let method = request.method().clone();
         Self { session: None, now, page, method, request_headers: request.headers().clone() }
     }
 
@@ -143,7 +144,10 @@ impl Layout {
             ReplyBody::Complete(response) => response,
             ReplyBody::Page(page) => {
                 let notice = self.notice();
-                cookies.extend(notice.is_some().then(|| (Cookie::Notice, String::new())));
+                if notice.is_some() {
+                    // Remove the cookie, so that the notice is shown only once.
+                    cookies.push((Cookie::Notice, String::new()));
+                }
                 (page.status, Html(self.document(&page, notice).into_string())).into_response()
             }
         };
@@ -161,8 +165,10 @@ impl Layout {
     }
 
     fn notice(&self) -> Option<Markup> {
-        let cookie = Cookie::Notice.read(&self.request_headers);
-        let (class, text) = cookie.filter(|_| !headers::is_live_update(&self.request_headers))?.split_once('.')?;
+        if headers::is_live_update(&self.request_headers) {
+            return None;
+        }
+        let (class, text) = Cookie::Notice.read(&self.request_headers)?.split_once('.')?;
         let text = String::from_utf8(URL_SAFE_NO_PAD.decode(text).ok()?).ok()?;
         Some(html! { p.notice.(class) role="status" { (text) } })
     }
@@ -183,7 +189,10 @@ impl Layout {
                     a.skip href="#main" { "Skip to the content" }
                     header.top {
                         a.brand href="./" { "Postrider" }
-                        @if let Some(session) = &self.session { (search_box(session, page)) div.menu { (self.navigation(session)) } }
+                        @if let Some(session) = &self.session {
+                            (search_box(session, page))
+                            div.menu { (self.navigation(session)) }
+                        }
                     }
                     main #main tabindex="-1" {
                         p #outdated .notice.bad role="alert" hidden {}
@@ -231,9 +240,9 @@ impl Layout {
 /// The search box is outside the parts that the script updates, so an update keeps what has been typed.
 fn search_box(session: &Session, page: &Page) -> Markup {
     // Hide the box on a 503 page: that page reloads every few seconds, and a search would fail too.
-    let is_offered = session.access >= Access::Inspect && page.status != StatusCode::SERVICE_UNAVAILABLE;
+    let is_shown = session.access >= Access::Inspect && page.status != StatusCode::SERVICE_UNAVAILABLE;
     html! {
-        @if is_offered {
+        @if is_shown {
             form.search action="messages" role="search" {
                 input name="search" type="search" value=(page.search) aria-label="Search messages"
                     placeholder="Name, address, subject or ID" autocapitalize="none" spellcheck="false";

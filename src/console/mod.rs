@@ -90,7 +90,8 @@ impl Console {
         }
         let mut layout = Layout::new(&request, self.outbox().clock().now());
         let reply = self.route(request, process, &mut layout).await;
-        headers::protect(layout.render(reply.unwrap_or_else(|error| error.page(process).into())))
+        let reply = reply.unwrap_or_else(|error| error.page(process).into());
+        headers::protect(layout.render(reply))
     }
 
     async fn route(
@@ -112,16 +113,18 @@ impl Console {
         if input.page == "sign-in" {
             return sign_in::answer(&self, &input).await;
         }
+
         let Some(session) = self.sessions.find(&input.headers).await? else { return Ok(sign_in::redirect(&input)) };
         layout.session = Some(session.clone());
         let context = PageContext { settings: self.settings.get(), console: self, input, session, now: layout.now };
         if context.input.method != Method::POST {
             return timeout(PAGE_TIMEOUT, Box::pin(show(&context))).await.map_err(|_| PageError::TooSlow)?;
         }
+
         context.input.check_form_token(&context.session.form_token())?;
         // In a task of its own, so that closing the browser does not abort the action halfway.
         match timeout(PAGE_TIMEOUT, tokio::spawn(async move { change(&context).await })).await {
-            Ok(ended) => ended.map_err(|_| PageError::Internal)?,
+            Ok(result) => result.map_err(|_| PageError::Internal)?,
             Err(_) => Ok(PageReply::notice("audit", Severity::Warning, STILL_RUNNING)),
         }
     }
@@ -178,9 +181,9 @@ async fn show(context: &PageContext) -> Result<PageReply, PageError> {
 
 /// The access level that is needed to post the form of this request.
 fn access_to_change(context: &PageContext) -> Access {
-    let given = context.parameters();
+    let parameters = context.parameters();
     match context.input.page.as_str() {
-        "retry" if given.all("id").count() == 1 && !given.has("all") => Access::Support,
+        "retry" if parameters.all("id").count() == 1 && !parameters.has("all") => Access::Support,
         "resend" => Access::Support,
         _ => Access::Operate,
     }

@@ -42,12 +42,14 @@ pub(super) struct Parameters(Vec<(String, String)>);
 impl Parameters {
     /// Parses URL-encoded pairs. Trims white space and byte-order marks, which often come with pasted text.
     pub fn parse(encoded: &[u8]) -> Result<Self, InvalidField> {
-        form_urlencoded::parse(encoded).try_fold(Self::default(), |parameters, (name, value)| {
+        let mut parameters = Self::default();
+        for (name, value) in form_urlencoded::parse(encoded) {
             if value.contains('\0') {
                 return Err(InvalidField::new(&name, "contains a null character"));
             }
-            Ok(parameters.with(&name, value.trim_matches(|c: char| c.is_whitespace() || c == '\u{feff}')))
-        })
+            parameters = parameters.with(&name, value.trim_matches(|c: char| c.is_whitespace() || c == '\u{feff}'));
+        }
+        Ok(parameters)
     }
 
     pub fn of(pairs: &[(&str, &str)]) -> Self {
@@ -63,8 +65,8 @@ impl Parameters {
         !self.get(name).is_empty()
     }
 
-    pub fn all<'a>(&'a self, wanted: &str) -> impl Iterator<Item = &'a str> {
-        self.pairs().filter(move |(name, _)| *name == wanted).map(|(_, value)| value)
+    pub fn all<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a str> {
+        self.pairs().filter(move |(key, _)| *key == name).map(|(_, value)| value)
     }
 
     pub fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
@@ -76,19 +78,13 @@ impl Parameters {
         &self,
         name: &str,
         values: &[T],
-        word: fn(T) -> &'static str,
+        as_str: fn(T) -> &'static str,
     ) -> Result<Option<T>, InvalidField> {
-        self.all(name).next().map(|given| choose(name, given, values, word)).transpose()
+        self.all(name).next().map(|text| choose(name, text, values, as_str)).transpose()
     }
 
     pub fn message_ids(&self, name: &str) -> Result<Vec<MessageId>, InvalidField> {
-        let read = |text: &str| {
-            let is_short = text.trim_start_matches(['…', '.']).len() == 12;
-            let hint =
-                if is_short { ". Lists show only the end of an ID; the page of a message has all of it" } else { "" };
-            text.parse().map_err(|error| InvalidField::new(name, format!("is {error}{hint}")))
-        };
-        self.all(name).map(read).collect()
+        self.all(name).map(|text| parse_message_id(name, text)).collect()
     }
 
     /// Refuses any parameter that is not in `names`, so that one that looks like a filter is never silently ignored.
@@ -118,16 +114,22 @@ impl Parameters {
     }
 }
 
-/// The one of `values` whose word is `given`, in upper or lower case.
+fn parse_message_id(name: &str, text: &str) -> Result<MessageId, InvalidField> {
+    let is_short = text.trim_start_matches(['…', '.']).len() == 12;
+    let hint = if is_short { ". Lists show only the end of an ID; the page of a message has all of it" } else { "" };
+    text.parse().map_err(|error| InvalidField::new(name, format!("is {error}{hint}")))
+}
+
+/// The one of `values` whose name is `text`, in upper or lower case.
 pub(super) fn choose<T: Copy>(
     name: &str,
-    given: &str,
+    text: &str,
     values: &[T],
-    word: fn(T) -> &'static str,
+    as_str: fn(T) -> &'static str,
 ) -> Result<T, InvalidField> {
-    values.iter().copied().find(|&value| word(value).eq_ignore_ascii_case(given)).ok_or_else(|| {
-        let known: Vec<&str> = values.iter().copied().map(word).collect();
-        InvalidField::new(name, format!("is not one of {}", known.join(", ")))
+    values.iter().copied().find(|&value| as_str(value).eq_ignore_ascii_case(text)).ok_or_else(|| {
+        let valid_names: Vec<&str> = values.iter().copied().map(as_str).collect();
+        InvalidField::new(name, format!("is not one of {}", valid_names.join(", ")))
     })
 }
 

@@ -20,7 +20,7 @@ use crate::message::Attachment;
 pub(super) const HTML_BYTES: usize = 2 * 1024 * 1024;
 
 /// The limit on the total bytes of embedded images. Each use counts, since an email can show one image many times.
-const IMAGE_BYTES: usize = 8 * 1024 * 1024;
+const MAX_IMAGE_BYTES: usize = 8 * 1024 * 1024;
 
 const ELEMENTS: &str = "a abbr address article aside b bdi bdo big blockquote body br caption center cite code col \
     colgroup dd del div dl dt em figcaption figure font footer h1 h2 h3 h4 h5 h6 header hr html i img ins kbd label \
@@ -39,32 +39,34 @@ const START: &str = "<!doctype html><title>Email</title><style>a{color:#00e;text
 /// The document of the preview.
 pub(super) fn document(html: &str, attachments: &[Attachment]) -> String {
     let images = attachments.iter().filter_map(|file| Some((file.content_id.as_deref()?, file))).collect();
-    let mut writer = Writer { output: START.to_owned(), images, image_bytes_left: IMAGE_BYTES };
+    let mut writer = Writer { output: START.to_owned(), images, image_bytes_left: MAX_IMAGE_BYTES };
     let mut tokens = Tokenizer::new(&html[..html.floor_char_boundary(HTML_BYTES)]);
     // The name of the last start tag, until any end tag. A style sheet or hidden element holds only text.
-    let mut open = String::new();
+    let mut open_element = String::new();
     while let Some(Ok(token)) = tokens.next() {
         match token {
             // Treat a self-closing raw-text element as empty, as SVG does. Waiting for its end tag would hide the rest
             // of the email.
             Token::StartTag(tag) if tag.self_closing && naive_next_state(&tag.name).is_some() => {}
             Token::StartTag(tag) => {
-                open = String::from_utf8_lossy(&tag.name).into_owned();
+                open_element = String::from_utf8_lossy(&tag.name).into_owned();
                 // Email programs run no scripts, so they show the content of `noscript`.
-                if let Some(state) = naive_next_state(&tag.name).filter(|_| open != "noscript") {
+                if let Some(state) = naive_next_state(&tag.name).filter(|_| open_element != "noscript") {
                     tokens.set_state(state);
                 }
                 writer.start_tag(&tag);
             }
             Token::EndTag(tag) => {
-                open.clear();
-                writer.output.extend(listed(ELEMENTS, &tag.name).into_iter().flat_map(|name| ["</", name, ">"]));
+                open_element.clear();
+                if let Some(name) = find_in(ELEMENTS, &tag.name) {
+                    writer.output.extend(["</", name, ">"]);
+                }
             }
             // HTML entities are not decoded in a style sheet, so `<` is written as a CSS escape.
-            Token::String(text) if open == "style" => {
+            Token::String(text) if open_element == "style" => {
                 writer.output += &String::from_utf8_lossy(&text).replace("<!--", "").replace('<', "\\3c ");
             }
-            Token::String(text) if listed(HIDDEN, open.as_bytes()).is_none() => {
+            Token::String(text) if find_in(HIDDEN, open_element.as_bytes()).is_none() => {
                 String::from_utf8_lossy(&text).render_to(&mut writer.output);
             }
             _ => {}
@@ -73,8 +75,8 @@ pub(super) fn document(html: &str, attachments: &[Attachment]) -> String {
     writer.output
 }
 
-fn listed(list: &'static str, name: &[u8]) -> Option<&'static str> {
-    list.split_ascii_whitespace().find(|known| known.as_bytes() == name)
+fn find_in(list: &'static str, name: &[u8]) -> Option<&'static str> {
+    list.split_ascii_whitespace().find(|entry| entry.as_bytes() == name)
 }
 
 struct Writer<'a> {
@@ -86,16 +88,16 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     fn start_tag(&mut self, tag: &StartTag<()>) {
-        let Some(element) = listed(ELEMENTS, &tag.name) else { return };
+        let Some(element) = find_in(ELEMENTS, &tag.name) else { return };
         self.output.extend(["<", element]);
         for (name, value) in &tag.attributes {
             let value = String::from_utf8_lossy(value);
-            let kept = match (element, name.as_slice()) {
+            let attribute = match (element, name.as_slice()) {
                 ("a", b"href") => Some(("title", value.into_owned())),
                 ("img", b"src") => self.embedded_image(value.trim()).map(|url| ("src", url)),
-                _ => listed(ATTRIBUTES, name).map(|name| (name, value.into_owned())),
+                _ => find_in(ATTRIBUTES, name).map(|name| (name, value.into_owned())),
             };
-            if let Some((name, value)) = kept {
+            if let Some((name, value)) = attribute {
                 self.output.extend([" ", name, "=\"", &value.render().0, "\""]);
             }
         }
@@ -146,7 +148,7 @@ mod tests {
 
     #[test]
     fn an_image_that_is_shown_many_times_is_embedded_up_to_the_limit() {
-        let preview = document(&"<img src=cid:logo@shop>".repeat(1_000), &logo(vec![0; IMAGE_BYTES / 3]));
+        let preview = document(&"<img src=cid:logo@shop>".repeat(1_000), &logo(vec![0; MAX_IMAGE_BYTES / 3]));
         assert_eq!((preview.matches("<img").count(), preview.matches("data:").count()), (1_000, 2));
     }
 }

@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// The largest form: enough for the 1,000 message IDs that one call takes.
-const FORM_BYTES: usize = 48 * 1024;
+const MAX_FORM_BYTES: usize = 48 * 1024;
 
 const FORM_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -42,9 +42,9 @@ impl ParsedRequest {
         let (head, body) = request.into_parts();
         let parameters = match head.method {
             Method::GET | Method::HEAD => Parameters::parse(head.uri.query().unwrap_or_default().as_bytes())?,
-            Method::POST => match timeout(FORM_TIMEOUT, to_bytes(body, FORM_BYTES)).await {
+            Method::POST => match timeout(FORM_TIMEOUT, to_bytes(body, MAX_FORM_BYTES)).await {
                 Ok(Ok(form)) => Parameters::parse(&form)?,
-                _ => return Err(PageError::invalid("form", format!("is incomplete or over {FORM_BYTES} bytes"))),
+                _ => return Err(PageError::invalid("form", format!("is incomplete or over {MAX_FORM_BYTES} bytes"))),
             },
             _ => return Err(PageError::MethodNotAllowed),
         };
@@ -53,9 +53,10 @@ impl ParsedRequest {
 
     /// Protects against cross-site request forgery: by the token, and by what the browser says about the form's origin.
     pub fn check_form_token(&self, expected: &str) -> Result<(), PageError> {
-        let is_own = self.headers.get("sec-fetch-site").is_none_or(|site| site == "same-origin" || site == "none");
+        let is_same_origin =
+            self.headers.get("sec-fetch-site").is_none_or(|site| site == "same-origin" || site == "none");
         let matches: bool = self.parameters.get("token").as_bytes().ct_eq(expected.as_bytes()).into();
-        if is_own && matches { Ok(()) } else { Err(PageError::CsrfCheckFailed) }
+        if is_same_origin && matches { Ok(()) } else { Err(PageError::CsrfCheckFailed) }
     }
 }
 

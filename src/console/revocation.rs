@@ -19,8 +19,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 pub(crate) struct Revocations {
     current: Reloadable<Settings>,
     store: SessionStore,
-    /// The settings that were seen last.
-    seen: Arc<Settings>,
+    last_settings: Arc<Settings>,
     /// Whether the database may still have sessions of removed keys.
     is_due: bool,
 }
@@ -28,31 +27,32 @@ pub(crate) struct Revocations {
 impl Revocations {
     /// Ends the sessions of all keys that are not in the settings. If that fails, [`Self::run`] retries it.
     pub(crate) async fn start(current: &Reloadable<Settings>, store: SessionStore) -> Self {
-        let seen = current.get();
-        let ended = timeout(START_TIMEOUT, store.end_sessions_except(&key_ids(&seen))).await;
-        Self { current: current.clone(), store, seen, is_due: !matches!(ended, Ok(Ok(()))) }
+        let last_settings = current.get();
+        let result = timeout(START_TIMEOUT, store.end_sessions_except(&key_ids(&last_settings))).await;
+        Self { current: current.clone(), store, last_settings, is_due: !matches!(result, Ok(Ok(()))) }
     }
 
     /// Ends the sessions of keys that a reload removes. Never returns.
     pub(crate) async fn run(self) {
-        let Self { current, store, mut seen, mut is_due } = self;
+        let Self { current, store, mut last_settings, mut is_due } = self;
         // The keys whose sessions stay valid: those in every version of the settings since the last successful removal.
-        let mut kept = key_ids(&seen);
+        let mut valid_keys = key_ids(&last_settings);
         loop {
             tokio::select! {
                 biased;
-                () = end_other_sessions(&store, kept.clone()), if is_due => {
-                    (kept, is_due) = (key_ids(&seen), false);
+                () = end_other_sessions(&store, valid_keys.clone()), if is_due => {
+                    valid_keys = key_ids(&last_settings);
+                    is_due = false;
                 }
-                reloaded = current.replaced(&seen) => {
+                reloaded = current.replaced(&last_settings) => {
                     let keys = key_ids(&reloaded);
                     if is_due {
-                        kept.retain(|key| keys.contains(key));
+                        valid_keys.retain(|key| keys.contains(key));
                     } else {
-                        is_due = kept.iter().any(|key| !keys.contains(key));
-                        kept = keys;
+                        is_due = valid_keys.iter().any(|key| !keys.contains(key));
+                        valid_keys = keys;
                     }
-                    seen = reloaded;
+                    last_settings = reloaded;
                 }
             }
         }
@@ -60,8 +60,8 @@ impl Revocations {
 }
 
 /// Retries until it succeeds.
-async fn end_other_sessions(store: &SessionStore, kept: Vec<KeyId>) {
-    while let Err(error) = store.end_sessions_except(&kept).await {
+async fn end_other_sessions(store: &SessionStore, valid_keys: Vec<KeyId>) {
+    while let Err(error) = store.end_sessions_except(&valid_keys).await {
         tracing::debug!(%error, "the console sessions of removed keys could not be ended; trying again");
         sleep(RETRY_DELAY).await;
     }

@@ -29,7 +29,7 @@ use crate::{
 const RENEWAL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The maximum length in bytes of a user name from a proxy. It equals the maximum length of an email address.
-pub(super) const LONGEST_USER: usize = 254;
+pub(super) const MAX_USER_NAME_BYTES: usize = 254;
 
 /// What a session may do. Each level includes those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -116,15 +116,12 @@ impl Sessions {
     /// the user that it names. For any other request, it is all keys that do not belong to a proxy.
     fn keys_for(&self, request: &HeaderMap) -> Vec<SignInKey> {
         let keys = sign_in_keys(&self.settings.get()).into_iter();
-        let Some(sent) = request.get(PROXY_KEY_HEADER) else {
+        let Some(proxy_key) = request.get(PROXY_KEY_HEADER) else {
             return keys.filter(|key| key.user_header.is_none()).collect();
         };
-        let hash = KeyHash::of(sent.as_bytes());
-        let for_user = |key: SignInKey| {
-            let user = user_name(request, key.user_header.as_deref()?)?;
-            Some(SignInKey { client: ClientId::new(&format!("{}:{user}", key.client)), ..key })
-        };
-        keys.filter(|key| key.hash.matches(&hash) && !sent.is_empty()).filter_map(for_user).collect()
+        let hash = KeyHash::of(proxy_key.as_bytes());
+        let matching = keys.filter(|key| key.hash.matches(&hash) && !proxy_key.is_empty());
+        matching.filter_map(|key| key.for_proxy_user(request)).collect()
     }
 
     /// Whether anybody can sign in.
@@ -136,18 +133,21 @@ impl Sessions {
     /// console.
     pub async fn begin(&self, request: &HeaderMap, key: &str) -> Result<Option<Session>, StoreError> {
         let hash = KeyHash::of(key.as_bytes());
-        let is_proven =
-            |known: &SignInKey| known.user_header.is_some() || (known.hash.matches(&hash) && !key.is_empty());
-        let Some(known) = self.keys_for(request).into_iter().find(is_proven) else {
+        // `keys_for` has already verified the key of a proxy.
+        let sign_in_key = self
+            .keys_for(request)
+            .into_iter()
+            .find(|candidate| candidate.user_header.is_some() || (candidate.hash.matches(&hash) && !key.is_empty()));
+        let Some(sign_in_key) = sign_in_key else {
             if self.log_lines.check().is_ok() {
                 tracing::warn!("a sign-in to the console was refused");
             }
             return Ok(None);
         };
         let random = random_token();
-        let signature = URL_SAFE_NO_PAD.encode(hmac::sign(&known.signing_key(), random.as_bytes()));
-        let session = known.session(format!("{random}.{signature}"));
-        self.store.begin_session(&session.hash(), &known.id(), self.lifetime).await?;
+        let signature = URL_SAFE_NO_PAD.encode(hmac::sign(&sign_in_key.signing_key(), random.as_bytes()));
+        let session = sign_in_key.session(format!("{random}.{signature}"));
+        self.store.begin_session(&session.hash(), &sign_in_key.id(), self.lifetime).await?;
         self.audit.record(&session.actor(), AuditAction::SignIn, None).await?;
         Ok(Some(session))
     }
@@ -199,12 +199,19 @@ impl Sessions {
         let cookie = Cookie::Session.read(request)?;
         let (random, signature) = cookie.split_once('.')?;
         let signature = URL_SAFE_NO_PAD.decode(signature).ok()?;
-        let has_signed = |key: &&SignInKey| hmac::verify(&key.signing_key(), random.as_bytes(), &signature).is_ok();
-        Some(self.keys_for(request).iter().find(has_signed)?.session(cookie.to_owned()))
+        let keys = self.keys_for(request);
+        let key = keys.iter().find(|key| hmac::verify(&key.signing_key(), random.as_bytes(), &signature).is_ok())?;
+        Some(key.session(cookie.to_owned()))
     }
 }
 
 impl SignInKey {
+    /// Binds a proxy's key to the user that the request names. `None` for any other key, or without a valid name.
+    fn for_proxy_user(self, request: &HeaderMap) -> Option<Self> {
+        let user = user_name(request, self.user_header.as_deref()?)?;
+        Some(Self { client: ClientId::new(&format!("{}:{user}", self.client)), ..self })
+    }
+
     /// The key's ID in the database. It must differ from the key's hash, which is the secret that signs cookies.
     fn id(&self) -> KeyId {
         sha256::hash(format!("console session {}", self.hash)).to_vec()
@@ -222,16 +229,23 @@ impl SignInKey {
 
 /// The keys of the settings that may sign in.
 fn sign_in_keys(settings: &Settings) -> Vec<SignInKey> {
-    let of_clients = settings.clients.iter().filter_map(|(name, client)| {
-        let mut levels = [Access::Operate, Access::Support, Access::Inspect, Access::Monitor].into_iter();
-        let access = levels.find(|level| client.scopes.contains(&level.scope()))?;
-        Some((name.as_str(), &client.keys, access, &client.user_header))
-    });
     let mut keys = Vec::new();
-    let without_clients = (DEFAULT_CLIENT, &settings.console.keys, Access::Operate, &None);
-    for (name, hashes, access, user_header) in of_clients.chain([without_clients]) {
-        let key = |hash| SignInKey { hash, client: ClientId::new(name), access, user_header: user_header.clone() };
-        keys.extend(hashes.iter().cloned().map(key));
+    for (name, client) in &settings.clients {
+        let highest_first = [Access::Operate, Access::Support, Access::Inspect, Access::Monitor];
+        let Some(access) = highest_first.into_iter().find(|level| client.scopes.contains(&level.scope())) else {
+            continue;
+        };
+        for hash in client.keys.iter().cloned() {
+            keys.push(SignInKey { hash, client: ClientId::new(name), access, user_header: client.user_header.clone() });
+        }
+    }
+    for hash in settings.console.keys.iter().cloned() {
+        keys.push(SignInKey {
+            hash,
+            client: ClientId::new(DEFAULT_CLIENT),
+            access: Access::Operate,
+            user_header: None,
+        });
     }
     keys
 }
@@ -250,7 +264,7 @@ pub(super) fn is_from_proxy(request: &HeaderMap) -> bool {
 fn user_name<'a>(request: &'a HeaderMap, header: &str) -> Option<&'a str> {
     let mut values = request.get_all(header).iter();
     let name = str::from_utf8(values.next()?.as_bytes()).ok()?.trim();
-    let is_valid = (1..=LONGEST_USER).contains(&name.len()) && !name.contains(char::is_control);
+    let is_valid = (1..=MAX_USER_NAME_BYTES).contains(&name.len()) && !name.contains(char::is_control);
     (is_valid && values.next().is_none()).then_some(name)
 }
 

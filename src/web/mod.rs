@@ -100,16 +100,16 @@ impl HttpHandler for WebPort {
 }
 
 /// Answers `/readyz`. The first line says whether the process is ready, and each further line names a problem.
-async fn readiness(State(health): State<LifecycleHandle>, RawQuery(query): RawQuery) -> (StatusCode, String) {
-    let health = health.0.lock().lifecycle;
+async fn readiness(State(handle): State<LifecycleHandle>, RawQuery(query): RawQuery) -> (StatusCode, String) {
+    let lifecycle = handle.0.lock().lifecycle;
     let is_ready = match query.as_deref() {
-        Some("exclude=writes") => health.can_read_statuses(),
-        _ => health.is_ready(),
+        Some("exclude=writes") => lifecycle.can_read_statuses(),
+        _ => lifecycle.is_ready(),
     };
-    let (status, word) =
+    let (status, first_line) =
         if is_ready { (StatusCode::OK, "ready") } else { (StatusCode::SERVICE_UNAVAILABLE, "not ready") };
-    let reasons = health.reasons().into_iter().map(|reason| format!("- {reason}\n"));
-    (status, format!("{word}\n{}", reasons.collect::<String>()))
+    let reasons: String = lifecycle.reasons().iter().map(|reason| format!("- {reason}\n")).collect();
+    (status, format!("{first_line}\n{reasons}"))
 }
 
 async fn list_problems(State(handle): State<LifecycleHandle>) -> Response {
@@ -207,7 +207,7 @@ impl LifecycleHandle {
 impl Lifecycle {
     /// Whether messages can be stored, claimed and updated.
     ///
-    /// The process is ready without a partition for today, since all but accepting works. It is also ready without an
+    /// The process is ready without a partition for today, since only accepting needs one. It is also ready without an
     /// available provider: accepted messages wait, and are safer here than with their sender.
     fn is_ready(&self) -> bool {
         matches!(self, Lifecycle::Running(Readiness { database: DatabaseState::Healthy, .. }))
@@ -234,7 +234,7 @@ impl Lifecycle {
 mod tests {
     use super::*;
 
-    const WELL: Readiness = Readiness {
+    const HEALTHY: Readiness = Readiness {
         database: DatabaseState::Healthy,
         has_partition: true,
         has_partitions_ahead: true,
@@ -245,26 +245,26 @@ mod tests {
 
     #[test]
     fn a_process_is_ready_while_emails_can_be_stored_and_sent() {
-        let database = |database| Lifecycle::Running(Readiness { database, ..WELL });
-        for (health, is_ready, can_read_statuses, reasons) in [
+        let database = |database| Lifecycle::Running(Readiness { database, ..HEALTHY });
+        for (lifecycle, is_ready, can_read_statuses, reasons) in [
             (Lifecycle::Starting, false, false, 1),
-            (Lifecycle::Running(WELL), true, true, 0),
+            (Lifecycle::Running(HEALTHY), true, true, 0),
             (database(DatabaseState::Unreachable), false, false, 1),
             (database(DatabaseState::Refuses), false, false, 1),
             (database(DatabaseState::ReadOnly), false, true, 1),
             (database(DatabaseState::DiskFull), false, true, 1),
             (
-                Lifecycle::Running(Readiness { has_partition: false, has_partitions_ahead: false, ..WELL }),
+                Lifecycle::Running(Readiness { has_partition: false, has_partitions_ahead: false, ..HEALTHY }),
                 true,
                 true,
                 1,
             ),
-            (Lifecycle::Running(Readiness { has_partitions_ahead: false, ..WELL }), true, true, 1),
-            (Lifecycle::Running(Readiness { providers: false, ..WELL }), true, true, 1),
+            (Lifecycle::Running(Readiness { has_partitions_ahead: false, ..HEALTHY }), true, true, 1),
+            (Lifecycle::Running(Readiness { providers: false, ..HEALTHY }), true, true, 1),
             (Lifecycle::Stopping, false, false, 1),
         ] {
-            let found = (health.is_ready(), health.can_read_statuses(), health.reasons().len());
-            assert_eq!(found, (is_ready, can_read_statuses, reasons), "{health:?}");
+            let found = (lifecycle.is_ready(), lifecycle.can_read_statuses(), lifecycle.reasons().len());
+            assert_eq!(found, (is_ready, can_read_statuses, reasons), "{lifecycle:?}");
         }
     }
 }

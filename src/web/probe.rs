@@ -17,13 +17,11 @@ use tokio::{
 /// The timeout for the whole request. It is shorter than the usual health check timeout of a supervisor.
 const TIMEOUT: Duration = Duration::from_secs(4);
 
-/// The most bytes that are read of an answer.
-const LONGEST_ANSWER: u64 = 64 * 1024;
+const MAX_ANSWER_BYTES: u64 = 64 * 1024;
 
 /// The answer of `/readyz`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReadinessAnswer {
-    /// Whether the process is ready.
     pub is_ready: bool,
     /// The response body: "ready" or "not ready", then one reason on each line.
     pub text: String,
@@ -36,11 +34,11 @@ pub async fn ask_readiness(listens_on: SocketAddr) -> io::Result<ReadinessAnswer
         // With HTTP/1.0 the server closes the connection after the response, so reading to the end is enough.
         stream.write_all(b"GET /readyz HTTP/1.0\r\nHost: localhost\r\n\r\n").await?;
         let mut answer = String::new();
-        stream.take(LONGEST_ANSWER).read_to_string(&mut answer).await?;
+        stream.take(MAX_ANSWER_BYTES).read_to_string(&mut answer).await?;
         Ok::<_, io::Error>(answer)
     };
     let answer = timeout(TIMEOUT, answer).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
-    read(&answer).ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the answer is not from Postrider"))
+    parse_answer(&answer).ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the answer is not from Postrider"))
 }
 
 /// A process that listens on all addresses is asked on loopback.
@@ -53,7 +51,7 @@ fn on_this_machine(address: SocketAddr) -> SocketAddr {
     SocketAddr::new(ip, address.port())
 }
 
-fn read(answer: &str) -> Option<ReadinessAnswer> {
+fn parse_answer(answer: &str) -> Option<ReadinessAnswer> {
     let (head, text) = answer.split_once("\r\n\r\n")?;
     let is_ready = match head.split(' ').nth(1)? {
         "200" => true,
@@ -78,10 +76,10 @@ mod tests {
 
     #[test]
     fn only_answers_of_postrider_are_accepted() {
-        let said = |answer| read(answer).map(|readiness| (readiness.is_ready, readiness.text));
-        assert_eq!(said("HTTP/1.0 200 OK\r\na: b\r\n\r\nready\n"), Some((true, "ready\n".to_owned())));
-        assert_eq!(said("HTTP/1.1 503 X\r\n\r\nnot ready\n"), Some((false, "not ready\n".to_owned())));
-        assert_eq!(said("HTTP/1.0 404 Not Found\r\n\r\n"), None);
-        assert_eq!(said("SSH-2.0"), None);
+        let parse = |answer| parse_answer(answer).map(|readiness| (readiness.is_ready, readiness.text));
+        assert_eq!(parse("HTTP/1.0 200 OK\r\na: b\r\n\r\nready\n"), Some((true, "ready\n".to_owned())));
+        assert_eq!(parse("HTTP/1.1 503 X\r\n\r\nnot ready\n"), Some((false, "not ready\n".to_owned())));
+        assert_eq!(parse("HTTP/1.0 404 Not Found\r\n\r\n"), None);
+        assert_eq!(parse("SSH-2.0"), None);
     }
 }

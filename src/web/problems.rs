@@ -56,12 +56,12 @@ impl ProblemsEndpoint {
         let problems = (self.find)();
         // Run the queries in a separate task. Otherwise each client that disconnects early would cancel them, and the
         // next would start them again.
-        let finding = tokio::spawn(async move {
+        let task = tokio::spawn(async move {
             let answer = Answer::new(&problems.await);
             *last = Some(answer.clone());
             answer
         });
-        match finding.await {
+        match task.await {
             Ok(answer) => answer.response(),
             Err(_) => (StatusCode::SERVICE_UNAVAILABLE, "The problems could not be listed.\n").into_response(),
         }

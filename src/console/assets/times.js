@@ -61,15 +61,15 @@ function svgElement(name, attributes, text = "") {
 
 // The field shows and takes local time, and its form submits UTC.
 function useLocalTime(field) {
-  const given = field.defaultValue;
-  const shown = given && wallClock(Date.parse(`${given}Z`)).toISOString().replace(/(\.000)?Z$/, "");
+  const initial = field.defaultValue;
+  const shown = initial && wallClock(Date.parse(`${initial}Z`)).toISOString().replace(/(\.000)?Z$/, "");
   field.defaultValue = shown;
   for (const label of field.labels) label.textContent = label.textContent.replace("UTC", ZONE);
   field.form.addEventListener("formdata", ({ formData }) => {
     if (!field.value) return;
     // When clocks go back, a local time occurs twice. So a field that was not changed keeps its meaning.
     const isUnchanged = field.valueAsNumber === Date.parse(`${shown}Z`);
-    formData.set(field.name, isUnchanged ? given : (new Date(field.value).toJSON() ?? field.value));
+    formData.set(field.name, isUnchanged ? initial : (new Date(field.value).toJSON() ?? field.value));
   });
 }
 

@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 
 use crate::console::format::{decimal, milliseconds};
 
-/// The most gaps between the labels of an axis. More labels would not fit on a phone.
+/// The maximum number of gaps between the labels of an axis. More labels would not fit on a phone.
 const MAX_GAPS: u32 = 4;
 
 /// The vertical axis, with ticks at equal distances.
@@ -45,11 +45,14 @@ impl ValueAxis {
     /// The height and label of each tick.
     pub(super) fn ticks(self) -> impl Iterator<Item = (f64, String)> {
         let (Self::Linear { gaps, .. } | Self::Logarithmic { gaps, .. }) = self;
-        let label = move |index: i32| match self {
+        (0..=gaps).map(move |index| (f64::from(index) / f64::from(gaps), self.tick_label(index)))
+    }
+
+    fn tick_label(self, index: i32) -> String {
+        match self {
             Self::Linear { step, .. } => abbreviated(step * f64::from(index)),
             Self::Logarithmic { lowest, .. } => milliseconds(10f64.powi(lowest + index)),
-        };
-        (0..=gaps).map(move |index| (f64::from(index) / f64::from(gaps), label(index)))
+        }
     }
 }
 

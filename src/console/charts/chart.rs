@@ -52,7 +52,7 @@ pub(super) fn line_class(index: usize) -> String {
 
 impl Chart<'_> {
     pub(super) fn render(&self) -> Markup {
-        let has_data = self.series.iter().flat_map(|series| &series.values).any(|value| *value > Some(0.0));
+        let has_data = self.series.iter().flat_map(|series| &series.values).flatten().any(|value| *value > 0.0);
         let unit = match self.quantity {
             Quantity::Rate => self.time.rate_unit().caption,
             Quantity::Level => "unfinished",
@@ -123,41 +123,53 @@ impl Chart<'_> {
             if let [.., Some(previous), Some(current)] = points.as_mut_slice() {
                 *current += *previous * (1.0 - self.time.elapsed);
             }
-            points.iter_mut().flatten().for_each(|count| *count /= self.time.rate_unit().per_interval);
+            for count in points.iter_mut().flatten() {
+                *count /= self.time.rate_unit().per_interval;
+            }
         }
         points
     }
 
     /// The tooltip of an interval, which lists its values above zero; `None` if there are none.
     fn tooltip(&self, index: usize) -> Option<String> {
-        let line = |series: &Series<'_>| {
-            let value = series.values.get(index)?.filter(|value| *value > 0.0)?;
-            let text = match self.quantity {
-                Quantity::Rate if index == self.time.last => format!("{} so far", decimal(value)),
-                Quantity::Rate => self.with_unit(value / self.time.rate_unit().per_interval),
-                Quantity::Level | Quantity::Latency => self.with_unit(value),
-            };
-            Some(format!("\n{}: {text}", series.name))
-        };
-        let lines: String = self.series.iter().filter_map(line).collect();
+        let lines: String = self.series.iter().filter_map(|series| self.tooltip_line(series, index)).collect();
+        if lines.is_empty() {
+            return None;
+        }
         let end = if index == self.time.last { "now".to_owned() } else { self.time.label(index + 1) };
-        (!lines.is_empty()).then(|| format!("{}–{end}{lines}", self.time.label(index)))
+        Some(format!("{}–{end}{lines}", self.time.label(index)))
+    }
+
+    fn tooltip_line(&self, series: &Series<'_>, index: usize) -> Option<String> {
+        let value = series.values.get(index)?.filter(|value| *value > 0.0)?;
+        let text = match self.quantity {
+            Quantity::Rate if index == self.time.last => format!("{} so far", decimal(value)),
+            Quantity::Rate => self.with_unit(value / self.time.rate_unit().per_interval),
+            Quantity::Level | Quantity::Latency => self.with_unit(value),
+        };
+        Some(format!("\n{}: {text}", series.name))
     }
 
     /// The text alternative: the highest and the latest value of each line.
     fn description(&self) -> String {
-        let sentence = |series: &Series<'_>| {
-            let points = self.points(series).into_iter().enumerate();
-            let mut points = points.filter_map(|(index, value)| Some((index, value?)));
-            let highest = points.clone().reduce(|best, point| if point.1 > best.1 { point } else { best })?;
-            if highest.1 == 0.0 {
-                return Some(format!(" {}: none.", series.name));
-            }
-            let [highest, latest] = [highest, points.next_back()?]
-                .map(|(index, value)| format!("{} at {}", self.with_unit(value), self.time.label(index)));
-            Some(format!(" {}: highest {highest}, latest {latest}.", series.name))
-        };
-        format!("Line chart, times in UTC.{}", self.series.iter().filter_map(sentence).collect::<String>())
+        let sentences: String = self.series.iter().filter_map(|series| self.describe_series(series)).collect();
+        format!("Line chart, times in UTC.{sentences}")
+    }
+
+    fn describe_series(&self, series: &Series<'_>) -> Option<String> {
+        let points = self.points(series).into_iter().enumerate();
+        let mut points = points.filter_map(|(index, value)| Some((index, value?)));
+        let highest = points.clone().reduce(|best, point| if point.1 > best.1 { point } else { best })?;
+        if highest.1 == 0.0 {
+            return Some(format!(" {}: none.", series.name));
+        }
+        let highest = self.describe_point(highest);
+        let latest = self.describe_point(points.next_back()?);
+        Some(format!(" {}: highest {highest}, latest {latest}.", series.name))
+    }
+
+    fn describe_point(&self, (index, value): (usize, f64)) -> String {
+        format!("{} at {}", self.with_unit(value), self.time.label(index))
     }
 
     fn with_unit(&self, value: f64) -> String {
@@ -169,8 +181,11 @@ impl Chart<'_> {
     }
 }
 
+fn percent(fraction: f64) -> String {
+    format!("{:.1}%", fraction * 100.0)
+}
+
 fn grid(time: TimeAxis, axis: ValueAxis) -> Markup {
-    let percent = |part: f64| format!("{:.1}%", part * 100.0);
     html! {
         g text-anchor="end" {
             @for (height, label) in axis.ticks() {
@@ -193,8 +208,10 @@ fn grid(time: TimeAxis, axis: ValueAxis) -> Markup {
 /// The path data of a line and of its dots. Points without neighbors get a dot, and so does the current one.
 pub(super) fn paths(points: &[Option<f64>], axis: ValueAxis) -> (String, String) {
     let y_of = |index: usize| points.get(index)?.map(|value| ((1.0 - axis.height(value)) * HEIGHT).round() as i32);
-    let (mut line, mut dots) = (String::new(), String::new());
-    for (x, y) in (0..points.len()).filter_map(|x| Some((x, y_of(x)?))) {
+    let mut line = String::new();
+    let mut dots = String::new();
+    for x in 0..points.len() {
+        let Some(y) = y_of(x) else { continue };
         let neighbors = (x.checked_sub(1).and_then(y_of), y_of(x + 1));
         match neighbors {
             (None, None) => {}

@@ -11,8 +11,8 @@ use maud::{Markup, html};
 
 use crate::console::format::{decimal, milliseconds};
 use crate::store::{
-    AttemptCounts, ClientActivity, ClientCounts, ClientStatistics, DeliveryCounts, DeliveryStatistics, ProviderTotals,
-    Statistics, UnfinishedCounts,
+    AttemptCounts, ClientActivity, ClientStatistics, DeliveryCounts, DeliveryStatistics, ProviderTotals, Statistics,
+    UnfinishedCounts,
 };
 use axis::TimeAxis;
 use chart::{Chart, Quantity, Series, line_class};
@@ -35,42 +35,44 @@ pub(super) fn render_clients(statistics: &ClientStatistics, clients: &[ClientAct
     let mut senders: Vec<&ClientActivity> = clients.iter().filter(|activity| activity.total.accepted > 0).collect();
     senders.sort_by(|left, right| left.client.cmp(&right.client));
     let series = senders.into_iter().enumerate().map(|(index, activity)| {
-        counted(&activity.client, &line_class(index), activity.intervals.iter().map(|counts| counts.accepted))
+        count_series(&activity.client, &line_class(index), activity.intervals.iter().map(|counts| counts.accepted))
     });
-    let (time, if_empty) = (client_time_axis(statistics), "No email was accepted in this period.");
+    let time = client_time_axis(statistics);
+    let if_empty = "No email was accepted in this period.";
     Chart { title: "Accepted by client", quantity: Quantity::Rate, if_empty, time, series: series.collect() }.render()
 }
 
 /// Draws the emails of one client. Bounces and refusals get a second chart, since they would be invisible on the scale
 /// of accepted emails.
 pub(super) fn render_client(statistics: &ClientStatistics, activity: &ClientActivity, has_bounces: bool) -> Markup {
-    let series = |name: &'static str, class: &str, count: fn(&ClientCounts) -> u64| {
-        counted(name, class, activity.intervals.iter().map(count))
-    };
-    let accepted = vec![series("Accepted", "color-0", |counts| counts.accepted)];
-    let mut failed = vec![series("Refused", "series-retrying dash-1", |counts| counts.refused)];
-    failed.extend(has_bounces.then(|| series("Bounced", "series-failed", |counts| counts.bounced)));
+    let intervals = &activity.intervals;
+    let accepted = vec![count_series("Accepted", "color-0", intervals.iter().map(|counts| counts.accepted))];
+    let mut failed =
+        vec![count_series("Refused", "series-retrying dash-1", intervals.iter().map(|counts| counts.refused))];
+    if has_bounces {
+        failed.push(count_series("Bounced", "series-failed", intervals.iter().map(|counts| counts.bounced)));
+    }
+
     let time = client_time_axis(statistics);
-    let charts = [("Accepted", accepted), (if has_bounces { "Refused and bounced" } else { "Refused" }, failed)].map(
-        |(title, series)| Chart { title, quantity: Quantity::Rate, if_empty: "None in this period.", time, series },
-    );
+    let failed_title = if has_bounces { "Refused and bounced" } else { "Refused" };
+    let charts = [("Accepted", accepted), (failed_title, failed)].map(|(title, series)| Chart {
+        title,
+        quantity: Quantity::Rate,
+        if_empty: "None in this period.",
+        time,
+        series,
+    });
     html! { @for chart in charts { (chart.render()) } }
 }
 
 /// Draws the last 7 days. Bounces get a second chart, since they would be invisible on the scale of deliveries.
 pub(super) fn render_deliveries(statistics: &DeliveryStatistics) -> Markup {
-    let (start, step, last) = (statistics.start, DeliveryStatistics::STEP, statistics.hours.len().saturating_sub(1));
-    let time = TimeAxis::new(start, step, last, statistics.now);
-    let series = |name: &'static str, class: &str, count: fn(&DeliveryCounts) -> u64| {
-        let mut series = counted(name, class, statistics.hours.iter().map(count));
-        let uncounted = ((statistics.counted_since - start) / step) as usize;
-        series.values.iter_mut().take(uncounted).for_each(|value| *value = None);
-        series
-    };
-    let delivered = vec![series("Delivered", "series-sent", |hour| hour.delivered)];
+    let last = statistics.hours.len().saturating_sub(1);
+    let time = TimeAxis::new(statistics.start, DeliveryStatistics::STEP, last, statistics.now);
+    let delivered = vec![delivery_series(statistics, "Delivered", "series-sent", |hour| hour.delivered)];
     let failed = vec![
-        series("Bounced", "series-failed", |hour| hour.bounced),
-        series("Complained", "color-5 dash-1", |hour| hour.complained),
+        delivery_series(statistics, "Bounced", "series-failed", |hour| hour.bounced),
+        delivery_series(statistics, "Complained", "color-5 dash-1", |hour| hour.complained),
     ];
     let charts = [
         ("Deliveries", delivered, "No delivery was reported."),
@@ -78,6 +80,21 @@ pub(super) fn render_deliveries(statistics: &DeliveryStatistics) -> Markup {
     ]
     .map(|(title, series, if_empty)| Chart { title, quantity: Quantity::Rate, if_empty, time, series });
     html! { div.charts { @for chart in charts { (chart.render()) } } }
+}
+
+/// The hours before the counting began are gaps, not zeros.
+fn delivery_series(
+    statistics: &DeliveryStatistics,
+    name: &'static str,
+    class: &str,
+    count: fn(&DeliveryCounts) -> u64,
+) -> Series<'static> {
+    let mut series = count_series(name, class, statistics.hours.iter().map(count));
+    let uncounted_hours = ((statistics.counted_since - statistics.start) / DeliveryStatistics::STEP) as usize;
+    for value in series.values.iter_mut().take(uncounted_hours) {
+        *value = None;
+    }
+    series
 }
 
 fn activity_charts(statistics: &Statistics) -> [Chart<'_>; 2] {
@@ -92,10 +109,10 @@ fn activity_charts(statistics: &Statistics) -> [Chart<'_>; 2] {
 fn provider_charts(statistics: &Statistics) -> [Chart<'_>; 4] {
     let time = time_axis(statistics);
     let providers = providers(statistics);
-    let sent = providers.iter().map(|one| one.counts(|counts| counts.sent)).collect();
-    let failures = providers.iter().map(|one| one.counts(|counts| counts.failures)).collect();
-    let median = providers.iter().map(|one| one.latency(50, one.totals.median)).collect();
-    let p95 = providers.iter().map(|one| one.latency(95, one.totals.p95)).collect();
+    let sent = providers.iter().map(|provider| provider.counts(|counts| counts.sent)).collect();
+    let failures = providers.iter().map(|provider| provider.counts(|counts| counts.failures)).collect();
+    let median = providers.iter().map(|provider| provider.latency(50, provider.totals.median)).collect();
+    let p95 = providers.iter().map(|provider| provider.latency(95, provider.totals.p95)).collect();
     [
         ("Sent by provider", Quantity::Rate, sent, "Nothing was sent in this period."),
         ("Failed attempts by provider", Quantity::Rate, failures, "No attempt failed in this period."),
@@ -115,27 +132,37 @@ fn client_time_axis(statistics: &ClientStatistics) -> TimeAxis {
 }
 
 fn throughput(statistics: &Statistics) -> Vec<Series<'_>> {
-    let sent = |index: usize| statistics.providers.values().filter_map(|all| all.get(index)).map(|one| one.sent).sum();
+    let sent = (0..statistics.accepted.len()).map(|index| sent_in_interval(statistics, index));
     vec![
-        counted("Accepted", "series-accepted", statistics.accepted.iter().copied()),
-        counted("Sent", "series-sent dash-1", (0..statistics.accepted.len()).map(sent)),
+        count_series("Accepted", "series-accepted", statistics.accepted.iter().copied()),
+        count_series("Sent", "series-sent dash-1", sent),
     ]
+}
+
+fn sent_in_interval(statistics: &Statistics, index: usize) -> u64 {
+    statistics.providers.values().filter_map(|intervals| intervals.get(index)).map(|counts| counts.sent).sum()
 }
 
 fn statuses(statistics: &Statistics) -> Vec<Series<'_>> {
-    let series = |name, class: &str, count: fn(UnfinishedCounts) -> u64| {
-        let values: Vec<_> = statistics.unfinished.iter().map(|all| all.map(|all| count(all) as f64)).collect();
-        let summary = format!("{} now", decimal(values.last().copied().flatten().unwrap_or(0.0)));
-        Series { name, class: class.to_owned(), values, summary }
-    };
     vec![
-        series("Not yet sent or in process", "series-waiting", |counts| counts.waiting),
-        series("Waiting to retry", "series-retrying dash-1", |counts| counts.retrying),
-        series("Failed", "series-failed dash-2", |counts| counts.failed),
+        status_series(statistics, "Not yet sent or in process", "series-waiting", |counts| counts.waiting),
+        status_series(statistics, "Waiting to retry", "series-retrying dash-1", |counts| counts.retrying),
+        status_series(statistics, "Failed", "series-failed dash-2", |counts| counts.failed),
     ]
 }
 
-fn counted<'a>(name: &'a str, class: &str, counts: impl Iterator<Item = u64>) -> Series<'a> {
+fn status_series<'a>(
+    statistics: &Statistics,
+    name: &'a str,
+    class: &str,
+    count: fn(UnfinishedCounts) -> u64,
+) -> Series<'a> {
+    let values: Vec<_> = statistics.unfinished.iter().map(|sample| sample.map(|counts| count(counts) as f64)).collect();
+    let latest = values.last().copied().flatten().unwrap_or(0.0);
+    Series { name, class: class.to_owned(), values, summary: format!("{} now", decimal(latest)) }
+}
+
+fn count_series<'a>(name: &'a str, class: &str, counts: impl Iterator<Item = u64>) -> Series<'a> {
     let values: Vec<_> = counts.map(|count| Some(count as f64)).collect();
     let summary = format!("{} in total", decimal(values.iter().flatten().sum()));
     Series { name, class: class.to_owned(), values, summary }
@@ -161,16 +188,19 @@ fn providers(statistics: &Statistics) -> Vec<ProviderLines<'_>> {
 
 impl<'a> ProviderLines<'a> {
     fn counts(&self, count: fn(&AttemptCounts) -> u64) -> Series<'a> {
-        counted(self.name, &self.class, self.intervals.iter().map(count))
+        count_series(self.name, &self.class, self.intervals.iter().map(count))
     }
 
     fn latency(&self, percent: u64, overall: Option<Duration>) -> Series<'a> {
-        let in_ms = |duration: Duration| duration.as_secs_f64() * 1e3;
         Series {
             name: self.name,
             class: self.class.clone(),
-            values: self.intervals.iter().map(|counts| counts.percentile(percent).map(in_ms)).collect(),
-            summary: format!("{} overall", milliseconds(in_ms(overall.unwrap_or_default()))),
+            values: self.intervals.iter().map(|counts| counts.percentile(percent).map(to_milliseconds)).collect(),
+            summary: format!("{} overall", milliseconds(to_milliseconds(overall.unwrap_or_default()))),
         }
     }
+}
+
+fn to_milliseconds(duration: Duration) -> f64 {
+    duration.as_secs_f64() * 1e3
 }

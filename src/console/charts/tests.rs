@@ -17,9 +17,9 @@ fn empty(hours: u64, step_minutes: u64) -> Statistics {
     }
 }
 
-fn drawn(statistics: &Statistics) -> [String; 6] {
-    let ([emails, statuses], [sent, failures, median, p95]) =
-        (activity_charts(statistics), provider_charts(statistics));
+fn render_all(statistics: &Statistics) -> [String; 6] {
+    let [emails, statuses] = activity_charts(statistics);
+    let [sent, failures, median, p95] = provider_charts(statistics);
     [emails, statuses, sent, failures, median, p95].map(|chart| chart.render().into_string())
 }
 
@@ -79,7 +79,7 @@ fn steady_traffic_is_a_level_line_up_to_the_current_interval() {
     let mut statistics = empty(6, 5);
     statistics.accepted.fill(900);
     statistics.accepted[72] = 45;
-    let [emails, ..] = drawn(&statistics);
+    let [emails, ..] = render_all(&statistics);
     assert_has(&emails, r#"d="M0 50L72 50""#);
     assert_has(&emails, "<title>09:55–10:00\nAccepted: 180/min</title>");
     assert_has(&emails, "<title>10:00–now\nAccepted: 45 so far</title>");
@@ -91,7 +91,7 @@ fn steady_traffic_is_a_level_line_up_to_the_current_interval() {
 fn the_first_email_is_visible_in_the_color_of_its_provider() {
     let mut statistics = empty(1, 1);
     statistics.providers.get_mut("<b>").unwrap()[60].count_sent(Duration::from_millis(80));
-    let [_, _, sent, failures, median, _] = drawn(&statistics);
+    let [_, _, sent, failures, median, _] = render_all(&statistics);
     assert_has(&sent, r#"<g class="color-1 dash-1"><path d="M0 500L59 500L60 0">"#);
     assert_has(&median, r#"<g class="color-1 dash-1"><path d=""></path><path class="dots" d="M60 51h0">"#);
     assert_has(&median, r#"&lt;b&gt;: <span class="muted">79 ms overall"#);
@@ -101,7 +101,7 @@ fn the_first_email_is_visible_in_the_color_of_its_provider() {
 
 #[test]
 fn a_chart_without_data_has_a_sentence_and_no_axes() {
-    let markup = drawn(&empty(1, 1)).concat();
+    let markup = render_all(&empty(1, 1)).concat();
     assert_eq!((markup.matches("no-data").count(), markup.matches("<svg").count()), (6, 0));
 }
 

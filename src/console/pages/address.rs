@@ -25,7 +25,8 @@ use crate::{
 pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["address", "page"])?;
     let address = input::address("address", context.parameters().get("address"))?;
-    let (entries, text) = (entries(context, &address).await?, address.as_str());
+    let entries = entries(context, &address).await?;
+    let text = address.as_str();
     let filter = Filter { recipient: Some(text.to_owned()), ..Filter::default() };
     let list = MessageList::find(context, &ListQuery { filter, search: None }).await?;
     let body = html! {

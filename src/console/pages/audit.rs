@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// How many of an entry's messages are shown as links.
-const LINKED: usize = 3;
+const MAX_LINKS: usize = 3;
 
 const LABELS: [(&str, &str); 3] = [("client", "Who"), ("action", "Action"), ("message", "Message ID")];
 
@@ -52,13 +52,13 @@ fn form(fields: &Fields<'_>) -> Markup {
 }
 
 async fn results(context: &PageContext) -> Result<Markup, PageError> {
-    let given = context.parameters();
+    let parameters = context.parameters();
     let filter = AuditFilter {
-        client: given.all("client").next().map(str::to_owned),
-        action: given.choice("action", &AuditAction::ALL, AuditAction::as_str)?,
-        message: given.message_ids("message")?.pop(),
+        client: parameters.all("client").next().map(str::to_owned),
+        action: parameters.choice("action", &AuditAction::ALL, AuditAction::as_str)?,
+        message: parameters.message_ids("message")?.pop(),
     };
-    let before = given.all("page").next().map(str::parse::<i64>).transpose();
+    let before = parameters.all("page").next().map(str::parse::<i64>).transpose();
     let before = before.map_err(|_| PageError::invalid("page", "is not a number"))?;
     // The extra entry shows whether there is another page.
     let entries = context.store().audit.list(&filter, before, PAGE_SIZE + 1).await?;
@@ -73,7 +73,7 @@ async fn results(context: &PageContext) -> Result<Markup, PageError> {
                     tbody { @for entry in entries.iter().take(PAGE_SIZE) { (row(context, entry)) } }
                 }
             }
-            (forms::page_links("audit", given, next))
+            (forms::page_links("audit", parameters, next))
         }
     })
 }
@@ -88,8 +88,8 @@ fn row(context: &PageContext, entry: &AuditEntry) -> Markup {
             td data-label="Target" {
                 (context.hide_if_address(&entry.target))
                 @if let Some(private) = &entry.private { p { (context.hide_from_monitor(private)) } }
-                @for id in entry.messages.iter().take(LINKED) { " " (format::message_link(&id.to_string())) }
-                @if entry.messages.len() > LINKED { " and " (entry.messages.len() - LINKED) " more" }
+                @for id in entry.messages.iter().take(MAX_LINKS) { " " (format::message_link(&id.to_string())) }
+                @if entry.messages.len() > MAX_LINKS { " and " (entry.messages.len() - MAX_LINKS) " more" }
             }
             td data-label="Result" {
                 @if let Some(result) = &entry.result {

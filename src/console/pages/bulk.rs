@@ -64,42 +64,51 @@ enum Mode {
 pub async fn confirm(context: &PageContext, action: BulkAction) -> Result<PageReply, PageError> {
     let plan = Plan::read(context, action).await?;
     let counts = plan.count(context).await?;
-    let notice = match action == BulkAction::Retry && counts.messages > 0 {
-        true => suppressed::retry_warning(context, &plan.selection).await?,
-        false => Markup::default(),
+    let notice = if action == BulkAction::Retry && counts.messages > 0 {
+        suppressed::retry_warning(context, &plan.selection).await?
+    } else {
+        Markup::default()
     };
     Ok(plan.confirmation_page(context, counts, None, notice).into())
 }
 
 pub async fn run(context: &PageContext, action: BulkAction) -> Result<PageReply, PageError> {
-    let (plan, given) = (Plan::read(context, action).await?, context.parameters());
-    let shown: u64 = given.get("count").parse().map_err(|_| PageError::invalid("count", "is not a number"))?;
-    let (sessions, form_key) = (&context.console.sessions, plan.parameters.link(action.verb()));
+    let plan = Plan::read(context, action).await?;
+    let parameters = context.parameters();
+    let confirmed_count: u64 =
+        parameters.get("count").parse().map_err(|_| PageError::invalid("count", "is not a number"))?;
+    let sessions = &context.console.sessions;
+    let form_key = plan.parameters.link(action.verb());
+
     // Check this first: a second count would wrongly report that nothing was changed.
     if sessions.has_submitted(&context.session, &form_key).await? {
         return Ok(plan.already_submitted().into());
     }
-    let limit = (!given.has("allow_more")).then_some(shown);
+    let limit = if parameters.has("allow_more") { None } else { Some(confirmed_count) };
     if limit.is_some() {
         let counts = plan.count(context).await?;
-        if counts.messages > shown {
-            let page = plan.confirmation_page(context, counts, Some(shown), Markup::default());
+        if counts.messages > confirmed_count {
+            let page = plan.confirmation_page(context, counts, Some(confirmed_count), Markup::default());
             return Ok(page.with_status(StatusCode::CONFLICT).into());
         }
     }
     if !sessions.record_submission(&context.session, &form_key).await? {
         return Ok(plan.already_submitted().into());
     }
-    let done = plan.call(context, Mode::Change { limit }).await?;
+
+    let changed = plan.call(context, Mode::Change { limit }).await?;
     let verb = if action == BulkAction::Retry { "Retried" } else { "Canceled" };
-    let mut text = format!("{verb} {}.", format::count(done.messages, "message"));
-    if done.may_have_been_sent > 0 {
-        text += &format!(" {} of them may have been sent.", format::number(done.may_have_been_sent));
+    let mut text = format!("{verb} {}.", format::count(changed.messages, "message"));
+    if changed.may_have_been_sent > 0 {
+        text += &format!(" {} of them may have been sent.", format::number(changed.may_have_been_sent));
     }
-    if done.messages < shown {
-        text += &format!(" The status of {} had changed meanwhile.", format::count(shown - done.messages, "message"));
+    if changed.messages < confirmed_count {
+        text += &format!(
+            " The status of {} had changed meanwhile.",
+            format::count(confirmed_count - changed.messages, "message")
+        );
     }
-    let is_complete = done.messages >= shown && done.may_have_been_sent == 0;
+    let is_complete = changed.messages >= confirmed_count && changed.may_have_been_sent == 0;
     Ok(PageReply::notice(&plan.back, if is_complete { Severity::Good } else { Severity::Warning }, &text))
 }
 
@@ -110,9 +119,9 @@ impl Plan {
         let counted_at = filter::time(&parameters, "counted_at")?.unwrap_or(context.now).truncate_to_millisecond();
         let parameters = parameters.without(&["counted_at"]).with("counted_at", &filter::write_time(counted_at));
         // Only 1 is valid, because other code tests whether the parameter is present.
-        parameters.choice("include_unknown", &["1"], |word| word)?;
-        if parameters.choice("all", &["1"], |word| word)?.is_some() {
-            return Self::of_filter(context, action, parameters, counted_at).await;
+        parameters.choice("include_unknown", &["1"], |value| value)?;
+        if parameters.choice("all", &["1"], |value| value)?.is_some() {
+            return Self::from_filter(context, action, parameters, counted_at).await;
         }
         let message_ids = parameters.message_ids("id")?;
         if !message_ids.is_empty() {
@@ -127,20 +136,20 @@ impl Plan {
         Ok(Self { action, selection, parameters, back })
     }
 
-    async fn of_filter(
+    async fn from_filter(
         context: &PageContext,
         action: BulkAction,
         parameters: Parameters,
         counted_at: OffsetDateTime,
     ) -> Result<Self, PageError> {
-        let given = parameters.without(&["all", "include_unknown", "counted_at"]);
-        let filter = filter::read_for_action(context, &given).await?;
+        let filter_parameters = parameters.without(&["all", "include_unknown", "counted_at"]);
+        let filter = filter::read_for_action(context, &filter_parameters).await?;
         let accepted_before = Some(filter.accepted_before.map_or(counted_at, |before| before.min(counted_at)));
         Ok(Self {
             action,
             selection: Selection::Filter(Filter { accepted_before, ..filter }.into()),
             parameters,
-            back: given.link("messages"),
+            back: filter_parameters.link("messages"),
         })
     }
 
@@ -152,12 +161,11 @@ impl Plan {
             };
             // The query keeps its connection even if the page is abandoned, so the task must keep the permit too.
             let call = self.call(context, Mode::Count);
-            tokio::spawn(async move {
+            let task = tokio::spawn(async move {
                 let _permit = permit;
                 call.await
-            })
-            .await
-            .map_err(|_| PageError::Internal)?
+            });
+            task.await.map_err(|_| PageError::Internal)?
         };
         timeout(COUNT_TIMEOUT, count).await.map_err(|_| PageError::TooSlow)?
     }
@@ -169,7 +177,9 @@ impl Plan {
             include_outcome_unknown: self.parameters.has("include_unknown"),
             limit: if let Mode::Change { limit } = mode { limit } else { None },
         };
-        let (console, actor, action) = (context.console.clone(), context.session.actor(), self.action);
+        let console = context.console.clone();
+        let actor = context.session.actor();
+        let action = self.action;
         async move {
             Ok(match action {
                 BulkAction::Retry => console.operator.retry(&actor, request).await?,
@@ -178,12 +188,12 @@ impl Plan {
         }
     }
 
-    /// `shown_before` is set when the page asks again: it is the smaller count that the operator had confirmed.
+    /// `confirmed_before` is set when the page asks again: it is the smaller count that the operator had confirmed.
     fn confirmation_page(
         &self,
         context: &PageContext,
         counts: BulkCounts,
-        shown_before: Option<u64>,
+        confirmed_before: Option<u64>,
         notice: Markup,
     ) -> Page {
         let verb = self.action.verb();
@@ -191,16 +201,17 @@ impl Plan {
         let is_safe = self.action == BulkAction::Retry && !self.parameters.has("include_unknown");
         let controls = html! {
             div.stack {
-                @if shown_before.is_some() {
+                @if confirmed_before.is_some() {
                     label { input type="checkbox" name="allow_more"; " Continue even if the number grows again" }
                 }
                 (forms::confirm_buttons(if is_safe { "primary" } else { "danger" }, &action, &self.back))
             }
         };
         let body = html! {
-            @if let Some(shown) = shown_before {
+            @if let Some(confirmed) = confirmed_before {
                 p.notice.warning role="alert" {
-                    "Nothing was changed: more messages match than the " (format::number(shown)) " that you confirmed."
+                    "Nothing was changed: more messages match than the "
+                    (format::number(confirmed)) " that you confirmed."
                 }
             }
             (notice)
@@ -218,7 +229,8 @@ impl Plan {
                 (forms::post(&context.session, verb, &hidden, controls))
             }
         };
-        Page::dialog(&if counts.messages == 0 { format!("Nothing to {verb}") } else { format!("{action}?") }, body)
+        let title = if counts.messages == 0 { format!("Nothing to {verb}") } else { format!("{action}?") };
+        Page::dialog(&title, body)
     }
 
     fn already_submitted(&self) -> Page {

@@ -44,7 +44,7 @@ const SKIP_FIELDS: [&str; 5] =
 /// The messages that a form selects.
 struct Selection {
     /// The filter parameters, as the message list uses them.
-    given: Parameters,
+    parameters: Parameters,
     /// Limited to the messages that were accepted before they were counted.
     filter: Filter,
     counted_at: OffsetDateTime,
@@ -67,11 +67,11 @@ pub fn button(context: &PageContext, filter: &Parameters, text: &str) -> Markup 
 pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     let selection = Selection::read(context, context.parameters().clone(), context.now).await?;
     let _permit = context.console.count_permit.acquire().await.ok();
-    let (filter, not_through) = (selection.filter.clone(), None);
-    let request = BulkResendRequest { filter, not_through, dry_run: true, from: None, limit: None };
-    let counted = call_for(context, request, COUNT_TIME).await?;
+    let filter = selection.filter.clone();
+    let request = BulkResendRequest { filter, not_through: None, dry_run: true, from: None, limit: None };
+    let plan = resend_pages(context, request, COUNT_TIME).await?;
     let choice = resend::provider_choice(context, "The provider that accepted it, if there is another").await?;
-    Ok(selection.confirmation_page(context, &counted, choice).into())
+    Ok(selection.confirmation_page(context, &plan, choice).into())
 }
 
 /// Runs one step of the resend, and shows the progress or the final result.
@@ -87,7 +87,7 @@ pub async fn send(context: &PageContext) -> Result<PageReply, PageError> {
         from: message_list::cursor(context)?,
         limit: progress.remaining(),
     };
-    let step = call_for(context, request, STEP_TIME).await?;
+    let step = resend_pages(context, request, STEP_TIME).await?;
     progress.sent = progress.sent.saturating_add(step.counts.sent);
     for (total, count) in progress.skipped.iter_mut().zip(skip_counts(&step)) {
         *total = total.saturating_add(count);
@@ -100,18 +100,20 @@ pub async fn send(context: &PageContext) -> Result<PageReply, PageError> {
 }
 
 /// Handles page after page until the end, the limit or the time is reached, and adds up the results.
-async fn call_for(
+async fn resend_pages(
     context: &PageContext,
     mut request: BulkResendRequest,
-    time: Duration,
+    time_limit: Duration,
 ) -> Result<BulkResendPage, PageError> {
-    let (began, actor, mut total) = (Instant::now(), context.session.actor(), BulkResendPage::default());
+    let started_at = Instant::now();
+    let actor = context.session.actor();
+    let mut total = BulkResendPage::default();
     loop {
         let page = context.operator().resend_matching(&actor, request.clone()).await?;
         request.from = page.next;
         request.limit = request.limit.map(|limit| limit.saturating_sub(page.counts.sent));
         total.append(page);
-        if request.from.is_none() || request.limit == Some(0) || began.elapsed() > time {
+        if request.from.is_none() || request.limit == Some(0) || started_at.elapsed() > time_limit {
             return Ok(total);
         }
     }
@@ -138,37 +140,43 @@ fn number(form: &Parameters, name: &str) -> Result<u64, PageError> {
 }
 
 impl Selection {
-    async fn read(context: &PageContext, given: Parameters, counted_at: OffsetDateTime) -> Result<Self, PageError> {
-        if given.has("search") {
+    async fn read(
+        context: &PageContext,
+        parameters: Parameters,
+        counted_at: OffsetDateTime,
+    ) -> Result<Self, PageError> {
+        if parameters.has("search") {
             return Err(PageError::invalid("search", "cannot be used to send emails again. Use the filters"));
         }
-        let (mut filter, counted_at) =
-            (filter::read_for_action(context, &given).await?, counted_at.truncate_to_millisecond());
+        let mut filter = filter::read_for_action(context, &parameters).await?;
+        let counted_at = counted_at.truncate_to_millisecond();
         filter.accepted_before = Some(filter.accepted_before.map_or(counted_at, |before| before.min(counted_at)));
-        Ok(Self { given, filter, counted_at })
+        Ok(Self { parameters, filter, counted_at })
     }
 
-    fn confirmation_page(&self, context: &PageContext, counted: &BulkResendPage, provider_choice: Markup) -> Page {
-        let (count, is_complete) = (counted.counts.sent, counted.next.is_none());
+    fn confirmation_page(&self, context: &PageContext, plan: &BulkResendPage, provider_choice: Markup) -> Page {
+        let count = plan.counts.sent;
+        let is_complete = plan.next.is_none();
         let (emails, confirmed) = if is_complete {
             (format::count(count, "email"), count.to_string())
         } else {
             ("all that match".to_owned(), ALL.to_owned())
         };
-        let (action, back) = (format!("Send {emails} again"), self.given.link("messages"));
+        let action = format!("Send {emails} again");
+        let back = self.parameters.link("messages");
         let is_empty = is_complete && count == 0;
-        let hidden = self.given.clone().with("counted_at", &filter::write_time(self.counted_at));
+        let hidden = self.parameters.clone().with("counted_at", &filter::write_time(self.counted_at));
         let controls = html! { div.stack { (provider_choice) (forms::confirm_buttons("primary", &action, &back)) } };
         let body = html! {
-            (filter::describe(&self.given, self.filter.lane.as_ref()))
+            (filter::describe(&self.parameters, self.filter.lane.as_ref()))
             @if !is_complete {
                 p.notice.warning {
                     "There are too many messages to count them all. At least " (format::count(count, "email"))
                     " would be sent again."
                 }
             }
-            @if let Some(text) = skipped_text(skip_counts(counted)) { p { (text) } }
-            (warnings(counted))
+            @if let Some(text) = skipped_text(skip_counts(plan)) { p { (text) } }
+            (warnings(plan))
             @if is_empty {
                 div.buttons { a.button href=(back) { "Go back" } }
             } @else {
@@ -176,20 +184,21 @@ impl Selection {
                 (forms::post(&context.session, PAGE, &hidden.with("count", &confirmed), controls))
             }
         };
-        Page::dialog(&if is_empty { "Nothing to send again".to_owned() } else { format!("{action}?") }, body)
+        let title = if is_empty { "Nothing to send again".to_owned() } else { format!("{action}?") };
+        Page::dialog(&title, body)
     }
 
     /// The page between two steps. The script submits its form automatically.
     fn progress_page(&self, context: &PageContext, progress: &Progress, next: PageCursor) -> Page {
-        let kept = context.parameters().without(&["token", "page", "sent"]).without(&SKIP_FIELDS);
-        let mut hidden = kept.with("page", &next.token()).with("sent", &progress.sent.to_string());
+        let unchanged = context.parameters().without(&["token", "page", "sent"]).without(&SKIP_FIELDS);
+        let mut hidden = unchanged.with("page", &next.token()).with("sent", &progress.sent.to_string());
         for (field, count) in SKIP_FIELDS.into_iter().zip(progress.skipped) {
             hidden = hidden.with(field, &count.to_string());
         }
         let buttons = html! {
             div.buttons {
                 button.primary id="continue" { "Continue" }
-                a.button href=(self.given.link("messages")) { "Stop" }
+                a.button href=(self.parameters.link("messages")) { "Stop" }
             }
         };
         let body = html! {
@@ -211,9 +220,9 @@ impl Selection {
         let is_short = progress.remaining().is_some_and(|remaining| remaining > 0);
         let severity = if is_short { Severity::Warning } else { Severity::Good };
         // Link to the copies: they were accepted after the count, and share these fields with their originals.
-        let kept = ["client", "recipient", "recipient_domain", "tag", "correlation_id", "document_type"];
-        let since = Parameters::of(&kept.map(|name| (name, self.given.get(name))));
-        let since = since.with("accepted_after", &filter::write_time(self.counted_at));
+        let shared_fields = ["client", "recipient", "recipient_domain", "tag", "correlation_id", "document_type"];
+        let copies = Parameters::of(&shared_fields.map(|name| (name, self.parameters.get(name))));
+        let copies = copies.with("accepted_after", &filter::write_time(self.counted_at));
         let body = html! {
             p.notice.(severity.class()) role="status" {
                 @if progress.sent > 0 { "The copies are on their way. " }
@@ -222,8 +231,8 @@ impl Selection {
             }
             @if is_short || last_step.counts.other > 0 { (warnings(last_step)) }
             div.buttons {
-                a.button.primary href=(since.link("messages")) { "Show the copies and later messages" }
-                a.button href=(self.given.link(PAGE)) { "Count again" }
+                a.button.primary href=(copies.link("messages")) { "Show the copies and later messages" }
+                a.button href=(self.parameters.link(PAGE)) { "Count again" }
             }
         };
         Page::dialog(&format!("Sent {} again", format::count(progress.sent, "email")), body)

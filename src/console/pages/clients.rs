@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// How many clients the overview and the chart show.
-const BUSIEST: usize = 5;
+const MAX_BUSIEST_CLIENTS: usize = 5;
 
 /// The counts of a period, ready to be shown.
 pub struct ClientsView {
@@ -30,12 +30,13 @@ pub struct ClientsView {
 
 /// Shows all clients, or the one in the parameter `client`.
 pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
-    let (hours, name) = (period::hours(context)?, context.parameters().get("client"));
+    let hours = period::hours(context)?;
+    let name = context.parameters().get("client");
     let events_are_set_up = context.operator().deliveries().await?.events_are_set_up;
     let view = ClientsView::read(context, hours, events_are_set_up).await?;
     let (title, content) = match name {
-        "" => ("Clients".to_owned(), view.all()),
-        name => (format!("Client {name}"), view.one(name)),
+        "" => ("Clients".to_owned(), view.all_clients()),
+        name => (format!("Client {name}"), view.client_details(name)),
     };
     let body = html! {
         (period::heading(context, html! { h1 { (title) } }, hours, &Parameters::of(&[("client", name)])))
@@ -52,14 +53,15 @@ impl ClientsView {
 
     /// The chart and the table of the busiest clients; nothing if there are none.
     pub fn busiest(&self) -> Markup {
-        let (all, busiest) = (&self.statistics.clients, self.busiest_clients());
+        let clients = &self.statistics.clients;
+        let busiest = self.busiest_clients();
         html! {
-            @if !all.is_empty() {
+            @if !clients.is_empty() {
                 (charts::render_clients(&self.statistics, busiest))
                 section.card aria-label="Clients" {
                     (self.table(busiest))
-                    @if all.len() > busiest.len() {
-                        p { a href=(self.page_link("")) { "All " (format::count(all.len() as u64, "client")) } }
+                    @if clients.len() > busiest.len() {
+                        p { a href=(self.page_link("")) { "All " (format::count(clients.len() as u64, "client")) } }
                     }
                 }
             }
@@ -67,10 +69,10 @@ impl ClientsView {
     }
 
     fn busiest_clients(&self) -> &[ClientActivity] {
-        &self.statistics.clients[..self.statistics.clients.len().min(BUSIEST)]
+        &self.statistics.clients[..self.statistics.clients.len().min(MAX_BUSIEST_CLIENTS)]
     }
 
-    fn all(&self) -> Markup {
+    fn all_clients(&self) -> Markup {
         html! {
             @if self.statistics.clients.is_empty() {
                 p.notice.neutral { "No emails in this period." }
@@ -81,7 +83,7 @@ impl ClientsView {
         }
     }
 
-    fn one(&self, name: &str) -> Markup {
+    fn client_details(&self, name: &str) -> Markup {
         let found = self.statistics.clients.iter().find(|activity| activity.client == name);
         html! {
             @if let Some(activity) = found {

@@ -40,7 +40,7 @@ pub fn section(context: &PageContext, id: &str, content: &Result<MessageContent,
         Err(PageError::ScopeMissing(_)) => {
             html! { p.muted { "The scope monitor does not show addresses and content." } }
         }
-        Err(PageError::NotFound(why)) => html! { p.muted { (format::capitalized(why)) "." } },
+        Err(PageError::NotFound(cause)) => html! { p.muted { (format::capitalized(cause)) "." } },
         Err(PageError::MemoryFull) => html! { p.notice.warning { "The process is busy. Load the page again." } },
         Err(_) => html! { p.notice.bad { "The content could not be read. Load the page again, or see the log." } },
     };
@@ -105,7 +105,7 @@ fn fields(id: &str, email: &Email) -> Markup {
             (dl_item("Subject", &email.subject))
             @for (name, list) in mailboxes.into_iter().filter(|(_, list)| !list.is_empty()) {
                 dt { (name) }
-                dd { @for (index, each) in list.iter().enumerate() { @if index > 0 { ", " } (mailbox(each)) } }
+                dd { @for (index, entry) in list.iter().enumerate() { @if index > 0 { ", " } (mailbox(entry)) } }
             }
             (dl_item("Tags", &email.tags.join(", ")))
             (dl_item("Metadata", &metadata.join(", ")))
@@ -126,7 +126,8 @@ fn attachment_link(id: &str, index: usize, file: &Attachment) -> Markup {
 }
 
 fn mailbox(mailbox: &Mailbox) -> Markup {
-    let (name, address) = (mailbox.name.as_deref().unwrap_or_default(), mailbox.address.as_str());
+    let name = mailbox.name.as_deref().unwrap_or_default();
+    let address = mailbox.address.as_str();
     html! {
         @if name.is_empty() { (address) } @else { bdi { (name) } " <" (address) ">" }
     }
@@ -137,15 +138,15 @@ fn views(context: &PageContext, id: &str, MessageContent { message, mime, .. }: 
     let [html, text] = [&message.email.html, &message.email.text].map(|body| body.as_deref().unwrap_or_default());
     let all = [("html", "HTML", html.as_bytes()), ("text", "Text", text.as_bytes()), ("source", "Source", mime)];
     let views: Vec<(&str, &str, &[u8])> = all.into_iter().filter(|(.., bytes)| !bytes.is_empty()).collect();
-    let wanted = views.iter().find(|(view, ..)| *view == context.parameters().get("view"));
-    let Some(&(shown, _, bytes)) = wanted.or(views.first()) else { return Markup::default() };
-    let limit = if shown == "html" { preview::HTML_BYTES } else { SHOWN_BYTES };
+    let requested = views.iter().find(|(view, ..)| *view == context.parameters().get("view"));
+    let Some(&(current_view, _, bytes)) = requested.or(views.first()) else { return Markup::default() };
+    let limit = if current_view == "html" { preview::HTML_BYTES } else { SHOWN_BYTES };
     html! {
         div.heading {
             nav aria-label="Views of the email" {
                 @for &(view, text, _) in &views {
                     a href={ (link("message", &[("id", id), ("view", view)])) "#email" }
-                        aria-current=[(view == shown).then_some("true")] { (text) }
+                        aria-current=[(view == current_view).then_some("true")] { (text) }
                 }
             }
             @if !mime.is_empty() { a href=(link("download", &[("id", id)])) { "Download as .eml" } }
@@ -153,7 +154,7 @@ fn views(context: &PageContext, id: &str, MessageContent { message, mime, .. }: 
         @if bytes.len() > limit {
             p.notice.warning { "Only the beginning is shown. The download has the whole email." }
         }
-        @if shown == "html" {
+        @if current_view == "html" {
             iframe sandbox="" src=(link("preview", &[("id", id)])) title="Preview of the email" {}
             small { "Remote images, scripts and links are disabled. Point at a link to see its address." }
         } @else {

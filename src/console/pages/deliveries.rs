@@ -64,9 +64,14 @@ fn events(figure: DeliveryFigure) -> Markup {
 }
 
 fn wrong_addresses(deliveries: &Deliveries, backlog: &Backlog) -> Markup {
-    let (mut rejected, mut suppressed) = (0, 0);
+    let mut rejected = 0;
+    let mut suppressed = 0;
     for group in &backlog.wrong_addresses {
-        *(if group.provider.is_some() { &mut rejected } else { &mut suppressed }) += group.last_week;
+        if group.provider.is_some() {
+            rejected += group.last_week;
+        } else {
+            suppressed += group.last_week;
+        }
     }
     let list = wrong_address_filter().with("accepted_after", &deliveries.statistics.start.date().to_string());
     html! {

@@ -54,93 +54,109 @@ pub fn labels() -> impl Iterator<Item = (&'static str, &'static str)> {
 }
 
 /// Parses the filter and the search text of a list.
-pub async fn read_query(context: &PageContext, given: &Parameters) -> Result<ListQuery, PageError> {
-    let filter = read(context, given).await?;
-    let search = given.all("search").next().map(SearchText::read).transpose();
+pub async fn read_query(context: &PageContext, parameters: &Parameters) -> Result<ListQuery, PageError> {
+    let filter = read(context, parameters).await?;
+    let search = parameters.all("search").next().map(SearchText::read).transpose();
     let search = search.map_err(|cause| PageError::invalid("search", cause))?;
     Ok(ListQuery { filter, search })
 }
 
 /// Parses the filter of a bulk action. A search is refused, because ignoring it would select too many messages.
-pub async fn read_for_action(context: &PageContext, given: &Parameters) -> Result<Filter, PageError> {
-    let filter = if given.has("search") {
+pub async fn read_for_action(context: &PageContext, parameters: &Parameters) -> Result<Filter, PageError> {
+    let filter = if parameters.has("search") {
         Err(PageError::invalid("search", "cannot be used to retry or cancel. Select messages in the list"))
     } else {
-        read(context, given).await
+        read(context, parameters).await
     };
-    filter.map_err(|error| error.into_field().map_or_else(|other| other, |field| field.labeled(labels()).into()))
+    filter.map_err(|error| match error {
+        PageError::Invalid(field) => field.labeled(labels()).into(),
+        other => other,
+    })
 }
 
 /// Refuses parameters that need a higher scope, and unknown ones: a misspelled filter would select too many messages.
-fn check_names(context: &PageContext, given: &Parameters) -> Result<(), PageError> {
-    for (name, value) in given.pairs().filter(|(name, _)| *name != "lane") {
+fn check_names(context: &PageContext, parameters: &Parameters) -> Result<(), PageError> {
+    for (name, value) in parameters.pairs().filter(|(name, _)| *name != "lane") {
         let (name, _, access) = FIELDS
             .into_iter()
-            .find(|(known, ..)| *known == name)
+            .find(|(field, ..)| *field == name)
             .ok_or_else(|| PageError::invalid(name, "is not a filter"))?;
         context.require(if value.contains('@') { Access::Inspect } else { access })?;
-        if name != "status" && given.all(name).count() > 1 {
+        if name != "status" && parameters.all(name).count() > 1 {
             return Err(PageError::invalid(name, "is given more than once"));
         }
     }
     Ok(())
 }
 
-async fn read(context: &PageContext, given: &Parameters) -> Result<Filter, PageError> {
-    check_names(context, given)?;
-    let last_outcome = given.choice("last_outcome", &OutcomeClass::ALL, OutcomeClass::as_str)?;
-    let delivery = given.choice("delivery", &DeliveryFilter::ALL, DeliveryFilter::as_str)?;
-    let cause = given.choice("cause", &EventCause::ALL, EventCause::as_str)?;
-    let statuses = statuses(given)?;
-    let (after, before) = (time(given, "accepted_after")?, time(given, "accepted_before")?);
-    let lane = lane(context, given).await?;
-    let [client, provider, recipient, recipient_domain, tag, correlation_id, document_type] =
-        ["client", "provider", "recipient", "recipient_domain", "tag", "correlation_id", "document_type"]
-            .map(|name| given.get(name).to_owned());
+async fn read(context: &PageContext, parameters: &Parameters) -> Result<Filter, PageError> {
+    check_names(context, parameters)?;
+    let last_outcome = parameters.choice("last_outcome", &OutcomeClass::ALL, OutcomeClass::as_str)?;
+    let delivery = parameters.choice("delivery", &DeliveryFilter::ALL, DeliveryFilter::as_str)?;
+    let cause = parameters.choice("cause", &EventCause::ALL, EventCause::as_str)?;
+    let statuses = statuses(parameters)?;
+    let after = time(parameters, "accepted_after")?;
+    let before = time(parameters, "accepted_before")?;
+    let lane = lane(context, parameters).await?;
+
+    let text = FilterText {
+        client: parameters.get("client").to_owned(),
+        provider: parameters.get("provider").to_owned(),
+        recipient: parameters.get("recipient").to_owned(),
+        recipient_domain: parameters.get("recipient_domain").to_owned(),
+        tag: parameters.get("tag").to_owned(),
+        correlation_id: parameters.get("correlation_id").to_owned(),
+        document_type: parameters.get("document_type").to_owned(),
+    };
     let mut violations = Violations::default();
-    let text = FilterText { client, provider, recipient, recipient_domain, tag, correlation_id, document_type };
     let text = text.read("filter", &mut violations);
     let accepted_after = after.and_then(|time| violations.take(check_time("accepted_after", Some(time))));
     let accepted_before = before.and_then(|time| violations.take(check_time("accepted_before", Some(time))));
     if !violations.is_empty() {
         return Err(operator::Error::Invalid(violations).into());
     }
+
     let mut filter = Filter { statuses, accepted_after, accepted_before, last_outcome, lane, delivery, cause, ..text };
-    if given.get("provider") == LastProvider::NotCalled.label() {
+    if parameters.get("provider") == LastProvider::NotCalled.label() {
         filter.provider = Some(LastProvider::NotCalled);
     }
     Ok(filter)
 }
 
 /// The lane whose number is given. The form has no field for it: it comes from links.
-async fn lane(context: &PageContext, given: &Parameters) -> Result<Option<Lane>, PageError> {
-    if !given.has("lane") {
+async fn lane(context: &PageContext, parameters: &Parameters) -> Result<Option<Lane>, PageError> {
+    if !parameters.has("lane") {
         return Ok(None);
     }
-    let lane = lanes::list(context).await?.into_iter().find(|lane| given.all("lane").eq([lane.id.to_string()]));
+    let lane = lanes::list(context).await?.into_iter().find(|lane| parameters.all("lane").eq([lane.id.to_string()]));
     lane.map(Some).ok_or_else(|| PageError::invalid("lane", "is not the number of one lane"))
 }
 
-fn status_words() -> Vec<&'static str> {
+fn status_options() -> Vec<&'static str> {
     [FAILED, QUEUED].into_iter().chain(Status::ALL.map(Status::as_str)).collect()
 }
 
-fn statuses(given: &Parameters) -> Result<Vec<Status>, PageError> {
-    let known = status_words();
-    let words = given.all("status").flat_map(|list| list.split(','));
-    let words: Vec<&str> =
-        words.map(|word| choose("status", word.trim(), &known, |word| word)).collect::<Result<_, _>>()?;
-    let is_named = |status: &Status| {
-        let group = if status.is_failed() { FAILED } else { QUEUED };
-        words.contains(&status.as_str()) || (!status.is_finished() && words.contains(&group))
-    };
-    Ok(Status::ALL.into_iter().filter(is_named).collect())
+fn statuses(parameters: &Parameters) -> Result<Vec<Status>, PageError> {
+    let options = status_options();
+    let mut names = Vec::new();
+    for name in parameters.all("status").flat_map(|list| list.split(',')) {
+        names.push(choose("status", name.trim(), &options, |option| option)?);
+    }
+    Ok(Status::ALL.into_iter().filter(|status| is_named(*status, &names)).collect())
+}
+
+/// Whether `names` has the status itself or its group.
+fn is_named(status: Status, names: &[&str]) -> bool {
+    let group = if status.is_failed() { FAILED } else { QUEUED };
+    names.contains(&status.as_str()) || (!status.is_finished() && names.contains(&group))
 }
 
 /// The time in a parameter, in UTC.
-pub fn time(given: &Parameters, name: &str) -> Result<Option<OffsetDateTime>, PageError> {
-    let invalid = || PageError::invalid(name, "is not a time such as 2026-12-24T18:30 (UTC)");
-    given.all(name).next().map(|text| parse_time(text).ok_or_else(invalid)).transpose()
+pub fn time(parameters: &Parameters, name: &str) -> Result<Option<OffsetDateTime>, PageError> {
+    let Some(text) = parameters.all(name).next() else { return Ok(None) };
+    let time =
+        parse_time(text).ok_or_else(|| PageError::invalid(name, "is not a time such as 2026-12-24T18:30 (UTC)"))?;
+    Ok(Some(time))
 }
 
 /// Reads RFC 3339. The offset, the seconds and the time of day may be left out.
@@ -161,31 +177,33 @@ pub fn write_time(time: OffsetDateTime) -> String {
 /// The collapsible filter form, whose summary shows the filters that are set. It carries the search text in a hidden
 /// field, since the search box is part of the layout.
 pub fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
-    let field = |&(name, label, access): &(&str, &str, Access)| match name {
-        _ if !context.may(access) => Markup::default(),
-        "search" => Markup::default(),
-        "delivery" => fields.select(name, label, &DeliveryFilter::ALL.map(DeliveryFilter::as_str)),
-        "cause" => fields.select(name, label, &EventCause::ALL.map(EventCause::as_str)),
-        "status" => fields.select(name, label, &status_words()),
-        "last_outcome" => fields.select(name, label, &OutcomeClass::ALL.map(OutcomeClass::as_str)),
-        "accepted_after" | "accepted_before" => time_field(fields, name, label),
-        _ => fields.text(name, label),
-    };
-    let kept = || fields.values.pairs().filter(|(name, _)| ["search", "lane"].contains(name));
+    let hidden = fields.values.pairs().filter(|(name, _)| ["search", "lane"].contains(name));
     let cleared = link("messages", &[("search", fields.values.get("search"))]);
     html! {
         (fields.error())
         details.card.filters open[fields.invalid.is_some_and(|invalid| invalid.name != "search")] {
-            summary { "Filters" (set_filters(fields.values)) }
+            summary { "Filters" (active_filters(fields.values)) }
             form.stack action="messages" {
-                @for (name, value) in kept() { input type="hidden" name=(name) value=(value); }
+                @for (name, value) in hidden { input type="hidden" name=(name) value=(value); }
                 div.fields {
-                    @for each in &FIELDS { (field(each)) }
+                    @for (name, label, access) in FIELDS { @if context.may(access) { (field(fields, name, label)) } }
                     @if !context.may(Access::Inspect) { (fields.text(ID_FIELD.0, ID_FIELD.1)) }
                 }
                 div.buttons { button.primary { "Filter" } a.button href=(cleared) { "Clear" } }
             }
         }
+    }
+}
+
+fn field(fields: &Fields<'_>, name: &str, label: &str) -> Markup {
+    match name {
+        "search" => Markup::default(),
+        "delivery" => fields.select(name, label, &DeliveryFilter::ALL.map(DeliveryFilter::as_str)),
+        "cause" => fields.select(name, label, &EventCause::ALL.map(EventCause::as_str)),
+        "status" => fields.select(name, label, &status_options()),
+        "last_outcome" => fields.select(name, label, &OutcomeClass::ALL.map(OutcomeClass::as_str)),
+        "accepted_after" | "accepted_before" => time_field(fields, name, label),
+        _ => fields.text(name, label),
     }
 }
 
@@ -198,17 +216,17 @@ fn time_field(fields: &Fields<'_>, name: &str, label: &str) -> Markup {
     }
 }
 
-fn set_filters(given: &Parameters) -> Markup {
+fn active_filters(parameters: &Parameters) -> Markup {
     html! {
-        @for (name, label, _) in FIELDS.into_iter().filter(|(name, ..)| *name != "search" && given.has(name)) {
-            " " span.chip { (label) ": " (value_text(given, name)) }
+        @for (name, label, _) in FIELDS.into_iter().filter(|(name, ..)| *name != "search" && parameters.has(name)) {
+            " " span.chip { (label) ": " (value_text(parameters, name)) }
         }
     }
 }
 
 /// The value of a parameter as the form shows it.
-fn value_text(given: &Parameters, name: &str) -> Markup {
-    let value = given.all(name).collect::<Vec<_>>().join(",");
+fn value_text(parameters: &Parameters, name: &str) -> Markup {
+    let value = parameters.all(name).collect::<Vec<_>>().join(",");
     html! {
         @match (name, parse_time(&value)) {
             ("status" | "delivery" | "cause" | "last_outcome", _) => (format::label(&value)),
@@ -219,13 +237,13 @@ fn value_text(given: &Parameters, name: &str) -> Markup {
 }
 
 /// A valid filter as a description list.
-pub fn describe(given: &Parameters, lane: Option<&Lane>) -> Markup {
+pub fn describe(parameters: &Parameters, lane: Option<&Lane>) -> Markup {
     html! {
         dl {
             (format::dl_item("Lane", &format::capitalized(&lane.map(Lane::to_string).unwrap_or_default())))
             @for (name, label, _) in FIELDS {
-                @if given.has(name) {
-                    dt { (label) } dd { (value_text(given, name)) }
+                @if parameters.has(name) {
+                    dt { (label) } dd { (value_text(parameters, name)) }
                 } @else if name == "client" && lane.is_none() {
                     (format::dl_item(label, "All clients"))
                 }

@@ -27,11 +27,11 @@ pub async fn list(context: &PageContext) -> Result<Vec<Lane>, PageError> {
 }
 
 /// The pause or resume button; empty without the scope `operate`.
-fn switch(context: &PageContext, lane: &Lane) -> Markup {
+fn mode_button(context: &PageContext, lane: &Lane) -> Markup {
     let mode = if lane.paused { LaneMode::Open } else { LaneMode::Paused };
     html! {
         @if context.may(Access::Operate) {
-            a.button href=(parameters(lane, mode).link("lane-mode")) { (format::capitalized(verb(mode))) "…" }
+            a.button href=(mode_parameters(lane, mode).link("lane-mode")) { (format::capitalized(verb(mode))) "…" }
         }
     }
 }
@@ -59,7 +59,8 @@ pub fn count_time(context: &PageContext, backlog: &Backlog) -> Markup {
 }
 
 pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
-    let (lanes, backlog) = (list(context).await?, context.operator().backlog.get().await?);
+    let lanes = list(context).await?;
+    let backlog = context.operator().backlog.get().await?;
     let body = html! {
         h1 { "Lanes" }
         p.muted {
@@ -102,7 +103,7 @@ fn row(context: &PageContext, lane: &Lane, backlog: LaneBacklog) -> Markup {
             }
             td.number data-label="Scheduled" { (format::number(backlog.scheduled)) }
             td.number data-label="Failed" { (format::number(backlog.failed)) }
-            td.number { (switch(context, lane)) }
+            td.number { (mode_button(context, lane)) }
         }
     }
 }
@@ -114,24 +115,30 @@ fn verb(mode: LaneMode) -> &'static str {
     }
 }
 
-fn parameters(lane: &Lane, mode: LaneMode) -> Parameters {
+fn mode_parameters(lane: &Lane, mode: LaneMode) -> Parameters {
     let (client, priority) = (lane.client.as_str(), lane.priority.as_str());
     Parameters::of(&[("client", client), ("chain", &lane.chain), ("priority", priority), ("mode", verb(mode))])
 }
 
 /// The lane that the parameters name, and the mode to set.
 async fn read(context: &PageContext) -> Result<(Lane, LaneMode), PageError> {
-    let given = context.parameters();
-    let mode = given.choice("mode", &[LaneMode::Paused, LaneMode::Open], verb)?;
+    let parameters = context.parameters();
+    let mode = parameters.choice("mode", &[LaneMode::Paused, LaneMode::Open], verb)?;
     let mode = mode.ok_or_else(|| PageError::invalid("mode", "is missing"))?;
-    let is_named =
-        |lane: &Lane| parameters(lane, mode).without(&["mode"]).pairs().all(|(name, value)| given.get(name) == value);
-    let lane = list(context).await?.into_iter().find(is_named);
-    Ok((lane.ok_or_else(|| PageError::NotFound("no lane has this client, chain and priority".to_owned()))?, mode))
+    let lane = list(context).await?.into_iter().find(|lane| is_named(lane, mode, parameters));
+    let lane = lane.ok_or_else(|| PageError::NotFound("no lane has this client, chain and priority".to_owned()))?;
+    Ok((lane, mode))
+}
+
+/// Whether the parameters have the client, chain and priority of this lane.
+fn is_named(lane: &Lane, mode: LaneMode, parameters: &Parameters) -> bool {
+    let expected = mode_parameters(lane, mode).without(&["mode"]);
+    expected.pairs().all(|(name, value)| parameters.get(name) == value)
 }
 
 pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
-    let ((lane, mode), backlog) = (read(context).await?, context.operator().backlog.get().await?);
+    let (lane, mode) = read(context).await?;
+    let backlog = context.operator().backlog.get().await?;
     let action = format!("{} the lane", format::capitalized(verb(mode)));
     let (class, effect) = match mode {
         LaneMode::Paused => ("danger", "Its messages are still accepted, but are not sent until somebody resumes it."),
@@ -147,15 +154,15 @@ pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
         }
         (count_time(context, &backlog))
         p { (effect) " " a href=(messages_link(&lane, "")) { "Show its messages" } }
-        (forms::post(&context.session, "lane-mode", &parameters(&lane, mode), buttons))
+        (forms::post(&context.session, "lane-mode", &mode_parameters(&lane, mode), buttons))
     };
     Ok(Page::dialog(&format!("{action}?"), body).into())
 }
 
 pub async fn set_mode(context: &PageContext) -> Result<PageReply, PageError> {
     let (lane, mode) = read(context).await?;
-    let named = LaneName { chain: lane.chain.clone(), priority: lane.priority, client: lane.client.clone() };
-    context.operator().set_lane_mode(&context.session.actor(), named, mode).await?;
+    let name = LaneName { chain: lane.chain.clone(), priority: lane.priority, client: lane.client.clone() };
+    context.operator().set_lane_mode(&context.session.actor(), name, mode).await?;
     let state = if mode == LaneMode::Paused { "paused" } else { "active" };
     Ok(PageReply::notice("lanes", Severity::Good, &format!("The lane of {lane} is {state}.")))
 }

@@ -23,13 +23,12 @@ use crate::{
 pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let message = context.operator().message(content::message_id(context)?).await?;
     let acceptance = context.operator().acceptance(&message).await?;
-    let (id, addressees) = (message.id.to_string(), status::recipients(&message));
+    let id = message.id.to_string();
+    let addressees = status::recipients(&message);
     let suppressed = suppressed::notice(context, &message).await?;
     // A live update skips the title and the email: the content can be large, and each read is audited.
-    let content = match headers::is_live_update(&context.input.headers) {
-        true => None,
-        false => Some(content::read(context, message.id).await),
-    };
+    let is_live_update = headers::is_live_update(&context.input.headers);
+    let content = if is_live_update { None } else { Some(content::read(context, message.id).await) };
     let may_be_copied = match &content {
         Some(Ok(content)) => !content.message.sensitive,
         Some(Err(PageError::NotFound(_))) => false,
@@ -127,7 +126,8 @@ fn actions(context: &PageContext, id: &str, status: Status) -> Markup {
 }
 
 fn details(context: &PageContext, message: &MessageStatus, acceptance: &Acceptance) -> Markup {
-    let (id, client) = (message.id.to_string(), message.client.as_str());
+    let id = message.id.to_string();
+    let client = message.client.as_str();
     let key = acceptance.idempotency_key.as_deref().unwrap_or_default();
     let times = [
         ("Accepted", Some(message.accepted_at)),
@@ -165,8 +165,8 @@ fn history(context: &PageContext, message: &MessageStatus) -> Markup {
             }
             @for item in status::history(message.events.clone(), message.delivery_events.clone()) {
                 @match item {
-                    HistoryItem::Entry(each) => { (skipped(context, &each.skipped)) (entry(context, &each)) }
-                    HistoryItem::Delivery(each) => (reported(context, &each)),
+                    HistoryItem::Entry(item) => { (skipped(context, &item.skipped)) (entry(context, &item)) }
+                    HistoryItem::Delivery(item) => (delivery_entry(context, &item)),
                 }
             }
             (skipped(context, &message.skipped))
@@ -235,7 +235,7 @@ fn headline(entry: &HistoryEntry) -> (Severity, String) {
     }
 }
 
-fn reported(context: &PageContext, RecordedEvent { event, received_at, .. }: &RecordedEvent) -> Markup {
+fn delivery_entry(context: &PageContext, RecordedEvent { event, received_at, .. }: &RecordedEvent) -> Markup {
     let (severity, headline) = delivery_event(event);
     html! {
         li.(severity.class()) {
@@ -266,15 +266,18 @@ pub(super) fn answer(context: &PageContext, code: &str, detail: &str) -> Markup 
     }
 }
 
-fn recipients(context: &PageContext, recipients: &[Recipient<'_>]) -> Markup {
-    let state = |recipient: &Recipient<'_>| match recipient.state {
+fn recipient_badge(recipient: &Recipient<'_>) -> Markup {
+    match recipient.state {
         // Neutral, because the badge of the delivery event carries the color.
         RecipientState::Accepted if recipient.delivery.is_some() => Severity::Neutral.badge("Accepted"),
         RecipientState::Accepted => Severity::Good.badge("Accepted"),
         RecipientState::Rejected if recipient.is_suppressed() => Severity::Bad.badge("Suppressed"),
         RecipientState::Rejected => Severity::Bad.badge("Rejected"),
         RecipientState::Open => Severity::Neutral.badge("Open"),
-    };
+    }
+}
+
+fn recipients(context: &PageContext, recipients: &[Recipient<'_>]) -> Markup {
     html! {
         table.rows {
             thead { tr { th { "Address" } th { "State" } th { "Provider" } th { "Answer" } th { "Delivery" } } }
@@ -282,7 +285,7 @@ fn recipients(context: &PageContext, recipients: &[Recipient<'_>]) -> Markup {
                 @for recipient in recipients {
                     tr {
                         td data-label="Address" { (address(context, recipient.address)) }
-                        td data-label="State" { (state(recipient)) }
+                        td data-label="State" { (recipient_badge(recipient)) }
                         td data-label="Provider" { @if let Some(provider) = recipient.provider { (provider) } }
                         td data-label="Answer" {
                             @if let Some(last) = recipient.verdict { (answer(context, &last.code, &last.detail)) }

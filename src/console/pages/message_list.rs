@@ -31,7 +31,8 @@ pub struct MessageList {
 impl MessageList {
     /// Finds the messages of the page that the parameter `page` names.
     pub async fn find(context: &PageContext, query: &ListQuery) -> Result<Self, PageError> {
-        let (began, mut has_exact_matches) = (Instant::now(), false);
+        let started_at = Instant::now();
+        let mut has_exact_matches = false;
         let mut list = Self {
             messages: Vec::new(),
             next: cursor(context)?,
@@ -40,15 +41,16 @@ impl MessageList {
             searched_since: None,
         };
         loop {
-            let wanted = PAGE_SIZE - list.messages.len();
-            let part = context.operator().list_messages(query, list.next, Some(wanted)).await?;
+            let page_size = PAGE_SIZE - list.messages.len();
+            let part = context.operator().list_messages(query, list.next, Some(page_size)).await?;
             list.messages.extend(part.messages);
-            (list.next, list.searched_back_to) = (part.next, part.searched_back_to);
+            list.next = part.next;
+            list.searched_back_to = part.searched_back_to;
             list.searched_since = part.searched_since;
             has_exact_matches |= part.has_exact_matches;
             // Exact matches are shown as soon as all of them are found. The search for others can be continued.
             let is_answered = has_exact_matches && list.searched_back_to.is_some();
-            if !list.is_incomplete() || is_answered || began.elapsed() > SEARCH_TIME {
+            if !list.is_incomplete() || is_answered || started_at.elapsed() > SEARCH_TIME {
                 return Ok(list);
             }
         }
@@ -74,7 +76,8 @@ impl MessageList {
 
     /// The table, and the links to other pages. With `Rows::Selectable`, it belongs in a form.
     pub fn render(&self, context: &PageContext, rows: Rows) -> Markup {
-        let (page, given) = (context.input.page.as_str(), context.parameters());
+        let page = context.input.page.as_str();
+        let parameters = context.parameters();
         let next = self.next.map(PageCursor::token);
         html! {
             @if !self.messages.is_empty() {
@@ -82,7 +85,7 @@ impl MessageList {
             } @else if let Some(search) = &self.search {
                 (self.empty_search(context, search))
             } @else if next.is_none() {
-                p { @if given.has("page") { "No further message matches." } @else { "No message matches." } }
+                p { @if parameters.has("page") { "No further message matches." } @else { "No message matches." } }
             }
             @if self.is_incomplete() {
                 div.heading.notice.neutral {
@@ -92,17 +95,17 @@ impl MessageList {
                             None => "More messages may match.",
                         }
                     }
-                    @let more = given.without(&["page"]).with("page", next.as_deref().unwrap_or_default());
+                    @let more = parameters.without(&["page"]).with("page", next.as_deref().unwrap_or_default());
                     a.button rel="next" href=(more.link(page)) { "Continue the search" }
                 }
             }
-            (forms::page_links(page, given, next.filter(|_| !self.is_incomplete())))
+            (forms::page_links(page, parameters, next.filter(|_| !self.is_incomplete())))
         }
     }
 
     /// Says what a search without a result has looked for, where, and how far back.
     fn empty_search(&self, context: &PageContext, search: &SearchText) -> Markup {
-        let kept_for = format::duration(context.settings.retention.finished);
+        let retention = format::duration(context.settings.retention.finished);
         html! {
             p {
                 @if context.parameters().has("page") { "No further message" } @else { "No message" }
@@ -111,7 +114,7 @@ impl MessageList {
             p {
                 "Searched subjects, recipients' addresses and names, tags, document types, keys and IDs"
                 @if let Some(since) = self.searched_since { ", back to " (format::time(since)) }
-                ". Senders and bodies are not searched. Finished messages are kept for " (kept_for) "."
+                ". Senders and bodies are not searched. Finished messages are kept for " (retention) "."
             }
         }
     }
@@ -140,14 +143,15 @@ pub enum Rows {
 
 /// The position in the parameter `page`.
 pub fn cursor(context: &PageContext) -> Result<Option<PageCursor>, PageError> {
-    let read = |text| PageCursor::parse(text).ok_or_else(|| PageError::invalid("page", "is not a page of this list"));
-    context.parameters().all("page").next().map(read).transpose()
+    let Some(token) = context.parameters().all("page").next() else { return Ok(None) };
+    let cursor = PageCursor::parse(token).ok_or_else(|| PageError::invalid("page", "is not a page of this list"))?;
+    Ok(Some(cursor))
 }
 
 fn is_undelivered(message: &Summary) -> bool {
-    let reported = message.delivery.as_ref().map(|event| event.kind);
+    let latest_event = message.delivery.as_ref().map(|event| event.kind);
     message.status == Some(Status::SuccessSent)
-        && matches!(reported, None | Some(DeliveryEventKind::Delayed | DeliveryEventKind::Bounced))
+        && matches!(latest_event, None | Some(DeliveryEventKind::Delayed | DeliveryEventKind::Bounced))
 }
 
 fn is_unfinished(message: &Summary) -> bool {
@@ -204,14 +208,13 @@ fn subject(id: &str, subject: Option<&str>) -> Markup {
 /// is shown, then one at the filtered domain, then the first.
 fn recipients(context: &PageContext, message: &Summary, search: Option<&SearchText>) -> Markup {
     let recipients = &message.recipients;
-    let containing = |name: &str| {
-        let wanted = context.parameters().all(name).next()?.to_lowercase();
-        recipients.iter().find(|each| each.to_lowercase().contains(&wanted))
-    };
-    let reported = message.delivery.as_ref().and_then(|event| recipients.get(event.find_recipient(recipients)?));
-    let searched =
-        ["address", "recipient"].into_iter().find_map(containing).or_else(|| search?.find_address(recipients));
-    let shown = searched.or(reported).or_else(|| containing("recipient_domain")).or(recipients.first());
+    let with_event = message.delivery.as_ref().and_then(|event| recipients.get(event.find_recipient(recipients)?));
+    let shown = find_by_parameter(context, "address", recipients)
+        .or_else(|| find_by_parameter(context, "recipient", recipients))
+        .or_else(|| search?.find_address(recipients))
+        .or(with_event)
+        .or_else(|| find_by_parameter(context, "recipient_domain", recipients))
+        .or(recipients.first());
     html! {
         @if let Some(shown) = shown {
             (address_link::link_to(shown))
@@ -220,16 +223,25 @@ fn recipients(context: &PageContext, message: &Summary, search: Option<&SearchTe
     }
 }
 
+/// The first recipient that contains the value of this parameter, in any letter case.
+fn find_by_parameter<'a>(context: &PageContext, name: &str, recipients: &'a [String]) -> Option<&'a String> {
+    let text = context.parameters().all(name).next()?.to_lowercase();
+    recipients.iter().find(|recipient| recipient.to_lowercase().contains(&text))
+}
+
 /// Why a sent message has bounced or is delayed, else how its last attempt ended.
 fn last_answer(context: &PageContext, message: &Summary) -> Markup {
-    let reported = message.delivery.as_ref().filter(|_| message.status == Some(Status::SuccessSent));
-    match reported.filter(|event| matches!(event.kind, DeliveryEventKind::Bounced | DeliveryEventKind::Delayed)) {
-        Some(event) => html! {
-            (event.provider) ": " (delivery_event(event).1) " "
+    if message.status == Some(Status::SuccessSent)
+        && let Some(event) = &message.delivery
+        && matches!(event.kind, DeliveryEventKind::Bounced | DeliveryEventKind::Delayed)
+    {
+        let (_, headline) = delivery_event(event);
+        return html! {
+            (event.provider) ": " (headline) " "
             small.reply { (answer(context, &event.code, &event.detail)) }
-        },
-        None => last_attempt(context, message),
+        };
     }
+    last_attempt(context, message)
 }
 
 fn last_attempt(context: &PageContext, message: &Summary) -> Markup {

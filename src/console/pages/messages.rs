@@ -16,7 +16,6 @@ use crate::{
         request::PageContext,
         session::Access,
     },
-    delivery::Status,
     message::{EmailAddress, MessageId},
     operator,
     store::{ListQuery, SearchText},
@@ -54,11 +53,11 @@ pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
 
 /// The message to redirect to, if the parameter `id` or the search text is a complete message ID.
 async fn named_message(context: &PageContext) -> Result<Option<MessageId>, PageError> {
-    let given = context.parameters();
-    if let Ok([id]) = given.message_ids("id").as_deref() {
+    let parameters = context.parameters();
+    if let Ok([id]) = parameters.message_ids("id").as_deref() {
         return Ok(Some(*id));
     }
-    let Ok(id) = given.get("search").parse() else { return Ok(None) };
+    let Ok(id) = parameters.get("search").parse() else { return Ok(None) };
     match context.operator().message(id).await {
         // An idempotency key or a correlation ID can have the form of a message ID.
         Err(operator::Error::NotFound(_)) if context.may(Access::Inspect) => Ok(None),
@@ -66,14 +65,14 @@ async fn named_message(context: &PageContext) -> Result<Option<MessageId>, PageE
     }
 }
 
-fn states(given: &Parameters) -> Markup {
-    let others = given.without(&["status", "delivery", "page", "id"]);
-    let is_given = |name, value: &str| given.get(name).eq_ignore_ascii_case(value);
+fn states(parameters: &Parameters) -> Markup {
+    let others = parameters.without(&["status", "delivery", "page", "id"]);
+    let has_value = |name, value: &str| parameters.get(name).eq_ignore_ascii_case(value);
     html! {
         nav.tabs aria-label="State" {
             @for (text, status, delivery) in STATES {
                 a href=(others.clone().with("status", status).with("delivery", delivery).link("messages"))
-                    aria-current=[(is_given("status", status) && is_given("delivery", delivery)).then_some("true")] {
+                    aria-current=[(has_value("status", status) && has_value("delivery", delivery)).then_some("true")] {
                     (text)
                 }
             }
@@ -82,10 +81,10 @@ fn states(given: &Parameters) -> Markup {
 }
 
 async fn results(context: &PageContext) -> Result<Markup, PageError> {
-    let given = context.parameters();
+    let parameters = context.parameters();
     // This only reports an invalid ID. A single valid one has already caused a redirect.
-    given.message_ids("id")?;
-    let query = filter::read_query(context, &given.without(&["page"])).await?;
+    parameters.message_ids("id")?;
+    let query = filter::read_query(context, &parameters.without(&["page"])).await?;
     let list = MessageList::find(context, &query).await?;
     let suppression = match searched_address(&query) {
         Some(searched) => address::summary(context, &searched).await?,
@@ -106,17 +105,19 @@ async fn results(context: &PageContext) -> Result<Markup, PageError> {
 }
 
 fn searched_address(query: &ListQuery) -> Option<EmailAddress> {
-    let recipient = || EmailAddress::parse(query.filter.recipient.as_deref()?).ok();
-    query.search.as_ref().and_then(SearchText::address).or_else(recipient)
+    if let Some(address) = query.search.as_ref().and_then(SearchText::address) {
+        return Some(address);
+    }
+    EmailAddress::parse(query.filter.recipient.as_deref()?).ok()
 }
 
 /// A bulk resend accepts no search. A search for a complete address becomes a recipient filter; any other search gets
 /// no button.
 fn resend_button(context: &PageContext, query: &ListQuery) -> Markup {
-    let given = context.parameters().without(&["page", "search"]);
+    let parameters = context.parameters().without(&["page", "search"]);
     let filter = match query.search.as_ref().map(SearchText::address) {
-        None => given,
-        Some(Some(address)) if !given.has("recipient") => given.with("recipient", address.as_str()),
+        None => parameters,
+        Some(Some(address)) if !parameters.has("recipient") => parameters.with("recipient", address.as_str()),
         Some(_) => return Markup::default(),
     };
     bulk_resend::button(context, &filter, "Send all that match again…")
@@ -126,9 +127,9 @@ fn resend_button(context: &PageContext, query: &ListQuery) -> Markup {
 /// messages until one is selected.
 fn actions(context: &PageContext, query: &ListQuery, list: &MessageList) -> Markup {
     let statuses = &query.filter.statuses;
-    let may_match = |is: fn(Status) -> bool| statuses.is_empty() || statuses.iter().copied().any(is);
-    let may_have_unfinished =
-        list.has_unfinished() || (list.has_next_page() && may_match(|status| !status.is_finished()));
+    let may_match_unfinished = statuses.is_empty() || statuses.iter().any(|status| !status.is_finished());
+    let may_match_failed = statuses.is_empty() || statuses.iter().any(|status| status.is_failed());
+    let may_have_unfinished = list.has_unfinished() || (list.has_next_page() && may_match_unfinished);
     let offers_all = may_have_unfinished && query.search.is_none();
     let all = context.parameters().without(&["page"]).with("all", "1");
     html! {
@@ -140,11 +141,11 @@ fn actions(context: &PageContext, query: &ListQuery, list: &MessageList) -> Mark
                 }
                 div.buttons {
                     @if list.has_unfinished() {
-                        @if may_match(Status::is_failed) { button { "Retry selected…" } }
+                        @if may_match_failed { button { "Retry selected…" } }
                         button formaction="cancel" { "Cancel selected…" }
                     }
                     @if offers_all {
-                        @if may_match(Status::is_failed) {
+                        @if may_match_failed {
                             a.button href=(all.link("retry")) { "Retry all that match…" }
                         }
                         a.button href=(all.link("cancel")) { "Cancel all that match…" }

@@ -44,10 +44,6 @@ pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
 }
 
 fn statuses(context: &PageContext, counts: &[(Status, u64)], backlog: &Backlog) -> Markup {
-    // Do not highlight the tile if all its messages failed only because of wrong addresses.
-    let is_ordinary = |status: Status| {
-        status == Status::FailedNotRetryable && backlog.failed.iter().all(|group| group.status != status)
-    };
     html! {
         div.heading {
             h2 { "Messages by status" }
@@ -62,11 +58,18 @@ fn statuses(context: &PageContext, counts: &[(Status, u64)], backlog: &Backlog) 
         }
         div.tiles {
             @for &(status, count) in counts.iter().filter(|(status, count)| *count > 0 || ALWAYS_SHOWN.contains(status)) {
-                @let severity = if count == 0 || is_ordinary(status) { Severity::Neutral } else { Severity::of(status) };
+                @let severity = tile_severity(status, count, backlog);
                 a.card.(severity.class()) href=(link("messages", &[("status", status.as_str())])) {
                     strong { (format::number(count)) } " " (format::label(status.as_str()))
                 }
             }
         }
     }
+}
+
+fn tile_severity(status: Status, count: u64, backlog: &Backlog) -> Severity {
+    // Do not highlight the tile if all its messages failed only because of wrong addresses.
+    let has_only_wrong_addresses =
+        status == Status::FailedNotRetryable && backlog.failed.iter().all(|group| group.status != status);
+    if count == 0 || has_only_wrong_addresses { Severity::Neutral } else { Severity::of(status) }
 }

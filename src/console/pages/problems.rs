@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// How many problems of one kind are shown. The rest are counted.
-const NAMED: usize = 5;
+const MAX_PER_KIND: usize = 5;
 
 pub fn list(context: &PageContext, providers: &[ProviderView], problems: &[Problem]) -> Markup {
     let untested = providers.iter().filter(|view| view.state == Availability::Untested);
@@ -39,8 +39,8 @@ pub fn list(context: &PageContext, providers: &[ProviderView], problems: &[Probl
             h2 { "Needs attention" }
             ul.problems {
                 @for kind in problems.chunk_by(|one, other| is_same_kind(one, other)) {
-                    @let (named, rest) = kind.split_at(kind.len().min(NAMED));
-                    @for problem in named { (entry(context, problem)) }
+                    @let (listed, rest) = kind.split_at(kind.len().min(MAX_PER_KIND));
+                    @for problem in listed { (entry(context, problem)) }
                     (more(rest))
                 }
             }
@@ -114,7 +114,7 @@ fn is_about_providers(code: ProblemCode) -> bool {
 }
 
 fn buttons(context: &PageContext, problem: &Problem) -> Markup {
-    let selected = problem.messages.as_ref().map(parameters).unwrap_or_default();
+    let selected = problem.messages.as_ref().map(filter_parameters).unwrap_or_default();
     html! {
         @if problem.messages.is_some() {
             a.button href=(selected.link("messages")) { "Show messages" }
@@ -154,11 +154,13 @@ fn retry_and_cancel(context: &PageContext, problem: &Problem, selected: &Paramet
     }
 }
 
-fn parameters(messages: &AffectedMessages) -> Parameters {
-    messages.filter.iter().fold(Parameters::default(), |parameters, (name, value)| {
-        match OffsetDateTime::parse(value, &Rfc3339) {
+fn filter_parameters(messages: &AffectedMessages) -> Parameters {
+    let mut parameters = Parameters::default();
+    for (name, value) in &messages.filter {
+        parameters = match OffsetDateTime::parse(value, &Rfc3339) {
             Ok(time) => parameters.with(name, &filter::write_time(time)),
             Err(_) => parameters.with(name, value),
-        }
-    })
+        };
+    }
+    parameters
 }

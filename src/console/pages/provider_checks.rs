@@ -2,6 +2,7 @@
 
 use http::StatusCode;
 use maud::{Markup, html};
+use time::OffsetDateTime;
 
 use crate::{
     console::{
@@ -29,20 +30,25 @@ pub fn problem_text(context: &PageContext, problem: &ProviderProblem) -> String 
 
 /// The entries of a provider's card that say when it last worked, accepted an email, posted an event and was checked.
 pub fn times(context: &PageContext, provider: &ProviderSummary) -> Markup {
-    let time_or = |at: Option<_>, otherwise: &str| {
-        at.map_or_else(|| html! { (otherwise) }, |at| format::time_and_age(at, context.now))
-    };
-    let lacks_events = context.settings.providers.get(&provider.name).is_some_and(|known| known.events.is_none());
+    let settings = context.settings.providers.get(&provider.name);
+    let lacks_events = settings.is_some_and(|settings| settings.events.is_none());
+    let no_event = if lacks_events { "Events are not set up" } else { "None recorded" };
     html! {
-        dt { "Last worked" } dd { (time_or(provider.assessment.worked_at, "Not known to have worked")) }
-        dt { "Last email accepted" } dd { (time_or(provider.accepted_at, "Not used yet")) }
-        dt { "Last event" }
-        dd { (time_or(provider.last_event_at, if lacks_events { "Events are not set up" } else { "None recorded" })) }
+        dt { "Last worked" } dd { (time_or(context, provider.assessment.worked_at, "Not known to have worked")) }
+        dt { "Last email accepted" } dd { (time_or(context, provider.accepted_at, "Not used yet")) }
+        dt { "Last event" } dd { (time_or(context, provider.last_event_at, no_event)) }
         dt { "Last check" }
         dd {
             @if let Some((_, result)) = provider.check { (format::label(result.as_str())) ", " }
-            (time_or(provider.check.map(|(at, _)| at), "None yet"))
+            (time_or(context, provider.check.map(|(at, _)| at), "None yet"))
         }
+    }
+}
+
+fn time_or(context: &PageContext, time: Option<OffsetDateTime>, fallback: &str) -> Markup {
+    match time {
+        Some(time) => format::time_and_age(time, context.now),
+        None => html! { (fallback) },
     }
 }
 
@@ -74,7 +80,8 @@ pub fn second_provider(chain: &ChainCondition) -> Markup {
 }
 
 pub fn test_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page {
-    let (name, fields) = (context.parameters().get("provider"), Fields { values: context.parameters(), invalid });
+    let name = context.parameters().get("provider");
+    let fields = Fields { values: context.parameters(), invalid };
     let controls = html! {
         div.stack {
             (fields.error())
@@ -109,12 +116,15 @@ pub async fn test(context: &PageContext) -> Result<PageReply, PageError> {
     }
 }
 
-fn steps(test: &ProviderTest) -> Markup {
-    let severity = |result| match result {
+fn severity(result: StepResult) -> Severity {
+    match result {
         StepResult::Passed => Severity::Good,
         StepResult::Failed => Severity::Bad,
         StepResult::Inconclusive => Severity::Neutral,
-    };
+    }
+}
+
+fn steps(test: &ProviderTest) -> Markup {
     html! {
         h2 { (test.provider) }
         ol.timeline {

@@ -26,8 +26,10 @@ pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let statistics = context.store().statistics.read(1).await?;
     let mut cards = Vec::new();
     for view in &providers {
-        let (name, checks) = (&view.provider.name, &context.store().checks);
-        cards.push(card(context, view, &statistics.of_provider(name), &checks.failed_attempts(name).await?));
+        let name = &view.provider.name;
+        let totals = statistics.of_provider(name);
+        let failed_attempts = context.store().checks.failed_attempts(name).await?;
+        cards.push(card(context, view, &totals, &failed_attempts));
     }
     let statistics = if hours == 1 { statistics } else { context.store().statistics.read(hours).await? };
     let chains = context.operator().chains(providers.iter().map(|view| &view.provider));
@@ -66,7 +68,7 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals, fai
                 div.buttons {
                     h2 { (provider.name) } (severity(view.state).badge(&format::capitalized(view.state.label())))
                 }
-                @if context.may(Access::Operate) { (switches(context, view)) }
+                @if context.may(Access::Operate) { (buttons(context, view)) }
             }
             @if !provider.reason.is_empty() {
                 p.notice.(severity(view.state).class()) {
@@ -148,44 +150,58 @@ fn limits(settings: &config::Provider) -> Markup {
 
 /// "east (weight 3) or west (weight 1), then relay".
 fn order(chain: &config::Chain) -> String {
-    let position = |position: &config::Position| match position.weighted() {
-        [(only, _)] => only.clone(),
-        shared => {
-            shared.iter().map(|(name, weight)| format!("{name} (weight {weight})")).collect::<Vec<_>>().join(" or ")
-        }
-    };
-    chain.positions().iter().map(position).collect::<Vec<_>>().join(", then ")
+    chain.positions().iter().map(position_text).collect::<Vec<_>>().join(", then ")
 }
 
-fn switches(context: &PageContext, view: &ProviderView) -> Markup {
+fn position_text(position: &config::Position) -> String {
+    match position.weighted() {
+        [(only, _)] => only.clone(),
+        members => {
+            members.iter().map(|(name, weight)| format!("{name} (weight {weight})")).collect::<Vec<_>>().join(" or ")
+        }
+    }
+}
+
+fn buttons(context: &PageContext, view: &ProviderView) -> Markup {
+    let name = &view.provider.name;
     let mode = view.provider.mode;
-    let to = |mode: ProviderMode| Parameters::of(&[("provider", &view.provider.name), ("mode", mode.as_str())]);
-    let post = |hidden: Parameters, text: &str| {
-        forms::post(&context.session, "provider-mode", &hidden, html! { button.primary { (text) } })
-    };
+    let turn_on = mode_parameters(name, ProviderMode::On);
     html! {
         div.buttons {
             @if mode != ProviderMode::On {
-                (post(to(ProviderMode::On), "Turn on"))
-            } @else if matches!(view.state, Availability::Unavailable | Availability::PartlyAvailable) {
-                (post(to(ProviderMode::On).with("only_if_on", "1"), "End the cooldown"))
-            } @else if view.state == Availability::Failing {
-                (post(to(ProviderMode::On).with("only_if_on", "1"), "Clear the problem"))
-            } @else if matches!(view.state, Availability::Demoted | Availability::PartlyDemoted) {
-                (post(to(ProviderMode::On).with("only_if_on", "1"), "End the demotion"))
-            } @else if view.state == Availability::Probing {
-                // A provider that is not first in any chain may get no calls that could show its recovery.
-                (post(to(ProviderMode::On).with("only_if_on", "1"), "Mark as available"))
+                (mode_form(context, &turn_on, "Turn on"))
+            } @else if let Some(text) = reset_button_text(view.state) {
+                (mode_form(context, &turn_on.with("only_if_on", "1"), text))
             }
-            a.button href=(link("test-provider", &[("provider", &view.provider.name)])) { "Test…" }
+            a.button href=(link("test-provider", &[("provider", name)])) { "Test…" }
             @if mode != ProviderMode::Drain {
-                a.button href=(to(ProviderMode::Drain).link("provider-mode")) { "Drain…" }
+                a.button href=(mode_parameters(name, ProviderMode::Drain).link("provider-mode")) { "Drain…" }
             }
             @if mode != ProviderMode::Off {
-                a.button href=(to(ProviderMode::Off).link("provider-mode")) { "Turn off…" }
+                a.button href=(mode_parameters(name, ProviderMode::Off).link("provider-mode")) { "Turn off…" }
             }
         }
     }
+}
+
+/// The text of the button that clears the problems of a provider that is on; `None` if there are none.
+fn reset_button_text(state: Availability) -> Option<&'static str> {
+    match state {
+        Availability::Unavailable | Availability::PartlyAvailable => Some("End the cooldown"),
+        Availability::Failing => Some("Clear the problem"),
+        Availability::Demoted | Availability::PartlyDemoted => Some("End the demotion"),
+        // A provider that is not first in any chain may get no calls that could show its recovery.
+        Availability::Probing => Some("Mark as available"),
+        Availability::Available | Availability::Untested | Availability::Draining | Availability::Off => None,
+    }
+}
+
+fn mode_parameters(provider: &str, mode: ProviderMode) -> Parameters {
+    Parameters::of(&[("provider", provider), ("mode", mode.as_str())])
+}
+
+fn mode_form(context: &PageContext, hidden: &Parameters, text: &str) -> Markup {
+    forms::post(&context.session, "provider-mode", hidden, html! { button.primary { (text) } })
 }
 
 fn read_mode(context: &PageContext) -> Result<(&str, ProviderMode), PageError> {
@@ -196,8 +212,9 @@ fn read_mode(context: &PageContext) -> Result<(&str, ProviderMode), PageError> {
 
 /// Shows which providers would be left in each chain.
 pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
-    let ((name, mode), all) = (read_mode(context)?, context.operator().provider_views().await?);
-    if !all.iter().any(|view| view.provider.name == name) {
+    let (name, mode) = read_mode(context)?;
+    let views = context.operator().provider_views().await?;
+    if !views.iter().any(|view| view.provider.name == name) {
         return Err(PageError::invalid("provider", "is not a provider of any process"));
     }
     let (verb, effect) = match mode {
@@ -209,8 +226,8 @@ pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     };
     let action = format!("{verb} {name}");
     let buttons = forms::confirm_buttons("danger", &action, "providers");
-    let hidden = Parameters::of(&[("provider", name), ("mode", mode.as_str())]);
-    let effects = context.operator().chain_effects(&all, name, TrafficEffect::Stopped);
+    let hidden = mode_parameters(name, mode);
+    let effects = context.operator().chain_effects(&views, name, TrafficEffect::Stopped);
     let body = html! {
         p { (effect) " This applies to all processes, until somebody turns it on." }
         @for effect in effects {
@@ -233,11 +250,14 @@ pub async fn set_mode(context: &PageContext) -> Result<PageReply, PageError> {
     // These buttons set the mode `on` to end a cooldown. On a stale page, that must not undo another operator's `off`
     // or `drain`.
     let ends_cooldown = context.parameters().has("only_if_on");
-    let is_switched = |view: &ProviderView| view.provider.name == name && view.provider.mode != ProviderMode::On;
-    if ends_cooldown && context.operator().provider_views().await?.iter().any(is_switched) {
-        let text = format!("Nothing was changed: somebody has turned off or drained provider {name} meanwhile.");
-        return Ok(PageReply::notice("providers", Severity::Warning, &text));
+    if ends_cooldown {
+        let views = context.operator().provider_views().await?;
+        if views.iter().any(|view| view.provider.name == name && view.provider.mode != ProviderMode::On) {
+            let text = format!("Nothing was changed: somebody has turned off or drained provider {name} meanwhile.");
+            return Ok(PageReply::notice("providers", Severity::Warning, &text));
+        }
     }
+
     context.operator().set_provider_mode(&context.session.actor(), name, mode).await?;
     if ends_cooldown {
         let text = format!(

@@ -1,4 +1,4 @@
-//! Sends a message again: shows who would get the copy and what stands in its way, then sends it.
+//! Sends a message again: shows who would get the copy and what prevents it, then sends it.
 //!
 //! Each form has its own idempotency key, so submitting it twice sends only one copy.
 
@@ -55,21 +55,25 @@ pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
 }
 
 pub async fn send(context: &PageContext) -> Result<PageReply, PageError> {
-    let given = context.parameters();
-    given.allow_only(&["token", "id", "key", "recipient", "to", "not_through", "remove"])?;
-    if !given.has("key") {
+    let parameters = context.parameters();
+    parameters.allow_only(&["token", "id", "key", "recipient", "to", "not_through", "remove"])?;
+    if !parameters.has("key") {
         return Err(PageError::invalid("key", "is missing"));
     }
     let _permit = context.console.message_permits.acquire().await.ok();
     let id = content::message_id(context)?;
     let resend = async {
+        let to = match other_address(parameters)? {
+            Some(address) => Some(address),
+            None => selected_recipient(parameters)?,
+        };
         let request = ResendRequest {
-            idempotency_key: given.get("key").to_owned(),
+            idempotency_key: parameters.get("key").to_owned(),
             // Only entries that the page has shown are removed, not those of an address that was entered afterwards.
-            remove_suppression: given.get("remove") == removal_value(given),
-            not_through: not_through(given),
+            remove_suppression: parameters.get("remove") == removal_value(parameters),
+            not_through: not_through(parameters),
             dry_run: false,
-            ..dry_run(context, id, other_address(given)?.map_or_else(|| chosen(given), |other| Ok(Some(other)))?)
+            ..dry_run(context, id, to)
         };
         context.operator().resend(&context.session.actor(), request).await
     };
@@ -86,23 +90,26 @@ pub async fn send(context: &PageContext) -> Result<PageReply, PageError> {
 
 /// Renders the form. If the resend is impossible for every choice of recipient, renders the reason instead.
 async fn page(context: &PageContext, mut problem: Option<Problem>) -> Result<Page, PageError> {
-    let (operator, given) = (context.operator(), context.parameters());
+    let operator = context.operator();
+    let parameters = context.parameters();
     let first = operator.message(content::message_id(context)?).await?;
     let selected = match &ResendPlan::new(&first, None).not_reached[..] {
-        _ if given.has("recipient") => chosen(given).ok().flatten(),
+        _ if parameters.has("recipient") => selected_recipient(parameters).ok().flatten(),
         [only] if first.recipients.len() > 1 => Some(only.clone()),
         _ => None,
     };
+
     let mut subject = String::new();
     match operator.resend(&context.session.actor(), dry_run(context, first.id, selected.clone())).await {
-        Ok(planned) => subject = planned.subject,
+        Ok(plan) => subject = plan.subject,
         Err(operator::Error::Resend(refusal @ (ResendRefusal::Policy(..) | ResendRefusal::AlreadySent(_)))) => {
             problem.get_or_insert(Problem::Refused(refusal));
         }
-        Err(operator::Error::Resend(refusal)) => return Ok(impossible(first.id, &refusal)),
+        Err(operator::Error::Resend(refusal)) => return Ok(refusal_page(first.id, &refusal)),
         Err(error) => return Err(error.into()),
     }
-    let addresses: Vec<_> = first.recipients.iter().cloned().chain(other_address(given).ok().flatten()).collect();
+
+    let addresses: Vec<_> = first.recipients.iter().cloned().chain(other_address(parameters).ok().flatten()).collect();
     let suppressions = operator.suppressions_of(&first.client, &addresses).await?;
     let default =
         if first.copy_of.is_some() { "The provider that this copy avoids, if any" } else { "Any provider may be used" };
@@ -126,8 +133,8 @@ fn dry_run(context: &PageContext, id: MessageId, to: Option<EmailAddress>) -> Re
 
 /// The field `not_through`, whose first option has the text `default`. With a single provider there is no choice.
 pub(super) async fn provider_choice(context: &PageContext, default: &str) -> Result<Markup, PageError> {
-    let (providers, given) =
-        (context.store().cluster.provider_states().await?, context.parameters().get("not_through"));
+    let providers = context.store().cluster.provider_states().await?;
+    let selected_name = context.parameters().get("not_through");
     Ok(html! {
         @if providers.len() > 1 {
             div.field {
@@ -135,7 +142,7 @@ pub(super) async fn provider_choice(context: &PageContext, default: &str) -> Res
                 select id="not_through" name="not_through" {
                     option value="" { (default) }
                     @for name in providers.iter().map(|state| state.provider.as_str()) {
-                        option value=(name) selected[name == given] { (name) }
+                        option value=(name) selected[name == selected_name] { (name) }
                     }
                 }
             }
@@ -143,26 +150,32 @@ pub(super) async fn provider_choice(context: &PageContext, default: &str) -> Res
     })
 }
 
-/// The provider that is chosen in [`provider_choice`].
-pub(super) fn not_through(given: &Parameters) -> Option<ProviderName> {
-    given.all("not_through").next().map(ProviderName::new)
+/// The provider that is selected in [`provider_choice`].
+pub(super) fn not_through(parameters: &Parameters) -> Option<ProviderName> {
+    parameters.all("not_through").next().map(ProviderName::new)
 }
 
 /// The recipient of the first message that is selected; `None` for all.
-fn chosen(given: &Parameters) -> Result<Option<EmailAddress>, operator::Error> {
-    let text = given.get("recipient");
-    (!text.is_empty() && text != ALL).then(|| input::address("recipient", text)).transpose()
+fn selected_recipient(parameters: &Parameters) -> Result<Option<EmailAddress>, operator::Error> {
+    let text = parameters.get("recipient");
+    if text.is_empty() || text == ALL {
+        return Ok(None);
+    }
+    input::address("recipient", text).map(Some)
 }
 
 /// The address that was entered. It takes precedence over the selection.
-fn other_address(given: &Parameters) -> Result<Option<EmailAddress>, operator::Error> {
-    given.has("to").then(|| input::address("to", given.get("to"))).transpose()
+fn other_address(parameters: &Parameters) -> Result<Option<EmailAddress>, operator::Error> {
+    if !parameters.has("to") {
+        return Ok(None);
+    }
+    input::address("to", parameters.get("to")).map(Some)
 }
 
 /// The value of the button that removes suppressions. It includes the other address as it was when the page was
 /// rendered, so that `send` can detect a later change.
-fn removal_value(given: &Parameters) -> String {
-    format!("shown:{}", given.get("to"))
+fn removal_value(parameters: &Parameters) -> String {
+    format!("shown:{}", parameters.get("to"))
 }
 
 fn message_page(id: MessageId) -> String {
@@ -182,12 +195,14 @@ fn notice(resent: &ResendResult) -> PageReply {
     if resent.plan.cancels_first {
         text += " The first message was canceled.";
     }
-    text.extend(resent.plan.warnings.iter().map(|warning| format!(" {}", sentence(warning))));
+    for warning in &resent.plan.warnings {
+        text += &format!(" {}", sentence(warning));
+    }
     let severity = if resent.plan.warnings.is_empty() { Severity::Good } else { Severity::Neutral };
     PageReply::notice(&resent.copy.map_or_else(|| "messages".to_owned(), message_page), severity, &text)
 }
 
-fn impossible(id: MessageId, refusal: &ResendRefusal) -> Page {
+fn refusal_page(id: MessageId, refusal: &ResendRefusal) -> Page {
     let body = html! {
         p { (sentence(&refusal.to_string())) }
         div.buttons { a.button href=(message_page(id)) { "Go back" } }
@@ -303,11 +318,14 @@ impl ResendForm<'_> {
         }
     }
 
+    fn is_suppressed(&self, address: &EmailAddress) -> bool {
+        self.suppressions.iter().any(|entry| entry.address == address.key())
+    }
+
     fn buttons(&self) -> Markup {
-        let is_suppressed =
-            |address: &EmailAddress| self.suppressions.iter().any(|entry| entry.address == address.key());
-        let (may_operate, has_entries) = (self.context.may(Access::Operate), !self.suppressions.is_empty());
-        let is_stopped = self.first.recipients.iter().all(is_suppressed);
+        let may_operate = self.context.may(Access::Operate);
+        let has_entries = !self.suppressions.is_empty();
+        let are_all_suppressed = self.first.recipients.iter().all(|address| self.is_suppressed(address));
         html! {
             @if has_entries && !may_operate {
                 p { "Somebody with the scope operate can remove it from the list, or send to another address." }
@@ -316,7 +334,7 @@ impl ResendForm<'_> {
             }
             div.buttons {
                 // Pressing Enter triggers the first button, so that one must not remove any suppression.
-                @if !is_stopped {
+                @if !are_all_suppressed {
                     button.primary { "Send again" }
                 } @else if may_operate {
                     button.primary { "Send to the other address" }

@@ -11,7 +11,7 @@ use crate::console::{
     layout::{Page, PageReply},
     parameters::{link, safe_return_url},
     request::ParsedRequest,
-    session::{LONGEST_USER, is_from_proxy, random_token},
+    session::{MAX_USER_NAME_BYTES, is_from_proxy, random_token},
 };
 
 /// Redirects a user without a session to the sign-in form, which returns to the requested page afterwards.
@@ -61,7 +61,7 @@ fn proxy_refusal() -> PageReply {
         p.notice.bad role="alert" { "The proxy could not sign you in." }
         p {
             "Its key must belong to a client that has " code { "user_header" } " and a scope for the console. "
-            "It must send that header once, with a name of at most " (LONGEST_USER) " bytes."
+            "It must send that header once, with a name of at most " (MAX_USER_NAME_BYTES) " bytes."
         }
     };
     Page::dialog("Sign in", body).with_status(StatusCode::FORBIDDEN).into()

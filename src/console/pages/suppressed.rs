@@ -32,10 +32,10 @@ pub async fn notice(context: &PageContext, message: &MessageStatus) -> Result<Ma
     }
     let suppressed = context.operator().suppressed_on_retry(message).await?;
     let is_only_cause = status::recipients(message).iter().all(Recipient::is_suppressed);
-    Ok(match suppressed.recipients.is_empty() && is_only_cause {
-        true => html! { p.notice.neutral { "No recipient is on the suppression list any more." } },
-        false => warning(context, message, &suppressed),
-    })
+    if suppressed.recipients.is_empty() && is_only_cause {
+        return Ok(html! { p.notice.neutral { "No recipient is on the suppression list any more." } });
+    }
+    Ok(warning(context, message, &suppressed))
 }
 
 /// The warning about suppressed recipients before a retry. Empty unless exactly one message is selected by ID.
@@ -90,25 +90,28 @@ pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
 }
 
 pub async fn remove_and_retry(context: &PageContext) -> Result<PageReply, PageError> {
-    let given = context.parameters();
-    given.allow_only(&["token", "id", "count", "at_providers"])?;
+    let parameters = context.parameters();
+    parameters.allow_only(&["token", "id", "count", "at_providers"])?;
     let (message, suppressed) = find(context).await?;
-    if given.get("count") != entry_count(&suppressed).to_string() {
+    if parameters.get("count") != entry_count(&suppressed).to_string() {
         let changed =
             html! { p.notice.warning role="alert" { "Nothing was changed: the list has other entries now." } };
-        return Ok(confirmation_page(context, message.id, &suppressed, changed)
-            .with_status(StatusCode::CONFLICT)
-            .into());
+        let page = confirmation_page(context, message.id, &suppressed, changed);
+        return Ok(page.with_status(StatusCode::CONFLICT).into());
     }
-    let (operator, actor) = (context.operator(), context.session.actor());
-    let (mut count, mut warnings) = (0, String::new());
+
+    let operator = context.operator();
+    let actor = context.session.actor();
+    let local_only = !parameters.has("at_providers");
+    let mut count = 0;
+    let mut warnings = String::new();
     for (address, _) in &suppressed.recipients {
-        let removed = operator.remove_suppression_for(&actor, &message.client, address, !given.has("at_providers"));
-        let removed = removed.await?;
+        let removed = operator.remove_suppression_for(&actor, &message.client, address, local_only).await?;
         count += removed.count;
         warnings += &suppressions::removal_warnings(&removed);
     }
-    let is_retried = operator.retry(&actor, retry_of(message.id)).await?.messages > 0;
+
+    let is_retried = operator.retry(&actor, retry_request(message.id)).await?.messages > 0;
     let retried = if is_retried { "Retried the message." } else { "The message's status had changed meanwhile." };
     let text = format!("Removed {}. {retried}{warnings}", format::count(count, "suppression"));
     let severity = if is_retried && warnings.is_empty() { Severity::Good } else { Severity::Warning };
@@ -120,7 +123,7 @@ pub async fn remove_and_retry(context: &PageContext) -> Result<PageReply, PageEr
 async fn find(context: &PageContext) -> Result<(MessageStatus, SuppressedOnRetry), PageError> {
     let operator = context.operator();
     let message = operator.message(content::message_id(context)?).await?;
-    let count = BulkRequest { dry_run: true, ..retry_of(message.id) };
+    let count = BulkRequest { dry_run: true, ..retry_request(message.id) };
     if operator.retry(&context.session.actor(), count).await?.messages == 0 {
         return Err(PageError::invalid("id", "is not a failed message that can be retried. Nothing was changed"));
     }
@@ -131,7 +134,7 @@ async fn find(context: &PageContext) -> Result<(MessageStatus, SuppressedOnRetry
     Ok((message, suppressed))
 }
 
-fn retry_of(id: MessageId) -> BulkRequest {
+fn retry_request(id: MessageId) -> BulkRequest {
     BulkRequest { selection: Selection::Ids(vec![id]), dry_run: false, include_outcome_unknown: false, limit: None }
 }
 

@@ -50,10 +50,14 @@ pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
 }
 
 async fn search(context: &PageContext) -> Result<ListPage<SuppressionEntry>, PageError> {
-    let given = context.parameters();
-    let reason = given.choice("reason", &SuppressionReason::ALL, SuppressionReason::as_str)?;
-    let text = input::suppression_filter(given.get("address"), given.get("domain"), given.get("client"))?;
-    Ok(context.operator().list_suppressions(&SuppressionFilter { reason, ..text }, given.get("page"), None).await?)
+    let parameters = context.parameters();
+    let reason = parameters.choice("reason", &SuppressionReason::ALL, SuppressionReason::as_str)?;
+    let text =
+        input::suppression_filter(parameters.get("address"), parameters.get("domain"), parameters.get("client"))?;
+    Ok(context
+        .operator()
+        .list_suppressions(&SuppressionFilter { reason, ..text }, parameters.get("page"), None)
+        .await?)
 }
 
 fn table(context: &PageContext, found: ListPage<SuppressionEntry>) -> Markup {
@@ -161,17 +165,20 @@ async fn add_entry(context: &PageContext) -> Result<bool, PageError> {
     if !(client.is_empty() || clients.is_empty() || clients.contains_key(client)) {
         return Err(PageError::invalid("client", "is not a client in the settings"));
     }
-    let (address, client) = (input::address("address", address)?, input::client("client", client)?);
-    let (actor, reason) = (context.session.actor(), SuppressionReason::Manual);
+    let address = input::address("address", address)?;
+    let client = input::client("client", client)?;
+    let actor = context.session.actor();
+    let reason = SuppressionReason::Manual;
     Ok(context.operator().add_suppression(&actor, &address, client, reason, detail.to_owned()).await?)
 }
 
 /// Shows the entries that would be removed: that of one client or, without a client, all of the address.
 pub async fn confirm_removal(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["address", "client", "back"])?;
-    let (address, only) = (context.parameters().get("address"), context.parameters().get("client"));
+    let address = context.parameters().get("address");
+    let only_client = context.parameters().get("client");
     let mut entries = search(context).await?.entries;
-    entries.retain(|entry| only.is_empty() || client_name(entry) == only);
+    entries.retain(|entry| only_client.is_empty() || client_name(entry) == only_client);
     if address.is_empty() || entries.is_empty() {
         return Err(PageError::NotFound("the suppression list has no such entry".to_owned()));
     }
@@ -183,9 +190,10 @@ pub async fn confirm_removal(context: &PageContext) -> Result<PageReply, PageErr
             (forms::confirm_buttons("danger", "Remove the address", &return_url(context.parameters(), "suppressions")))
         }
     };
-    let hidden = Parameters::of(&[("address", address), ("client", only), ("back", context.parameters().get("back"))]);
-    Ok(Page::dialog("Remove the address?", forms::post(&context.session, "remove-suppression", &hidden, controls))
-        .into())
+    let hidden =
+        Parameters::of(&[("address", address), ("client", only_client), ("back", context.parameters().get("back"))]);
+    let form = forms::post(&context.session, "remove-suppression", &hidden, controls);
+    Ok(Page::dialog("Remove the address?", form).into())
 }
 
 /// The warning and the checkbox that all removal forms share.
@@ -198,31 +206,33 @@ pub(super) fn removal_options() -> Markup {
 
 /// Warnings about providers that may still list the address. Each sentence has a leading space.
 pub(super) fn removal_warnings(removed: &RemovedAddress) -> String {
-    let failures = removed
-        .failures()
-        .map(|(provider, cause)| format!(" Provider {provider} may still have the address: {cause}."));
-    let others =
-        removed.has_other_entries.then(|| " The address has other entries, so the providers keep it too.".to_owned());
-    failures.chain(others).collect()
+    let mut warnings = String::new();
+    for (provider, cause) in removed.failures() {
+        warnings += &format!(" Provider {provider} may still have the address: {cause}.");
+    }
+    if removed.has_other_entries {
+        warnings += " The address has other entries, so the providers keep it too.";
+    }
+    warnings
 }
 
 pub async fn remove(context: &PageContext) -> Result<PageReply, PageError> {
-    let given = context.parameters();
-    given.allow_only(&["token", "address", "client", "at_providers", "back"])?;
+    let parameters = context.parameters();
+    parameters.allow_only(&["token", "address", "client", "at_providers", "back"])?;
     let request = AddressRemoval {
-        address: input::address("address", given.get("address"))?,
-        client: input::client("client", given.get("client"))?,
-        local_only: !given.has("at_providers"),
+        address: input::address("address", parameters.get("address"))?,
+        client: input::client("client", parameters.get("client"))?,
+        local_only: !parameters.has("at_providers"),
         sender_domain: None,
     };
     let removed = context.operator().remove_suppression(&context.session.actor(), request).await?;
     let warnings = removal_warnings(&removed);
     let severity = if warnings.is_empty() { Severity::Good } else { Severity::Warning };
     let text = format!("Removed {}.{warnings}", format::count(removed.count, "suppression"));
-    let list = link("suppressions", &[("address", given.get("address"))]);
-    Ok(PageReply::notice(&return_url(given, &list), severity, &text))
+    let list = link("suppressions", &[("address", parameters.get("address"))]);
+    Ok(PageReply::notice(&return_url(parameters, &list), severity, &text))
 }
 
-fn return_url(given: &Parameters, default: &str) -> String {
-    given.all("back").next().map_or_else(|| default.to_owned(), safe_return_url)
+fn return_url(parameters: &Parameters, default: &str) -> String {
+    parameters.all("back").next().map_or_else(|| default.to_owned(), safe_return_url)
 }

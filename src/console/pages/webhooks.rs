@@ -24,14 +24,15 @@ const TITLE: &str = "Failed webhooks";
 pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     Ok(match results(context).await {
         Ok(results) => Page::live(TITLE, html! { (form(context, None)) (results) }).into(),
-        Err(error) => Page::new(TITLE, form(context, Some(&error.into_field()?.labeled([("client", "Client")]))))
-            .with_status(StatusCode::BAD_REQUEST)
-            .into(),
+        Err(error) => {
+            let invalid = error.into_field()?.labeled([("client", "Client")]);
+            Page::new(TITLE, form(context, Some(&invalid))).with_status(StatusCode::BAD_REQUEST).into()
+        }
     })
 }
 
 /// "3 webhooks", or "At least 10,000 webhooks".
-fn counted(failed: &FailedWebhookCount) -> String {
+fn count_text(failed: &FailedWebhookCount) -> String {
     format!("{}{}", if failed.has_more { "At least " } else { "" }, format::count(failed.count, "webhook"))
 }
 
@@ -51,20 +52,22 @@ fn form(context: &PageContext, invalid: Option<&InvalidField>) -> Markup {
 }
 
 async fn results(context: &PageContext) -> Result<Markup, PageError> {
-    let given = context.parameters();
-    given.allow_only(&["client", "page"])?;
-    let client = input::client("client", given.get("client"))?;
-    let page = context.operator().failed_webhooks(client.as_ref(), given.get("page"), Some(PAGE_SIZE)).await?;
+    let parameters = context.parameters();
+    parameters.allow_only(&["client", "page"])?;
+    let client = input::client("client", parameters.get("client"))?;
+    let page = context.operator().failed_webhooks(client.as_ref(), parameters.get("page"), Some(PAGE_SIZE)).await?;
     Ok(html! {
         div #webhooks .stack data-live {
             @if page.entries.is_empty() { p.card { "There is no failed webhook." } }
-            @for failed in page.entries.chunk_by(|one, next| one.client == next.client) { (of_client(context, failed)) }
-            (forms::page_links("webhooks", given, page.next_token.clone()))
+            @for failed in page.entries.chunk_by(|one, next| one.client == next.client) {
+                (client_section(context, failed))
+            }
+            (forms::page_links("webhooks", parameters, page.next_token.clone()))
         }
     })
 }
 
-fn of_client(context: &PageContext, failed: &[FailedWebhook]) -> Markup {
+fn client_section(context: &PageContext, failed: &[FailedWebhook]) -> Markup {
     let client = failed.first().map_or("", |first| first.client.as_str());
     html! {
         section.card {
@@ -118,13 +121,10 @@ pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["client"])?;
     let client = read_client(context)?;
     let Some(failed) = context.store().webhooks.count_failed(Some(&client)).await? else {
-        return Ok(PageReply::notice(
-            "webhooks",
-            Severity::Neutral,
-            &format!("Client {client} has no failed webhook."),
-        ));
+        let text = format!("Client {client} has no failed webhook.");
+        return Ok(PageReply::notice("webhooks", Severity::Neutral, &text));
     };
-    let action = format!("Retry {}", counted(&failed).to_lowercase());
+    let action = format!("Retry {}", count_text(&failed).to_lowercase());
     let buttons = forms::confirm_buttons("primary", &action, "webhooks");
     let body = html! {
         p {
@@ -137,18 +137,19 @@ pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
 }
 
 pub async fn retry(context: &PageContext) -> Result<PageReply, PageError> {
-    let given = context.parameters();
-    given.allow_only(&["token", "client", "event"])?;
+    let parameters = context.parameters();
+    parameters.allow_only(&["token", "client", "event"])?;
     let client = read_client(context)?;
-    let read_event = |text| EventId::parse(text).ok_or_else(|| PageError::invalid("event", "is not an event ID"));
-    let event = given.all("event").next().map(read_event).transpose()?;
-    let (severity, text) = match context.operator().retry_webhooks(&context.session.actor(), &client, event).await? {
-        0 => {
-            (Severity::Warning, "Nothing was retried: it was accepted or retried meanwhile, or is being posted.".into())
-        }
-        count => {
-            (Severity::Good, format!("Queued {} of client {client} again.", format::count(count as u64, "webhook")))
-        }
+    let event = match parameters.all("event").next() {
+        Some(text) => Some(EventId::parse(text).ok_or_else(|| PageError::invalid("event", "is not an event ID"))?),
+        None => None,
     };
-    Ok(PageReply::notice("webhooks", severity, &text))
+
+    let count = context.operator().retry_webhooks(&context.session.actor(), &client, event).await?;
+    if count == 0 {
+        let text = "Nothing was retried: it was accepted or retried meanwhile, or is being posted.";
+        return Ok(PageReply::notice("webhooks", Severity::Warning, text));
+    }
+    let text = format!("Queued {} of client {client} again.", format::count(count as u64, "webhook"));
+    Ok(PageReply::notice("webhooks", Severity::Good, &text))
 }
