@@ -49,8 +49,15 @@ pub(super) struct ProviderSync {
 
 impl ProviderSync {
     pub(super) fn new(cluster: Cluster, notifier: Notifier, providers: ManagedProviders) -> Self {
-        let (states_version, calls) = (AtomicI64::new(0), AtomicU64::new(0));
-        Self { cluster, notifier, providers, shares: Mutex::default(), states_version, calls, lock: Default::default() }
+        Self {
+            cluster,
+            notifier,
+            providers,
+            shares: Mutex::default(),
+            states_version: AtomicI64::new(0),
+            calls: AtomicU64::new(0),
+            lock: Default::default(),
+        }
     }
 
     /// Shares changes of provider health, and regularly checks misconfigured accounts. Never returns.
@@ -71,7 +78,9 @@ impl ProviderSync {
         for (provider, change) in self.providers.take_unshared() {
             match self.cluster.save_health_change(&provider, &change).await {
                 Ok(state) => {
-                    state.into_iter().for_each(|state| self.providers.merge(state));
+                    if let Some(state) = state {
+                        self.providers.merge(state);
+                    }
                     self.notifier.provider_health_changed();
                 }
                 Err(error) => {
@@ -84,7 +93,7 @@ impl ProviderSync {
 
     /// Applies this process's shares of the limits, and reads the shared state if it has changed.
     pub(super) async fn apply_membership(&self, membership: &Membership) -> Result<(), StoreError> {
-        self.share(&membership.shares);
+        self.apply_shares(&membership.shares);
         if self.states_version.load(Ordering::Relaxed) != membership.states_version {
             self.read_shared_state(membership.others == 0).await?;
             self.states_version.store(membership.states_version, Ordering::Relaxed);
@@ -100,10 +109,11 @@ impl ProviderSync {
     /// Like `read`, but only if this process has called a provider since the last call of this function.
     pub(super) async fn read_if_sending(&self) -> Result<(), StoreError> {
         let calls = self.providers.calls();
-        match self.calls.swap(calls, Ordering::Relaxed) == calls {
-            true => Ok(()),
-            false => self.read().await,
+        let previous_calls = self.calls.swap(calls, Ordering::Relaxed);
+        if previous_calls == calls {
+            return Ok(());
         }
+        self.read().await
     }
 
     async fn read_shared_state(&self, is_alone: bool) -> Result<(), StoreError> {
@@ -111,8 +121,8 @@ impl ProviderSync {
         let mut states = self.cluster.provider_states().await?;
         if is_alone {
             // A process that is alone probes open circuits immediately: it may have been restarted because of them.
-            for opened in states.iter_mut().filter_map(|state| state.known.circuit.as_mut()) {
-                opened.until = opened.until.min(self.cluster.clock().now());
+            for circuit in states.iter_mut().filter_map(|state| state.known.circuit.as_mut()) {
+                circuit.until = circuit.until.min(self.cluster.clock().now());
             }
         }
         self.providers.merge_all(states);
@@ -121,16 +131,16 @@ impl ProviderSync {
         Ok(())
     }
 
-    fn share(&self, shares: &BTreeMap<ProviderName, LimitShare>) {
-        let mut before = self.shares.lock();
+    fn apply_shares(&self, shares: &BTreeMap<ProviderName, LimitShare>) {
+        let mut previous = self.shares.lock();
         // Set the shares even if they are unchanged: a reload may have removed a provider and added it again.
         self.providers.set_shares(shares);
-        if *before == *shares {
+        if *previous == *shares {
             return;
         }
         for (provider, share) in shares {
             let processes = share.processes();
-            if processes != before.get(provider).copied().unwrap_or_default().processes() {
+            if processes != previous.get(provider).copied().unwrap_or_default().processes() {
                 tracing::info!(
                     provider = provider.as_str(),
                     processes,
@@ -138,7 +148,7 @@ impl ProviderSync {
                 );
             }
         }
-        *before = shares.clone();
+        *previous = shares.clone();
         // With a larger share, waiting messages may be sent.
         self.notifier.wake();
     }
@@ -148,7 +158,7 @@ impl ProviderSync {
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(12);
 
 /// The delay before a failed heartbeat is retried.
-const HEARTBEAT_RETRY: Duration = Duration::from_secs(1);
+const HEARTBEAT_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// How often a process polls its problem sources. A problem that begins or ends triggers a heartbeat.
 const PROBLEMS_INTERVAL: Duration = Duration::from_secs(1);
@@ -167,12 +177,10 @@ const READ_INTERVAL: Duration = Duration::from_secs(2);
 const NOTIFY_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The bounds of the backoff between attempts to listen for notifications.
-const SHORTEST_DELAY: Duration = Duration::from_millis(50);
+const MIN_LISTEN_DELAY: Duration = Duration::from_millis(50);
+const MAX_LISTEN_DELAY: Duration = Duration::from_secs(5);
 
-const LONGEST_DELAY: Duration = Duration::from_secs(5);
-
-/// The time limit for leaving the cluster.
-const LEAVE_LIMIT: Duration = Duration::from_secs(1);
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// This process as a member of the cluster.
 pub(super) struct ClusterMember {
@@ -189,7 +197,7 @@ pub(super) struct ClusterMember {
     pub(super) gauges: OutboxGauges,
     pub(super) problems: ProblemSources,
     /// The [`problem_keys`] of the problems in the last heartbeat.
-    pub(super) reported: Mutex<BTreeSet<(String, Severity)>>,
+    pub(super) reported_problems: Mutex<BTreeSet<(String, Severity)>>,
 }
 
 impl ClusterMember {
@@ -212,7 +220,7 @@ impl ClusterMember {
         let work = async { tokio::join!(self.send_heartbeats(joined), self.notify_peers(), self.listen(), sync) };
         stop.run_until_cancelled(Box::pin(work)).await;
         // If the database is unavailable, others notice the missing heartbeats.
-        drop(timeout(LEAVE_LIMIT, self.leave()).await);
+        drop(timeout(LEAVE_TIMEOUT, self.leave()).await);
     }
 
     async fn leave(&self) {
@@ -230,7 +238,7 @@ impl ClusterMember {
     /// Sends a heartbeat, and applies the membership that it returns. Returns whether that succeeded.
     async fn send_heartbeat(&self, member: &Member) -> bool {
         let problems = self.problems.current(self.cluster.clock().now());
-        *self.reported.lock() = problem_keys(&problems);
+        *self.reported_problems.lock() = problem_keys(&problems);
         let member = member.clone().with_problems(problems);
         let Some(membership) = log_and_continue("send a heartbeat", self.cluster.heartbeat(&member).await) else {
             return false;
@@ -246,12 +254,13 @@ impl ClusterMember {
         let mut delay = HEARTBEAT_INTERVAL;
         // Wait one heartbeat interval, so that processes that have just started can announce their chains.
         let mut requeue_at = Instant::now() + HEARTBEAT_INTERVAL;
-        let (mut member, mut announced) = (joined.clone(), joined);
+        let mut member = joined.clone();
+        let mut announced = joined;
         loop {
             self.wait_for_change(&member, Instant::now() + delay).await;
             member = self.member.get();
             if !self.send_heartbeat(&member).await {
-                delay = HEARTBEAT_RETRY;
+                delay = HEARTBEAT_RETRY_DELAY;
                 continue;
             }
             delay = HEARTBEAT_INTERVAL;
@@ -259,7 +268,8 @@ impl ClusterMember {
                 self.announce_reload().await;
                 if announced.chains().iter().any(|chain| !member.chains().contains(chain)) {
                     // Do not requeue immediately: messages may still be on their way into the removed chain.
-                    (delay, requeue_at) = (REMOVED_CHAIN_DELAY, Instant::now() + REMOVED_CHAIN_DELAY);
+                    delay = REMOVED_CHAIN_DELAY;
+                    requeue_at = Instant::now() + REMOVED_CHAIN_DELAY;
                 }
                 announced = member.clone();
             }
@@ -291,7 +301,7 @@ impl ClusterMember {
                 _ = self.member.replaced(member) => return,
                 () = &mut problems_changed => return,
                 received = self.notifier.received() => {
-                    if let (Some(providers), true) = (&self.providers, received.providers) {
+                    if received.providers && let Some(providers) = &self.providers {
                         log_and_continue("read the state of providers", providers.read().await);
                     }
                     if received.membership {
@@ -311,7 +321,7 @@ impl ClusterMember {
         loop {
             sleep(PROBLEMS_INTERVAL).await;
             let current = problem_keys(&self.problems.current(self.cluster.clock().now()));
-            if current != *self.reported.lock() {
+            if current != *self.reported_problems.lock() {
                 return;
             }
         }
@@ -331,10 +341,11 @@ impl ClusterMember {
     async fn notify_peers(&self) {
         loop {
             self.notifier.peer_message_ready().await;
-            match self.notifier.others() {
-                // A process that does not send always notifies, since another may have just started to send.
-                0 if self.sends => self.notifier.discard_peer_message(),
-                _ => _ = log_and_continue("notify other processes", self.cluster.notify_peers(&self.notifier).await),
+            // A process that does not send always notifies, since another may have just started to send.
+            if self.notifier.others() == 0 && self.sends {
+                self.notifier.discard_peer_message();
+            } else {
+                log_and_continue("notify other processes", self.cluster.notify_peers(&self.notifier).await);
             }
             sleep(NOTIFY_INTERVAL).await;
         }
@@ -344,7 +355,7 @@ impl ClusterMember {
         if self.providers.is_none() {
             return;
         }
-        let mut backoff = Backoff::new(SHORTEST_DELAY, LONGEST_DELAY);
+        let mut backoff = Backoff::new(MIN_LISTEN_DELAY, MAX_LISTEN_DELAY);
         loop {
             let received = match self.cluster.listener().await {
                 Ok(Some(listener)) => {
@@ -366,6 +377,6 @@ fn problem_keys(problems: &[Problem]) -> BTreeSet<(String, Severity)> {
 }
 
 /// Logs a failed cluster task and ignores it. Processes also poll the database, which makes up for the failure.
-fn log_and_continue<T>(what: &str, answer: Result<T, StoreError>) -> Option<T> {
-    answer.inspect_err(|error| tracing::debug!(what, %error, "a cluster task failed; it is tried again")).ok()
+fn log_and_continue<T>(task: &str, result: Result<T, StoreError>) -> Option<T> {
+    result.inspect_err(|error| tracing::debug!(what = task, %error, "a cluster task failed; it is tried again")).ok()
 }

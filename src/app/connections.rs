@@ -7,18 +7,18 @@ use time::OffsetDateTime;
 use super::StartError;
 use crate::{
     checks::{test_message, test_unrecorded},
-    config::Settings,
+    config::{self, Settings},
     content_store::ContentStore,
     delivery::{CheckStep, StepResult, TestAddresses},
+    message::Message,
     provider::registry,
     store::{Store, StoreError},
 };
 
 /// The steps of testing the database, the content store and each provider.
 pub struct ConnectionTests {
-    /// The steps for the database.
     pub database: Vec<CheckStep>,
-    /// The steps for the content store; none if there is no store.
+    /// Empty if there is no content store.
     pub content_store: Vec<CheckStep>,
     /// The name and the steps of each provider.
     pub providers: Vec<(String, Vec<CheckStep>)>,
@@ -29,38 +29,64 @@ pub struct ConnectionTests {
 /// `from` or `to`.
 pub async fn test_connections(settings: &Settings, email: Option<(String, String)>) -> Result<ConnectionTests, String> {
     let addresses = email.map(|(from, to)| TestAddresses { from, to });
-    let message = |provider: &str| {
-        let message = addresses.as_ref().map(|to| test_message(settings, provider, to, OffsetDateTime::now_utc()));
-        message.transpose().map_err(|violations| violations.summary())
-    };
-    let sample = message("")?;
+    let sample = build_test_message(settings, "", addresses.as_ref())?;
+
     let (database, store) = test_database(settings).await;
     let is_suppressed = match (&store, &sample) {
-        (Some(store), Some(sample)) => match store.suppressions.suppressed(sample).await {
-            Ok(suppressed) => Some(!suppressed.0.is_empty()),
-            // Before the first migration there is no list.
-            Err(StoreError::NotSetUp(_)) => Some(false),
-            Err(_) => store.database.missing_migrations().await.is_ok_and(|missing| missing > 0).then_some(false),
-        },
+        (Some(store), Some(sample)) => is_suppressed(store, sample).await,
         _ => None,
     };
     let content_store = test_content_store(settings, store.as_ref()).await;
     if let Some(store) = store {
         store.close().await;
     }
-    let test = async |name: &String, provider| {
-        let email = message(name).ok().flatten().filter(|_| is_suppressed.is_some());
-        let mut steps = match registry::build(name, provider) {
-            Ok(adapter) => test_unrecorded(&*adapter, email, is_suppressed == Some(true)).await,
-            Err(error) => vec![CheckStep::new("settings", StepResult::Failed, error.to_string())],
-        };
-        if sample.is_some() && is_suppressed.is_none() {
-            steps.push(CheckStep::new("email", StepResult::Failed, "not sent: the suppression list cannot be read"));
-        }
-        (name.clone(), steps)
-    };
-    let providers = join_all(settings.providers.iter().map(|(name, provider)| test(name, provider))).await;
+
+    let tests = settings
+        .providers
+        .iter()
+        .map(|(name, provider)| test_provider(settings, name, provider, addresses.as_ref(), is_suppressed));
+    let providers = join_all(tests).await;
     Ok(ConnectionTests { database, content_store, providers })
+}
+
+/// Returns `None` if no test email was requested.
+fn build_test_message(
+    settings: &Settings,
+    provider: &str,
+    addresses: Option<&TestAddresses>,
+) -> Result<Option<Message>, String> {
+    let Some(addresses) = addresses else { return Ok(None) };
+    let message = test_message(settings, provider, addresses, OffsetDateTime::now_utc());
+    message.map(Some).map_err(|violations| violations.summary())
+}
+
+/// Whether the recipient is on the suppression list; `None` if the list cannot be read.
+async fn is_suppressed(store: &Store, message: &Message) -> Option<bool> {
+    match store.suppressions.suppressed(message).await {
+        Ok(suppressed) => Some(!suppressed.0.is_empty()),
+        // Before the first migration there is no list.
+        Err(StoreError::NotSetUp(_)) => Some(false),
+        Err(_) => store.database.missing_migrations().await.is_ok_and(|missing| missing > 0).then_some(false),
+    }
+}
+
+/// Returns the provider's name and its steps. A test email is sent only if `is_suppressed` is known.
+async fn test_provider(
+    settings: &Settings,
+    name: &str,
+    provider: &config::Provider,
+    addresses: Option<&TestAddresses>,
+    is_suppressed: Option<bool>,
+) -> (String, Vec<CheckStep>) {
+    let email = build_test_message(settings, name, addresses).ok().flatten().filter(|_| is_suppressed.is_some());
+    let mut steps = match registry::build(name, provider) {
+        Ok(adapter) => test_unrecorded(&*adapter, email, is_suppressed == Some(true)).await,
+        Err(error) => vec![CheckStep::new("settings", StepResult::Failed, error.to_string())],
+    };
+    if addresses.is_some() && is_suppressed.is_none() {
+        steps.push(CheckStep::new("email", StepResult::Failed, "not sent: the suppression list cannot be read"));
+    }
+    (name.to_owned(), steps)
 }
 
 /// Why the regular test email cannot be sent, if its addresses are invalid or not allowed.

@@ -18,12 +18,12 @@ pub(super) async fn open(
     services: &Services<'_>,
     stop: CancellationToken,
 ) -> Result<(Option<SocketAddr>, BoxFuture<'static, ()>), StartError> {
-    let Some(wanted) = settings.events.listen.filter(|_| settings.process.roles.has(Role::Api)) else {
+    let Some(configured) = settings.events.listen.filter(|_| settings.process.roles.has(Role::Api)) else {
         return Ok((None, stop.cancelled_owned().boxed()));
     };
     let endpoints = EventEndpoints::new(settings, services.parts.event_sources.clone(), services.store.events.clone());
-    let cannot_listen = |error| StartError::Events(wanted, error);
-    let listener = TcpListener::bind(wanted).await.map_err(cannot_listen)?;
+    let cannot_listen = |error| StartError::Events(configured, error);
+    let listener = TcpListener::bind(configured).await.map_err(cannot_listen)?;
     let address = listener.local_addr().map_err(cannot_listen)?;
     tracing::info!(%address, "delivery events are received");
     Ok((Some(address), serve_events(listener, endpoints, stop).boxed()))

@@ -20,17 +20,17 @@ enum Fault {
 
 impl JobFailures {
     /// Records that a job failed. Returns whether the fault is new.
-    pub(super) fn failed(&self, job: &'static str, error: &StoreError) -> bool {
+    pub(super) fn record_failure(&self, job: &'static str, error: &StoreError) -> bool {
         let is_shared = concerns_all_statements(error) || error.database_fault() == Some(FaultKind::TimedOut);
         let fault = if is_shared { Fault::Database } else { Fault::Job(job) };
         let mut faults = self.0.lock();
-        let is_known = faults.values().any(|known| *known == fault);
+        let is_known = faults.values().any(|other| *other == fault);
         faults.insert(job, fault);
         !is_known
     }
 
     /// Records that a job succeeded. Returns whether that ends a fault, which requires that no other job still has it.
-    pub(super) fn done(&self, job: &str) -> bool {
+    pub(super) fn record_success(&self, job: &str) -> bool {
         let mut faults = self.0.lock();
         let fault = faults.remove(job);
         fault.is_some_and(|fault| faults.values().all(|other| *other != fault))
@@ -54,15 +54,18 @@ mod tests {
     #[test]
     fn a_fault_of_several_jobs_begins_and_ends_once() {
         let faults = JobFailures::default();
-        let away = |kind| StoreError::from(sqlx::Error::Io(Error::from(kind)));
-        assert!(!faults.done("count"));
-        assert!(faults.failed("count", &away(ErrorKind::ConnectionRefused)));
+        let io_error = |kind| StoreError::from(sqlx::Error::Io(Error::from(kind)));
+        assert!(!faults.record_success("count"));
+        assert!(faults.record_failure("count", &io_error(ErrorKind::ConnectionRefused)));
         for kind in [ErrorKind::ConnectionReset, ErrorKind::TimedOut] {
-            assert!(!faults.failed("count", &away(kind)));
-            assert!(!faults.failed("fold", &away(kind)));
+            assert!(!faults.record_failure("count", &io_error(kind)));
+            assert!(!faults.record_failure("fold", &io_error(kind)));
         }
-        let own = StoreError::Refused("its own".to_owned());
-        assert_eq!([(); 2].map(|()| faults.failed("remove", &own)), [true, false]);
-        assert_eq!(["count", "fold", "fold", "remove"].map(|job| faults.done(job)), [false, true, false, true]);
+        let job_error = StoreError::Refused("its own".to_owned());
+        assert_eq!([(); 2].map(|()| faults.record_failure("remove", &job_error)), [true, false]);
+        assert_eq!(
+            ["count", "fold", "fold", "remove"].map(|job| faults.record_success(job)),
+            [false, true, false, true]
+        );
     }
 }

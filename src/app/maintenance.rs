@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// The delay before the next check while there is no partition for new messages.
-const SHORTEST_INTERVAL: Duration = Duration::from_secs(1);
+const NO_PARTITION_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The longest time between two counts for metrics: about as often as metrics are usually collected.
 const COUNT_INTERVAL: Duration = Duration::from_secs(15);
@@ -87,26 +87,30 @@ impl Maintenance {
 
     /// Checks which partitions exist, and creates the missing ones if this process has the role `maintain`.
     pub(super) async fn check_partitions(&self) {
-        let check = || self.log_failure("check the tables of the coming days", self.outbox.partition_status());
-        let Some(mut days) = check().await else { return };
-        let is_short = !days.is_ready_for_intake || days.ahead < self.retention.days_ahead;
+        let Some(mut status) = self.read_partition_status().await else { return };
+        let is_short = !status.is_ready_for_intake || status.ahead < self.retention.days_ahead;
         if is_short && self.roles.has(Role::Maintain) {
-            if let Some(made) =
+            if let Some(created) =
                 self.log_failure(CREATE_PARTITIONS, self.outbox.create_partitions(self.retention.days_ahead)).await
-                && made > 0
+                && created > 0
             {
-                tracing::info!(made, "tables for the coming days were created");
+                tracing::info!(made = created, "tables for the coming days were created");
             }
             // Other processes may have created some too.
-            let Some(made) = check().await else { return };
-            days = made;
+            let Some(latest) = self.read_partition_status().await else { return };
+            status = latest;
         } else {
             // If this job failed here earlier, another process has since created the partitions, so the fault is over.
-            self.record_done(CREATE_PARTITIONS);
+            self.log_recovery(CREATE_PARTITIONS);
         }
-        let before = self.partitions.send_replace(days);
-        self.gauges.set_days_ahead(days.ahead);
-        log_change(before, days);
+
+        let before = self.partitions.send_replace(status);
+        self.gauges.set_days_ahead(status.ahead);
+        log_change(before, status);
+    }
+
+    async fn read_partition_status(&self) -> Option<PartitionStatus> {
+        self.log_failure("check the tables of the coming days", self.outbox.partition_status()).await
     }
 
     /// Periodically measures the offset from the database's clock, and checks the partitions.
@@ -116,7 +120,7 @@ impl Maintenance {
             let delay = if is_ready_for_intake {
                 self.retention.interval
             } else {
-                self.retention.interval.min(SHORTEST_INTERVAL)
+                self.retention.interval.min(NO_PARTITION_INTERVAL)
             };
             drop(timeout(delay, self.partition_missing.notified()).await);
             self.log_failure("measure the clock", self.outbox.database().measure_clock()).await;
@@ -223,6 +227,7 @@ impl Maintenance {
             self.log_failure("remove old entries of the audit log", audit_log.run_once()).await;
             self.log_failure("remove old requests to test a provider", self.checks.remove_abandoned_requests()).await;
             self.log_failure("remove old demotions", self.event_log.remove_old_demotions()).await;
+
             let remove = retention.run_once().inspect_err(|error| self.sweeps.record_failed(error));
             let Some(removed) = self.log_failure("remove old messages", remove).await else {
                 continue;
@@ -238,6 +243,7 @@ impl Maintenance {
             if removed.finished > 0 {
                 tracing::info!(messages = removed.finished, "messages past their retention were removed");
             }
+
             self.log_failure("remove old delivery events", events.run_once()).await;
             self.sweep(&mut retention).await;
         }
@@ -290,8 +296,8 @@ impl Maintenance {
     async fn log_failure<T>(&self, job: &'static str, work: impl Future<Output = Result<T, StoreError>>) -> Option<T> {
         let result = work.await;
         match &result {
-            Ok(_) => self.record_done(job),
-            Err(error) if self.faults.failed(job, error) => {
+            Ok(_) => self.log_recovery(job),
+            Err(error) if self.faults.record_failure(job, error) => {
                 tracing::warn!(what = job, %error, "maintenance failed; it is tried again")
             }
             Err(_) => {}
@@ -299,8 +305,8 @@ impl Maintenance {
         result.ok()
     }
 
-    fn record_done(&self, job: &'static str) {
-        if self.faults.done(job) {
+    fn log_recovery(&self, job: &'static str) {
+        if self.faults.record_success(job) {
             tracing::info!(what = job, "maintenance works again");
         }
     }
@@ -308,16 +314,14 @@ impl Maintenance {
 
 /// Logs when partitions begin to run short, and when there are enough again.
 fn log_change(before: PartitionStatus, now: PartitionStatus) {
-    let is_short = |days: PartitionStatus| days.ahead < FEW_PARTITIONS;
+    let was_short = before.ahead < FEW_PARTITIONS;
+    let is_short = now.ahead < FEW_PARTITIONS;
     let days_ahead = now.ahead;
-    match (before, now) {
-        (PartitionStatus { is_ready_for_intake: true, .. }, PartitionStatus { is_ready_for_intake: false, .. }) => {
-            tracing::error!(days_ahead, "there are no tables for what is accepted now: messages are refused");
-        }
-        _ if is_short(now) && !is_short(before) => {
-            tracing::warn!(days_ahead, "there are tables for only a few days ahead; without one, messages are refused");
-        }
-        _ if is_short(before) && !is_short(now) => tracing::info!(days_ahead, "there are enough tables ahead again"),
-        _ => {}
+    if before.is_ready_for_intake && !now.is_ready_for_intake {
+        tracing::error!(days_ahead, "there are no tables for what is accepted now: messages are refused");
+    } else if is_short && !was_short {
+        tracing::warn!(days_ahead, "there are tables for only a few days ahead; without one, messages are refused");
+    } else if was_short && !is_short {
+        tracing::info!(days_ahead, "there are enough tables ahead again");
     }
 }

@@ -53,45 +53,32 @@ pub use reloader::Reloader;
 /// Why Postrider did not start.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// The database cannot be used.
     #[error("{0}")]
     Database(#[from] StoreError),
-    /// The tables are not up to date.
     #[error("the database's tables are not up to date: run `postrider migrate` first ({0} migrations are missing)")]
     NotMigrated(usize),
-    /// The settings name no database.
     #[error("database.url is not set")]
     NoDatabase,
-    /// A provider cannot be built from its settings.
     #[error("{0}")]
     Provider(#[from] BuildError),
-    /// The content store cannot be built from its settings.
     #[error("content_store.{0}")]
     ContentStore(SettingsError),
-    /// A webhook cannot be built from its settings.
     #[error("{0}")]
     Webhook(#[from] WebhookSettingsError),
-    /// A source of the SQL intake cannot be built from its settings.
     #[error("intake: {0}")]
     SqlIntake(#[from] SetupError),
-    /// A chain names an unknown provider.
     #[error("{0}")]
     Chain(#[from] UnknownProvider),
-    /// The address cannot be listened on.
     #[error("cannot listen on {0}: {1} (server.listen)")]
     Listen(SocketAddr, std::io::Error),
-    /// The address for metrics and probes cannot be listened on.
     #[error(
         "cannot listen on {0} for metrics and probes: {1} (web.listen; processes that share a machine need one each)"
     )]
     Web(SocketAddr, std::io::Error),
-    /// The address for delivery events cannot be listened on.
     #[error("cannot listen on {0} for delivery events: {1} (events.listen)")]
     Events(SocketAddr, std::io::Error),
-    /// An address for SMTP cannot be listened on.
     #[error("{0}")]
     Submission(#[from] ListenError),
-    /// The certificates cannot be used for SMTP.
     #[error("the certificates of server.tls cannot be used: {0}")]
     Certificates(#[from] CertificateError),
 }
@@ -144,11 +131,12 @@ pub async fn migrate(settings: &Settings) -> Result<usize, StartError> {
     Ok(missing)
 }
 
-/// The longest time from the stop signal to the end of a process. It covers the sends and their outcomes, or the calls
-/// if they may take longer, and then the export of the last spans.
+/// The longest time from the stop signal to the end of a process. It covers the sends and the writing of their
+/// outcomes, or the API calls if they may take longer, and then the export of the last spans.
 pub fn stop_limit(settings: &Settings) -> Duration {
     let drain = settings.dispatch.drain_limit;
-    (drain + drain.max(MIN_FINAL_WRITE_TIME)).max(settings.server.call_timeout) + settings.telemetry.flush_limit
+    let sending = drain + drain.max(MIN_FINAL_WRITE_TIME);
+    sending.max(settings.server.call_timeout) + settings.telemetry.flush_limit
 }
 
 impl App {
@@ -168,19 +156,20 @@ impl App {
 
     async fn start_parts(settings: &Settings, early: EarlyParts) -> Result<Self, StartError> {
         let EarlyParts { lifecycle, web, outage } = early;
-        let cannot_listen = |error| StartError::Listen(settings.server.listen, error);
-        let listener = TcpListener::bind(settings.server.listen).await.map_err(cannot_listen)?;
-        let address = listener.local_addr().map_err(cannot_listen)?;
+        let (listener, address) = bind_api(settings).await?;
         let ports = SubmissionPorts::open(settings).await?;
         let submission_addresses = ports.addresses();
         let web = if web.is_some() { web } else { open_web(settings, &lifecycle).await? };
+
         let services = Services::open(settings).await?;
         let leave = CancellationToken::new();
         let stop = leave.child_token();
         let (events_address, events) = event_listener::open(settings, &services, stop.clone()).await?;
+
         let (express, sending) = services.sending(&stop);
         let membership = services.membership();
         let joined = membership.join().await;
+
         let maintenance = services.maintenance();
         maintenance.check_partitions().await;
         let mut monitor = services.database_monitor(&maintenance);
@@ -188,6 +177,7 @@ impl App {
         let watching_content = services.watch_content_store().await;
         let mut inputs = services.readiness(&monitor, &maintenance);
         readiness::observe_database(inputs.clone());
+
         let intake = services.intake(express);
         services.watch_calls(&intake, &inputs);
         let sql_intake = services.sql_intake(&intake, &stop)?;
@@ -196,30 +186,32 @@ impl App {
         let maintenance = maintenance.run(operator.clone()).boxed();
         let alerts = send_alerts(&services, operator.clone(), outage, &lifecycle, &stop);
         lifecycle.set_problems(operator.clone());
+
         let context = settings.process.roles.has(Role::Api).then_some(context);
-        let mut revocations = async {}.boxed();
-        if let Some(context) = context.clone().filter(|_| web.is_some() && settings.has_console()) {
-            revocations =
-                Revocations::start(&services.parts.settings, context.store.sessions.clone()).await.run().boxed();
-            lifecycle.set_console(Console::new(&services.parts.settings, operator.clone()));
-        }
+        let console_context = context.as_ref().filter(|_| web.is_some() && settings.has_console());
+        let revocations = match console_context {
+            Some(context) => start_console(&services, context, &lifecycle).await,
+            None => async {}.boxed(),
+        };
         let submission = serve_submission(ports, context.as_ref(), &services, stop.clone())?;
         let api = context.map_or_else(Api::health_only, Api::new).with_problem_sources(services.problems.clone());
+
         lifecycle.set_running(inputs.current());
         let readiness = readiness::report(inputs, api.readiness(), lifecycle.clone());
         let watching = async { tokio::join!(monitor.run(), readiness, watching_content, revocations) };
         let watching = stop.clone().run_until_cancelled_owned(watching);
         let api = serve_api(api, listener, services.parts.clone(), stop.clone());
+
         let failed = CancellationToken::new();
         Ok(Self {
             address,
             events_address,
             submission_addresses,
             web,
-            sending: spawn(while_it_runs(sending, services.checks(&stop)), &failed),
+            sending: spawn(with_background(sending, services.checks(&stop)), &failed),
             webhooks: spawn(services.parts.webhooks.clone().run(stop.clone()), &failed),
             maintenance: spawn(stop.clone().run_until_cancelled_owned(maintenance), &failed),
-            api: spawn(while_it_runs(api, watching), &failed),
+            api: spawn(with_background(api, watching), &failed),
             submission: spawn(submission, &failed),
             events: spawn(events, &failed),
             sql_intake: spawn(sql_intake, &failed),
@@ -264,7 +256,6 @@ impl App {
         self.submission_addresses
     }
 
-    /// The state of the providers.
     pub fn providers(&self) -> &ProviderRegistry {
         &self.providers
     }
@@ -275,7 +266,6 @@ impl App {
         state.health.circuit_state(self.store.database.clock().now()).as_str()
     }
 
-    /// The outbox.
     pub fn outbox(&self) -> &Outbox {
         &self.store.outbox
     }
@@ -306,8 +296,8 @@ impl App {
             ("membership", membership),
             ("statistics", statistics),
         ];
-        for (part, ended) in parts {
-            if let Err(error) = ended {
+        for (part, result) in parts {
+            if let Err(error) = result {
                 tracing::error!(part, %error, "a part of Postrider failed");
             }
         }
@@ -338,6 +328,25 @@ impl EarlyParts {
     }
 }
 
+async fn bind_api(settings: &Settings) -> Result<(TcpListener, SocketAddr), StartError> {
+    let cannot_listen = |error| StartError::Listen(settings.server.listen, error);
+    let listener = TcpListener::bind(settings.server.listen).await.map_err(cannot_listen)?;
+    let address = listener.local_addr().map_err(cannot_listen)?;
+    Ok((listener, address))
+}
+
+/// Serves the console on the web port. Returns the part that ends the sessions of removed keys.
+async fn start_console(
+    services: &Services<'_>,
+    context: &ApiContext,
+    lifecycle: &LifecycleHandle,
+) -> BoxFuture<'static, ()> {
+    let settings = &services.parts.settings;
+    let revocations = Revocations::start(settings, context.store.sessions.clone()).await;
+    lifecycle.set_console(Console::new(settings, context.operator.clone()));
+    revocations.run().boxed()
+}
+
 async fn open_web(settings: &Settings, lifecycle: &LifecycleHandle) -> Result<Option<WebServer>, StartError> {
     let Some(address) = settings.web.listen else { return Ok(None) };
     WebServer::open(address, lifecycle).await.map(Some).map_err(|error| StartError::Web(address, error))
@@ -358,7 +367,9 @@ fn serve_submission(
     stop: CancellationToken,
 ) -> Result<BoxFuture<'static, ()>, StartError> {
     let Some(api) = api.filter(|_| !ports.is_empty()) else { return Ok(stop.cancelled_owned().boxed()) };
-    let (intake, clients, memory) = (api.intake.clone(), services.parts.clients.clone(), api.memory.clone());
+    let intake = api.intake.clone();
+    let clients = services.parts.clients.clone();
+    let memory = api.memory.clone();
     Ok(SubmissionServer::new(&services.parts.settings.get(), intake, clients, memory)?.serve(ports, stop).boxed())
 }
 
@@ -381,21 +392,21 @@ fn send_alerts(
 
 /// Runs a part in a task, and cancels `failed` when it ends, even by a panic.
 fn spawn(part: impl Future + Send + 'static, failed: &CancellationToken) -> JoinHandle<()> {
-    let ended = failed.clone().drop_guard();
+    let cancel_on_drop = failed.clone().drop_guard();
     tokio::spawn(async move {
         part.await;
-        drop(ended);
+        drop(cancel_on_drop);
     })
 }
 
-/// Runs the second future for as long as the first one runs.
-async fn while_it_runs(first: impl Future<Output = ()>, second: impl Future) {
-    let second = async {
-        second.await;
+/// Runs `main` to its end, and `background` only for that long.
+async fn with_background(main: impl Future<Output = ()>, background: impl Future) {
+    let background = async {
+        background.await;
         std::future::pending::<()>().await;
     };
     tokio::select! {
-        () = first => {}
-        () = second => {}
+        () = main => {}
+        () = background => {}
     }
 }

@@ -7,7 +7,7 @@ use time::OffsetDateTime;
 use super::StartError;
 use crate::{
     chain::{ConfiguredProvider, ManagedProviders},
-    config::{self, ApiProvider, ApiService, Changes, ProviderKind, Settings},
+    config::{ApiProvider, ApiService, Changes, ProviderKind, Settings},
     content_store::ContentStore,
     delivery::{EventCause, ProviderName},
     message::Clock,
@@ -27,14 +27,15 @@ pub(super) fn build(
     in_use: &ManagedProviders,
 ) -> Result<Vec<ConfiguredProvider>, BuildError> {
     let in_use = in_use.adapters();
-    let build = |(name, settings): (&String, &config::Provider)| {
+    let mut providers = Vec::new();
+    for (name, settings) in &settings.providers {
         let adapter = match in_use.iter().find(|adapter| adapter.name().as_str() == name) {
             Some(adapter) if !changes.affect(&format!("providers.{name}")) => adapter.clone(),
             _ => provider::registry::build(name, settings)?,
         };
-        Ok(ConfiguredProvider { adapter, settings: settings.clone(), mode: ProviderMode::On })
-    };
-    settings.providers.iter().map(build).collect()
+        providers.push(ConfiguredProvider { adapter, settings: settings.clone(), mode: ProviderMode::On });
+    }
+    Ok(providers)
 }
 
 /// Reads the operator's modes if a provider was added, so that a provider that is turned off gets no message.
@@ -53,7 +54,9 @@ pub(super) async fn read_modes(providers: &mut [ConfiguredProvider], in_use: &Ma
 /// Builds the providers and the content store as `serve` would, without connecting, and returns the errors and the
 /// warnings. Missing variables of an AWS role are only a warning, since they exist only where the service runs.
 pub fn check_providers(settings: &Settings) -> (Vec<String>, Vec<String>) {
-    let (mut errors, mut warnings) = (Vec::new(), Vec::from_iter(super::connections::test_email_warning(settings)));
+    let mut errors = Vec::new();
+    let mut warnings = Vec::new();
+    warnings.extend(super::connections::test_email_warning(settings));
     warnings.extend(crate::notice::email_warning(settings));
     for (name, provider) in &settings.providers {
         let Err(error) = provider::registry::build(name, provider) else { continue };
@@ -82,7 +85,7 @@ pub(super) fn observe_providers(registry: ProviderRegistry, clock: Clock) {
 fn provider_gauges(provider: ProviderName, state: &ProviderState, now: OffsetDateTime) -> ProviderGauges {
     let circuit = state.health.circuit_state(now);
     let reason = state.health.unavailable(now).map(|(reason, _)| reason);
-    let out = [
+    let unavailable = [
         ("THROTTLED", reason == Some(UnavailableReason::Throttled)),
         ("QUOTA_USED_UP", reason == Some(UnavailableReason::QuotaUsedUp)),
         ("ASKED_TO_WAIT", reason == Some(UnavailableReason::AskedToWait)),
@@ -91,11 +94,11 @@ fn provider_gauges(provider: ProviderName, state: &ProviderState, now: OffsetDat
         ("OFF", state.mode == ProviderMode::Off),
         ("DRAIN", state.mode == ProviderMode::Drain),
     ];
-    let circuit = CircuitState::ALL.map(|each| (each.label(), each == circuit));
+    let circuit = CircuitState::ALL.map(|candidate| (candidate.label(), candidate == circuit));
     ProviderGauges {
         provider,
         circuit: circuit.to_vec(),
-        out: out.to_vec(),
+        out: unavailable.to_vec(),
         demotions: demotion_counts(&state.demotions),
     }
 }
@@ -106,8 +109,9 @@ fn demotion_counts(demotions: &[Demotion]) -> Vec<(&'static str, &'static str, u
     let mut counts = Vec::new();
     for reason in reasons {
         for scope in ["all", "sender_domain", "recipient_domain"] {
-            let matches = |demotion: &&Demotion| demotion.reason == reason && scope_label(&demotion.scope) == scope;
-            counts.push((scope, reason.as_str(), demotions.iter().filter(matches).count() as u64));
+            let matching =
+                demotions.iter().filter(|demotion| demotion.reason == reason && scope_label(&demotion.scope) == scope);
+            counts.push((scope, reason.as_str(), matching.count() as u64));
         }
     }
     counts
@@ -133,8 +137,9 @@ mod tests {
     fn labels(state: &ProviderState) -> (Vec<&'static str>, Vec<&'static str>) {
         let gauges = provider_gauges(ProviderName::new("primary"), state, NOW);
         assert_eq!((gauges.circuit.len(), gauges.out.len()), (3, 7), "labels that do not apply are exported too");
-        let so = |all: Vec<(&'static str, bool)>| all.into_iter().filter(|(_, is_so)| *is_so).map(|(word, _)| word);
-        (so(gauges.circuit).collect(), so(gauges.out).collect())
+        let set_labels =
+            |all: Vec<(&'static str, bool)>| all.into_iter().filter(|(_, is_set)| *is_set).map(|(label, _)| label);
+        (set_labels(gauges.circuit).collect(), set_labels(gauges.out).collect())
     }
 
     #[test]
@@ -156,25 +161,25 @@ mod tests {
     fn each_state_has_its_label() {
         let state = |health| ProviderState { health, ..ProviderState::default() };
         assert_eq!(labels(&ProviderState::default()), (vec!["closed"], vec![]));
-        for (mode, word) in [(ProviderMode::Off, "OFF"), (ProviderMode::Drain, "DRAIN")] {
-            assert_eq!(labels(&ProviderState { mode, ..ProviderState::default() }), (vec!["closed"], vec![word]));
+        for (mode, label) in [(ProviderMode::Off, "OFF"), (ProviderMode::Drain, "DRAIN")] {
+            assert_eq!(labels(&ProviderState { mode, ..ProviderState::default() }), (vec!["closed"], vec![label]));
         }
 
-        let open = |lasts| {
-            let circuit = Some(OpenCircuit { until: NOW + lasts, reopened: 0 });
+        let open = |duration| {
+            let circuit = Some(OpenCircuit { until: NOW + duration, reopened: 0 });
             state(ProviderHealth { circuit, ..ProviderHealth::default() })
         };
         assert_eq!(labels(&open(Duration::SECOND)), (vec!["open"], vec!["CIRCUIT_OPEN"]));
         assert_eq!(labels(&open(Duration::ZERO)), (vec!["half_open"], vec![]), "its time has passed");
 
-        for (reason, word) in [
+        for (reason, label) in [
             (UnavailableReason::Throttled, "THROTTLED"),
             (UnavailableReason::QuotaUsedUp, "QUOTA_USED_UP"),
             (UnavailableReason::AskedToWait, "ASKED_TO_WAIT"),
         ] {
             let cooldown = Some(Cooldown { reason, until: NOW + Duration::SECOND });
             let in_cooldown = state(ProviderHealth { cooldown, ..ProviderHealth::default() });
-            assert_eq!(labels(&in_cooldown), (vec!["closed"], vec![word]));
+            assert_eq!(labels(&in_cooldown), (vec!["closed"], vec![label]));
         }
         let misconfigured_until = Some(NOW + Duration::SECOND);
         let misconfigured = state(ProviderHealth { misconfigured_until, ..ProviderHealth::default() });

@@ -11,7 +11,7 @@ use tokio::{
 use super::faults::concerns_all_statements;
 use crate::{
     api::GrpcHealth,
-    chain::{Chain, ChainCapacity, Chains},
+    chain::{ChainCapacity, Chains},
     config::Reloadable,
     message::Clock,
     provider_health::registry::ProviderRegistry,
@@ -21,7 +21,7 @@ use crate::{
     web::LifecycleHandle,
 };
 
-/// If fewer days than this have partitions in advance, an operator is warned.
+/// An operator is warned if partitions exist for fewer days ahead than this.
 pub(super) const FEW_PARTITIONS: u32 = 2;
 
 /// What readiness depends on.
@@ -89,31 +89,34 @@ pub(super) async fn watch_chains(
     chains_ready: watch::Sender<bool>,
 ) {
     loop {
-        let is_ready = |chain: &Chain| matches!(chain.readiness(), ChainCapacity::Ready { .. });
-        let are_ready = match chains.get() {
-            chains if chains.is_empty() => registry.waiting_for("", clock.now()).is_none(),
-            chains => chains.values().all(is_ready),
-        };
-        chains_ready.send_if_modified(|were| std::mem::replace(were, are_ready) != are_ready);
+        let are_ready = are_chains_ready(&chains.get(), &registry, &clock);
+        chains_ready.send_if_modified(|were_ready| std::mem::replace(were_ready, are_ready) != are_ready);
         tokio::time::sleep(CHAINS_INTERVAL).await;
     }
 }
 
-/// How long the database counts as healthy after an email was stored or a trial write succeeded.
-const TRIAL_INTERVAL: Duration = Duration::from_secs(20);
+fn are_chains_ready(chains: &Chains, registry: &ProviderRegistry, clock: &Clock) -> bool {
+    if chains.is_empty() {
+        return registry.waiting_for("", clock.now()).is_none();
+    }
+    chains.values().all(|chain| matches!(chain.readiness(), ChainCapacity::Ready { .. }))
+}
 
-/// The delay before the next trial write after a failure.
-const TRIAL_RETRY: Duration = Duration::from_secs(2);
+/// How long the database counts as healthy after an email was stored or a test write succeeded.
+const TEST_WRITE_INTERVAL: Duration = Duration::from_secs(20);
+
+/// The delay before the next test write after a failure.
+const TEST_WRITE_RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// How often a process that does not claim pings the database. Others notice a failure when they claim.
 const PING_INTERVAL: Duration = Duration::from_secs(4);
 
 /// How long claims may fail, while emails can still be stored, before the database counts as faulty. This tolerates one
 /// slow statement, or outcomes that are still to be written.
-const CLAIMS_MAY_FAIL_FOR: Duration = Duration::from_secs(10);
+const CLAIM_GRACE_PERIOD: Duration = Duration::from_secs(10);
 
 /// Monitors whether the database can store, claim and update messages. Accepted emails prove that it can. Without any,
-/// the monitor makes a trial write.
+/// the monitor makes a test write.
 pub(super) struct DatabaseMonitor {
     pub(super) outbox: Outbox,
     /// The error that currently stops claims, if any. A process that does not claim has no receiver.
@@ -129,22 +132,23 @@ impl DatabaseMonitor {
     /// Runs until dropped.
     pub(super) async fn run(mut self) {
         loop {
-            sleep(TRIAL_RETRY).await;
-            let is_well = *self.database.borrow() == DatabaseState::Healthy;
-            match if is_well { self.trial_due().await } else { None } {
+            sleep(TEST_WRITE_RETRY_DELAY).await;
+            let is_healthy = *self.database.borrow() == DatabaseState::Healthy;
+            let claim_error = if is_healthy { self.wait_until_test_due().await } else { None };
+            match claim_error {
                 Some(error) => self.set_state(Some(error)),
                 None => self.check().await,
             }
         }
     }
 
-    /// Makes a trial write, and updates the state from its result and from the result of the claims.
+    /// Makes a test write, and updates the state from its result and from the result of the claims.
     pub(super) async fn check(&mut self) {
-        let trial = self.outbox.probe_write().await;
+        let test_write = self.outbox.probe_write().await;
         let claiming = self.claiming.as_mut().and_then(|claiming| claiming.borrow_and_update().clone());
-        let only_claims_fail = trial.is_ok() && claiming.is_some();
+        let only_claims_fail = test_write.is_ok() && claiming.is_some();
         self.claims_fail_since = only_claims_fail.then(|| self.claims_fail_since.unwrap_or_else(Instant::now));
-        match (trial, claiming) {
+        match (test_write, claiming) {
             (Err(error), claiming) if error.database_fault() == Some(FaultKind::NoTableForDay) => {
                 // Everything else works, and the partition can be created.
                 self.partition_missing.notify_one();
@@ -153,20 +157,20 @@ impl DatabaseMonitor {
             (Err(error), _) => self.set_state(Some(error)),
             // An existing fault ends only when the pending outcomes have been written and claims succeed.
             (Ok(()), Some(_)) if *self.database.borrow() != DatabaseState::Healthy => {}
-            (Ok(()), Some(_)) if self.claims_fail_since.is_some_and(|at| at.elapsed() < CLAIMS_MAY_FAIL_FOR) => {}
+            (Ok(()), Some(_)) if self.claims_fail_since.is_some_and(|at| at.elapsed() < CLAIM_GRACE_PERIOD) => {}
             (Ok(()), claiming) => self.set_state(claiming),
         }
     }
 
-    /// Waits until a trial write is due: something failed, or nothing has shown for a while that the database works.
-    /// Returns a claim's error if that already proves a fault, so that no trial is needed.
-    async fn trial_due(&mut self) -> Option<StoreError> {
-        let began = Instant::now();
-        let quiet = async {
+    /// Waits until a test write is due: something failed, or nothing has shown for a while that the database works.
+    /// Returns a claim's error if that already proves a fault, so that no test write is needed.
+    async fn wait_until_test_due(&mut self) -> Option<StoreError> {
+        let started_at = Instant::now();
+        let idle = async {
             loop {
-                let shown = self.outbox.time_since_last_accept().unwrap_or(Duration::MAX).min(began.elapsed());
-                match TRIAL_INTERVAL.checked_sub(shown) {
-                    Some(rest) if !rest.is_zero() => sleep(rest).await,
+                let idle_time = self.outbox.time_since_last_accept().unwrap_or(Duration::MAX).min(started_at.elapsed());
+                match TEST_WRITE_INTERVAL.checked_sub(idle_time) {
+                    Some(remaining) if !remaining.is_zero() => sleep(remaining).await,
                     _ => return,
                 }
             }
@@ -187,7 +191,7 @@ impl DatabaseMonitor {
             }
         };
         tokio::select! {
-            () = quiet => None,
+            () = idle => None,
             () = self.outbox.next_write_failure() => None,
             error = failure => error,
         }
@@ -195,7 +199,7 @@ impl DatabaseMonitor {
 
     /// Updates the state, and logs a change.
     fn set_state(&self, error: Option<StoreError>) {
-        let now = error.as_ref().map_or(DatabaseState::Healthy, state);
+        let now = error.as_ref().map_or(DatabaseState::Healthy, state_for_error);
         if self.database.send_replace(now) == now {
             return;
         }
@@ -210,7 +214,7 @@ impl DatabaseMonitor {
     }
 }
 
-fn state(error: &StoreError) -> DatabaseState {
+fn state_for_error(error: &StoreError) -> DatabaseState {
     match error.database_fault() {
         Some(FaultKind::Unreachable | FaultKind::TimedOut) => DatabaseState::Unreachable,
         Some(FaultKind::OutOfConnections) => DatabaseState::OutOfConnections,

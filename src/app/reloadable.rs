@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// How long a reload waits for the database. It must be possible to revoke a key while the database does not answer.
-const DATABASE_WAIT: Duration = Duration::from_secs(5);
+const DATABASE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The handles of everything that a reload replaces. Clones share them.
 #[derive(Clone)]
@@ -45,8 +45,8 @@ pub(super) struct ReloadableParts {
     notifier: Notifier,
 }
 
-/// The parts whose building can fail.
-struct Built {
+/// The parts that can fail to build.
+struct BuiltParts {
     providers: Vec<ConfiguredProvider>,
     event_sources: EventSources,
     webhooks: WebhookWorkers,
@@ -93,7 +93,7 @@ impl ReloadableParts {
         let modes = providers::read_modes(&mut built.providers, &self.providers, &self.cluster);
         let prepared = async { tokio::join!(modes, self.webhooks.open(&built.webhooks)) };
         // A timeout is harmless: the next heartbeat and the next poll of the webhooks do the same work.
-        drop(timeout(DATABASE_WAIT, Box::pin(prepared)).await);
+        drop(timeout(DATABASE_TIMEOUT, Box::pin(prepared)).await);
         self.replace(built, settings, &changes)?;
         self.fingerprint.set(fingerprint);
         Ok(changes)
@@ -107,24 +107,25 @@ impl ReloadableParts {
         }
     }
 
-    fn build(&self, settings: &Settings, changes: &Changes) -> Result<Built, StartError> {
+    fn build(&self, settings: &Settings, changes: &Changes) -> Result<BuiltParts, StartError> {
         let roles = &settings.process.roles;
-        Ok(Built {
-            providers: providers::build(settings, changes, &self.providers)?,
-            event_sources: match roles.has(Role::Api) && settings.events.listen.is_some() {
-                true => self.event_sources.get().reloaded(settings, changes)?,
-                false => EventSources::default(),
-            },
-            webhooks: match roles.has(Role::Dispatch) {
-                true => self.webhooks.build(settings, changes, DEFAULT_CLIENT)?,
-                false => WebhookWorkers::default(),
-            },
-        })
+        let providers = providers::build(settings, changes, &self.providers)?;
+        let event_sources = if roles.has(Role::Api) && settings.events.listen.is_some() {
+            self.event_sources.get().reloaded(settings, changes)?
+        } else {
+            EventSources::default()
+        };
+        let webhooks = if roles.has(Role::Dispatch) {
+            self.webhooks.build(settings, changes, DEFAULT_CLIENT)?
+        } else {
+            WebhookWorkers::default()
+        };
+        Ok(BuiltParts { providers, event_sources, webhooks })
     }
 
     /// Replaces each part before those that refer to it: a chain before its routes, and a policy before the client's
     /// key.
-    fn replace(&self, built: Built, settings: Settings, changes: &Changes) -> Result<(), StartError> {
+    fn replace(&self, built: BuiltParts, settings: Settings, changes: &Changes) -> Result<(), StartError> {
         let chains = self.providers.replace(built.providers, &settings.chains)?;
         if let Some(store) = &self.content_store {
             store.replace_keys(&settings.content_store).map_err(StartError::ContentStore)?;

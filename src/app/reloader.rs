@@ -1,8 +1,8 @@
 //! Decides when the settings are reloaded, and reports the result.
 //!
-//! SIGHUP reads the settings file again. When a file that the settings name changes, the reload uses the last accepted
-//! version of the settings file, so edits to it still wait for SIGHUP. If such an edit is in the table that names the
-//! changed file, the changed file waits for SIGHUP too.
+//! SIGHUP reads the settings file again. A change of a file that the settings name, such as a secret, also causes a
+//! reload. That reload uses the last accepted version of the settings file, so edits to it still wait for SIGHUP. If
+//! the table that names the changed file has such an edit, the changed file waits for SIGHUP too.
 
 use std::{collections::BTreeSet, fs, path::PathBuf};
 
@@ -60,12 +60,15 @@ impl Reloader {
     }
 
     async fn reload_settings_file(&mut self) -> Result<(), String> {
-        let (source, in_use) = (self.source.clone(), self.parts.settings.get());
-        let warned = in_use.warnings();
+        let source = self.source.clone();
+        let in_use = self.parts.settings.get();
+        let previous_warnings = in_use.warnings();
         let read = move || source.read_again().and_then(|source| Ok((source.reload(&in_use)?, source)));
         let (ReloadResult { settings, need_restart, files }, source) = read_files(read).await?;
         let changes = self.apply(settings).await?;
-        (self.source, self.files, self.files_failure) = (source, files, None);
+        self.source = source;
+        self.files = files;
+        self.files_failure = None;
         // A file may have changed since it was read.
         self.detector.forget_handled();
 
@@ -73,8 +76,11 @@ impl Reloader {
         if let Err(error) = telemetry::change_level(&settings.telemetry) {
             tracing::error!(%error, "reloading the log level failed; it stays unchanged");
         }
-        let warnings = settings.warnings().into_iter().filter(|warning| !warned.contains(warning));
-        warnings.for_each(|warning| tracing::warn!("{warning}"));
+        for warning in settings.warnings() {
+            if !previous_warnings.contains(&warning) {
+                tracing::warn!("{warning}");
+            }
+        }
         if !need_restart.is_empty() {
             tracing::warn!(settings = need_restart.join(", "), "changed settings need a restart");
         }
@@ -85,16 +91,20 @@ impl Reloader {
     /// Reloads if a watched file has changed.
     async fn check_files(&mut self) {
         let (source, files) = (self.source.clone(), self.files.clone());
-        let Ok(found) = spawn_blocking(move || hash_files(&source, &files)).await else { return };
-        if !self.detector.observe(found) {
+        let Ok(hash) = spawn_blocking(move || hash_files(&source, &files)).await else { return };
+        if !self.detector.observe(hash) {
             return;
         }
-        let (source, in_use, files) = (self.source.clone(), self.parts.settings.get(), self.files.clone());
+
+        let source = self.source.clone();
+        let in_use = self.parts.settings.get();
+        let files = self.files.clone();
         let applied = self.parts.fingerprint.get();
         let read =
             move || source.reload_files(&in_use, &applied).map(|reloaded| (reloaded, hash_files(&source, &files)));
         let result = match read_files(read).await {
-            Ok((_, afterwards)) if afterwards != found => return,
+            // A file has changed during the read. A later check handles it.
+            Ok((_, hash_afterwards)) if hash_afterwards != hash => return,
             Ok((ReloadResult { settings, files, .. }, _)) => {
                 // A relative path may resolve to a different file than before.
                 self.files = files;
@@ -102,13 +112,19 @@ impl Reloader {
             }
             Err(error) => Err(error),
         };
-        self.detector.mark_handled(found);
+        self.detector.mark_handled(hash);
+
         if result.as_ref().is_ok_and(Changes::is_empty) && self.files_failure.is_none() {
             return;
         }
         telemetry::count_reload(&result);
-        let result = result.map(|changes| log_changes("file", &changes));
-        self.files_failure = result.err().map(|error| report_failure("file", error));
+        self.files_failure = match result {
+            Ok(changes) => {
+                log_changes("file", &changes);
+                None
+            }
+            Err(error) => Some(report_failure("file", error)),
+        };
     }
 
     async fn apply(&self, settings: Settings) -> Result<Changes, String> {
@@ -126,12 +142,12 @@ async fn read_files<T: Send + 'static, E: ToString>(
 /// Hashes the watched files, following symbolic links. A file that is missing, unreadable or a pipe counts as empty.
 /// The settings file is included, since reverting an edit there can unblock a changed file.
 fn hash_files(source: &SettingsSource, files: &BTreeSet<PathBuf>) -> FilesHash {
-    let mut all = sha256::Hasher::default();
+    let mut hasher = sha256::Hasher::default();
     for file in files.iter().map(PathBuf::as_path).chain(source.regular_file()) {
         let content = if file.is_file() { fs::read(file).unwrap_or_default() } else { Vec::new() };
-        all.update(sha256::hash(content));
+        hasher.update(sha256::hash(content));
     }
-    all.finish()
+    hasher.finish()
 }
 
 fn log_changes(cause: &str, Changes { added, changed, removed }: &Changes) {

@@ -17,7 +17,7 @@ use super::{
     providers,
     readiness::{self, DatabaseMonitor, ReadinessInputs},
     reloadable::ReloadableParts,
-    while_it_runs,
+    with_background,
 };
 use crate::{
     api::ApiContext,
@@ -75,7 +75,7 @@ pub(super) async fn connect(settings: &Settings) -> Result<Store, StartError> {
                 tracing::warn!(target: LOG_TARGET, %reason, "the database is not available yet; trying again");
                 tokio::time::sleep(delay).await;
             }
-            answer => return Ok(answer?),
+            result => return Ok(result?),
         }
     }
 }
@@ -85,15 +85,17 @@ impl<'a> Services<'a> {
     pub(super) async fn open(settings: &'a Settings) -> Result<Self, StartError> {
         let content_store = ContentStore::new(&settings.content_store).map_err(StartError::ContentStore)?;
         let mut store = connect(settings).await?;
-        match store.database.missing_migrations().await? {
-            0 => {}
-            missing => return Err(StartError::NotMigrated(missing)),
+        let missing = store.database.missing_migrations().await?;
+        if missing > 0 {
+            return Err(StartError::NotMigrated(missing));
         }
+
         // Compact the tally before anything is written: after a restore on another server, its sums refer to
         // transaction IDs of the old server.
         if let Err(error) = store.outbox.compact_tally().await {
             tracing::warn!(target: LOG_TARGET, %error, "the tally could not be folded; maintenance does it later");
         }
+
         store.outbox =
             store.outbox.with_longest_wait(settings.retry.longest_wait).with_compression(settings.database.compression);
         if let Some(content_store) = content_store {
@@ -101,6 +103,7 @@ impl<'a> Services<'a> {
         }
         store.set_subscription_length(settings.events.retention);
         store.database.observe_connections();
+
         let registry = ProviderRegistry::default();
         let notifier = Notifier::new(store.database.clock().clone());
         let parts = Box::pin(ReloadableParts::new(settings, &store, &registry, &notifier)).await?;
@@ -137,7 +140,7 @@ impl<'a> Services<'a> {
             self.chains_ready.clone(),
         );
         if !self.has(Role::Dispatch) {
-            return (None, while_it_runs(stop.clone().cancelled_owned(), watching).boxed());
+            return (None, with_background(stop.clone().cancelled_owned(), watching).boxed());
         }
         let settings = &self.settings.dispatch;
         let (express, receiver) = ExpressReceiver::new(settings, &self.parts.chains, &self.notifier, stop.clone());
@@ -157,7 +160,7 @@ impl<'a> Services<'a> {
             fault: self.claiming.clone(),
         };
         self.problems.add(Arc::new(dispatcher.unread.clone()));
-        (Some(express), while_it_runs(dispatcher.run(receiver, stop.clone()), watching).boxed())
+        (Some(express), with_background(dispatcher.run(receiver, stop.clone()), watching).boxed())
     }
 
     /// Checks the providers until `stop`, if this process sends.
@@ -171,14 +174,16 @@ impl<'a> Services<'a> {
     }
 
     fn checker(&self) -> Option<Checker> {
+        if !self.has(Role::Dispatch) {
+            return None;
+        }
         let settings = self.parts.settings.clone();
-        let checker =
-            || Checker::new(settings, self.parts.providers.clone(), self.registry.clone(), self.store.clone());
-        self.has(Role::Dispatch).then(checker)
+        Some(Checker::new(settings, self.parts.providers.clone(), self.registry.clone(), self.store.clone()))
     }
 
     pub(super) fn notice_sender(&self) -> NoticeSender {
-        let (settings, providers) = (self.parts.settings.clone(), self.parts.providers.clone());
+        let settings = self.parts.settings.clone();
+        let providers = self.parts.providers.clone();
         NoticeSender::new(settings, providers, self.registry.clone(), self.store.clone(), self.notifier.clone())
     }
 
@@ -187,7 +192,9 @@ impl<'a> Services<'a> {
         let store = self.store.outbox.content_store().cloned();
         let observed = store.clone();
         telemetry::observe_content_store(move || observed.as_ref().map(|store| store.is_up()));
-        let (Some(store), is_ready) = (store, self.content_store_ready.clone()) else { return async {}.boxed() };
+
+        let Some(store) = store else { return async {}.boxed() };
+        let is_ready = self.content_store_ready.clone();
         store.check_and_report(&is_ready).await;
         self.problems.add(store.clone());
         async move { store.watch(is_ready).await }.boxed()
@@ -197,19 +204,20 @@ impl<'a> Services<'a> {
     pub(super) fn membership(&self) -> ClusterMember {
         let sends = self.has(Role::Dispatch);
         let knows_providers = sends || self.has(Role::Api);
-        let sync =
-            || ProviderSync::new(self.store.cluster.clone(), self.notifier.clone(), self.parts.providers.clone());
+        let providers = knows_providers.then(|| {
+            ProviderSync::new(self.store.cluster.clone(), self.notifier.clone(), self.parts.providers.clone())
+        });
         ClusterMember {
             cluster: self.store.cluster.clone(),
             outbox: self.store.outbox.clone(),
             notifier: self.notifier.clone(),
             member: self.parts.member.clone(),
-            providers: knows_providers.then(sync),
+            providers,
             sends,
             maintains: self.has(Role::Maintain),
             gauges: self.gauges.clone(),
             problems: self.problems.clone(),
-            reported: Default::default(),
+            reported_problems: Default::default(),
         }
     }
 
@@ -290,22 +298,22 @@ impl<'a> Services<'a> {
 
     /// Builds what the gRPC services and the console need. Every process uses the `Operator` in it, whatever its roles.
     pub(super) fn api_context(&self, intake: Intake, process: SharedProcessState) -> ApiContext {
-        let (settings, store) = (self.settings, self.store.clone());
+        let settings = self.settings;
+        let store = self.store.clone();
         let statuses = StatusLookup::new(store.outbox.clone(), self.registry.clone(), &settings.retention);
-        let provider_lists = self.parts.provider_lists.clone();
-        let (current, notifier) = (&self.parts.settings, self.notifier.clone());
         let memory = MemoryBudget::new(settings.server.max_inflight_bytes);
         let operator = Operator::new(
-            current,
+            &self.parts.settings,
             store.clone(),
             statuses.clone(),
             intake.clone(),
-            provider_lists,
-            notifier,
+            self.parts.provider_lists.clone(),
+            self.notifier.clone(),
             memory.clone(),
-        );
-        let operator = operator.with_checker(self.checker()).with_notice_sender(self.notice_sender());
-        let operator = operator.with_process_state(process);
+        )
+        .with_checker(self.checker())
+        .with_notice_sender(self.notice_sender())
+        .with_process_state(process);
         ApiContext { store, intake, statuses, operator, max_watchers: settings.server.max_watchers, memory }
     }
 }

@@ -11,13 +11,13 @@ use crate::store::{FaultKind, StatisticsStore, StatisticsWriter};
 const INTERVAL: Duration = Duration::from_secs(3);
 
 /// How long the last write may delay the end of the process.
-const LAST_WRITE: Duration = Duration::from_secs(1);
+const LAST_WRITE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Runs until `stop`. Cancel it only after every part that records statistics has ended.
 pub(super) async fn run(statistics: StatisticsStore, stop: CancellationToken) {
     let mut writer = StatisticsWriter::new(statistics);
     stop.run_until_cancelled(write_periodically(&mut writer)).await;
-    if !matches!(timeout(LAST_WRITE, writer.write()).await, Ok(Ok(()))) {
+    if !matches!(timeout(LAST_WRITE_TIMEOUT, writer.write()).await, Ok(Ok(()))) {
         tracing::info!("the last statistics could not be written; they may be missing in the charts");
     }
 }
