@@ -1,7 +1,8 @@
 //! Why a request to send is refused, in the words that gRPC, HTTP and SMTP share: a stable reason and a message.
 //!
 //! Messages to callers never quote the database. That is why [`Refusal`] does not wrap [`intake::Error`], which keeps
-//! the cause of a failure. An operator who sends a message again gets a `ResendRefusal`, whose texts are about the copy.
+//! the cause of a failure. An operator who sends a message again gets a `ResendRefusal`, whose texts are about the
+//! copy.
 
 use std::time::Duration;
 

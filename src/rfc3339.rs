@@ -20,7 +20,8 @@ pub(crate) fn seconds(time: OffsetDateTime) -> Result<String, Format> {
     exact(time.truncate_to_second())
 }
 
-/// Formats a time in UTC for a sentence. It rounds up to the second, so that a caller who waits until then is not early.
+/// Formats a time in UTC for a sentence. It rounds up to the second, so that a caller who waits until then is not
+/// early.
 pub(crate) fn rounded_up(time: OffsetDateTime) -> String {
     let rounded = (time + Duration::nanoseconds(999_999_999)).to_utc().truncate_to_second();
     rounded.format(&Rfc3339).unwrap_or_else(|_| rounded.to_string())

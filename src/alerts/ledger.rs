@@ -208,8 +208,8 @@ impl Ledger {
         true
     }
 
-    /// Ends the problems that have been absent long enough, and those that would end shortly after them. Returns whether
-    /// any ended.
+    /// Ends the problems that have been absent long enough, and those that would end shortly after them. Returns
+    /// whether any ended.
     fn end(&mut self, channels: &[Channel], timing: Timing, now: i64) -> bool {
         if !self.open.values().any(|open| open.ends_within(Duration::ZERO, timing)) {
             return false;

@@ -52,17 +52,17 @@ fn play(spans: &[Span], channel: Channel) -> Vec<String> {
             spans.iter().filter(|(_, span)| span.contains(&(poll / 2))).map(|(letter, _)| *letter).collect();
         let is_complete = !active.contains(&'?');
         let problems = active.iter().copied().filter(|letter| letter.is_alphabetic() && is_complete).map(problem);
-        let seen = Observation { problems: problems.collect(), is_complete };
-        ledger.observe(&seen, &Channel::ALL, TIMING, now);
-        for each in Channel::ALL {
-            let Some(notice) = ledger.due(each, &seen.problems, now) else { continue };
-            let fails = each == Channel::Email && active.contains(&'!');
+        let observation = Observation { problems: problems.collect(), is_complete };
+        ledger.observe(&observation, &Channel::ALL, TIMING, now);
+        for polled_channel in Channel::ALL {
+            let Some(notice) = ledger.due(polled_channel, &observation.problems, now) else { continue };
+            let fails = polled_channel == Channel::Email && active.contains(&'!');
             if fails {
-                ledger.record_failure(each, TIMING, now);
+                ledger.record_failure(polled_channel, TIMING, now);
             } else {
-                ledger.record_sent(each, &notice, now);
+                ledger.record_sent(polled_channel, &notice, now);
             }
-            if each == channel {
+            if polled_channel == channel {
                 let minute = (now - START).as_seconds_f64() / 60.0;
                 notices.push(format!("{minute} {}{}", describe(&notice), if fails { "!" } else { "" }));
             }
@@ -92,7 +92,7 @@ fn a_problem_is_reported_when_it_has_lasted_each_day_and_when_it_is_over() {
         ("an unread list", &[('a', 0..60), ('?', 10..50)], &["5 +a", "65 -a"]),
         ("superseded", &[('a', 0..10), ('N', 10..40)], &["5 +a", "11 +N", "45 -N -a"]),
         ("superseded for a time", &[('a', 0..10), ('N', 10..40), ('a', 40..60)], &["5 +a", "11 +N", "45 -N", "65 -a"]),
-        ("superseded before it is told", &[('a', 0..1), ('N', 1..40)], &["2 +N", "45 -N"]),
+        ("superseded before it is reported", &[('a', 0..1), ('N', 1..40)], &["2 +N", "45 -N"]),
         ("again much later", &[('A', 0..10), ('A', 100..110)], &["1 +A", "15 -A", "101 +A", "115 -A"]),
     ];
     for (name, spans, expected) in cases {
@@ -125,29 +125,29 @@ fn a_problem_that_could_not_be_reported_while_it_lasted_is_reported_as_over() {
 }
 
 #[test]
-fn a_time_without_looks_does_not_confirm_a_warning() {
+fn a_time_without_polls_does_not_confirm_a_warning() {
     let mut ledger = Ledger::default();
-    let seen = Observation { problems: vec![problem('a')], is_complete: true };
+    let observation = Observation { problems: vec![problem('a')], is_complete: true };
     let later = START + Duration::from_hours(1);
     for now in [START, later] {
-        ledger.observe(&seen, &Channel::ALL, TIMING, now);
+        ledger.observe(&observation, &Channel::ALL, TIMING, now);
     }
-    assert_eq!(ledger.due(Channel::Email, &seen.problems, later), None);
+    assert_eq!(ledger.due(Channel::Email, &observation.problems, later), None);
 }
 
 #[test]
 fn a_problem_of_a_newer_version_is_kept_and_not_ended() {
     let stored = r#"{"later": 1, "open": {"LATER": {"description": {"code": "LATER"}, "is_confirmed": true}}}"#;
     let mut ledger: Ledger = serde_json::from_str(stored).unwrap();
-    let seen = Observation { problems: Vec::new(), is_complete: true };
+    let observation = Observation { problems: Vec::new(), is_complete: true };
     for minute in 0..60 {
-        ledger.observe(&seen, &Channel::ALL, TIMING, OffsetDateTime::UNIX_EPOCH + Duration::from_mins(minute));
+        ledger.observe(&observation, &Channel::ALL, TIMING, OffsetDateTime::UNIX_EPOCH + Duration::from_mins(minute));
     }
     assert_eq!(serde_json::to_value(&ledger).unwrap()["open"]["LATER"]["is_confirmed"], true);
 }
 
 #[test]
-fn all_waiting_processes_together_ask_once_in_an_interval() {
+fn all_standby_processes_together_try_to_claim_once_in_an_interval() {
     for processes in [2, 3, 10, 1_000] {
         assert_eq!(TIMING.standby(processes, 0.5), TIMING.interval() * (processes - 1));
     }

@@ -167,7 +167,7 @@ impl Value for Vec<KeyHash> {
     }
 
     /// Somebody may have written the key in place of its hash: never show it.
-    fn show_mistaken(_: &RawValue) -> Option<String> {
+    fn show_wrong_type(_: &RawValue) -> Option<String> {
         None
     }
 }

@@ -162,8 +162,8 @@ pub(super) fn compatibility_problems(file: &Path) -> Vec<&'static str> {
     };
     let any_name = ServerName::from(std::net::Ipv4Addr::UNSPECIFIED);
     let verifier = ServerVerifier::new(RootCertStore::empty(), vec![leaf.clone()], Vec::new()).ok();
-    let verification_error =
-        verifier.and_then(|it| it.standard.verify_server_cert(&leaf, &[], &any_name, &[], UnixTime::now()).err());
+    let verification_error = verifier
+        .and_then(|verifier| verifier.standard.verify_server_cert(&leaf, &[], &any_name, &[], UnixTime::now()).err());
     let name_error = ParsedCertificate::try_from(&leaf).and_then(|parsed| verify_server_name(&parsed, &any_name)).err();
 
     let mut problems = Vec::new();

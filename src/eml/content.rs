@@ -121,8 +121,9 @@ fn keep_last_alternatives(parts: &[Part], bodies: &mut Vec<IndexedBody>) -> bool
             alternatives.push(before.copied().unwrap_or(index));
         }
         let alternative = |(index, _): &IndexedBody| alternatives.get(index.checked_sub(start + 1)?).copied();
-        let with_html: BTreeSet<usize> = bodies.iter().filter(|it| it.1.is_html()).filter_map(alternative).collect();
-        let last_text = bodies.iter().filter_map(alternative).rfind(|it| !with_html.contains(it));
+        let with_html: BTreeSet<usize> =
+            bodies.iter().filter(|(_, body)| body.is_html()).filter_map(alternative).collect();
+        let last_text = bodies.iter().filter_map(alternative).rfind(|index| !with_html.contains(index));
         bodies.retain(|body| [None, last_text, with_html.last().copied()].contains(&alternative(body)));
     }
     bodies.len() < count
@@ -154,8 +155,8 @@ fn text_attachment(body: Body) -> DraftAttachment {
     }
 }
 
-/// Builds the attachments with the code for .eml files. `html_parts` has the indexes of the parts that the HTML was made
-/// of.
+/// Builds the attachments with the code for .eml files. `html_parts` has the indexes of the parts that the HTML was
+/// made of.
 fn read_files(parts: &[Part], html_parts: Vec<u32>, html: &mut String) -> Option<Vec<DraftAttachment>> {
     let mut contents = Vec::with_capacity(parts.len());
     for part in parts {

@@ -22,8 +22,8 @@ const NOT_ENCODABLE: [&str; 5] =
     ["Content-Type", "Content-Disposition", "Content-Transfer-Encoding", "Date", "Message-ID"];
 
 /// Rewrites the headers of a MIME email's original so that it requires no more than `supported`, and returns it
-/// with the repairs made. `allows_duplicates` gets a header name in lowercase and says whether the provider allows duplicates
-/// of it. Returns `None` if rewriting the headers is not enough.
+/// with the repairs made. `allows_duplicates` gets a header name in lowercase and says whether the provider allows
+/// duplicates of it. Returns `None` if rewriting the headers is not enough.
 pub fn repair_headers(
     email: &Email,
     supported: Requirement,

@@ -129,8 +129,9 @@ impl Part {
         let encoding = headers.as_ref().and_then(|headers| headers.content_transfer_encoding()).unwrap_or_default();
         let is_quoted_printable = encoding.eq_ignore_ascii_case("quoted-printable");
         let is_encoded = is_quoted_printable || encoding.eq_ignore_ascii_case("base64");
-        let boundary = declared.filter(|it| it.ctype() == "multipart").and_then(|it| it.attribute("boundary"));
-        let is_email = declared.is_some_and(|it| it.ctype() == "message" && it.subtype() == Some("rfc822"));
+        let boundary =
+            declared.filter(|media| media.ctype() == "multipart").and_then(|media| media.attribute("boundary"));
+        let is_email = declared.is_some_and(|media| media.ctype() == "message" && media.subtype() == Some("rfc822"));
         Self {
             multipart: boundary
                 .filter(|boundary| !boundary.is_empty())

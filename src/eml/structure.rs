@@ -161,7 +161,8 @@ impl<'a> Reader<'a> {
         let refused = |description: &str| violation(&position.number, description);
         let section = self.read_header_section(text, position).map_err(|description| refused(&description))?;
         let default_type = if position.parent == "multipart/digest" { EMAIL_TYPE } else { "text/plain" };
-        let description = ContentHeaders::read(&section, default_type, self.decoder).map_err(|it| refused(&it))?;
+        let description =
+            ContentHeaders::read(&section, default_type, self.decoder).map_err(|reason| refused(&reason))?;
         // Without an empty line after the headers, mail clients differ in where the content begins. That is harmless
         // only for a text or HTML body.
         let is_unterminated =
@@ -293,7 +294,8 @@ impl Part {
 
     /// Refuses a non-text part with the encoding `binary`, whose data the repair of line ends would corrupt.
     pub(super) fn check_binary(&self) -> Result<(), Violation> {
-        let is_text = ["text/", "message/", "multipart/"].iter().any(|it| self.description.essence.starts_with(it));
+        let is_text =
+            ["text/", "message/", "multipart/"].iter().any(|prefix| self.description.essence.starts_with(prefix));
         if self.description.is_binary && !is_text {
             return Err(violation(&self.number, "has the encoding binary, which SMTP does not carry; use base64"));
         }

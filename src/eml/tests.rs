@@ -160,11 +160,11 @@ fn an_outer_delimiter_closes_inner_parts() {
 
 #[test]
 fn a_subject_and_a_name_have_the_spaces_that_were_written() {
-    for (written, expected) in [
+    for (raw, expected) in [
         ("[=?utf-8?Q?K=C3=B6ln?=] =?utf-8?Q?Gr=C3=BC=C3=9Fe?=", "[Köln] Grüße"),
         ("Re=?utf-8?Q?K=C3=B6ln?=\n x", "ReKöln x"),
     ] {
-        let email = email(&format!("From: {written} <a@b.example>\nSubject: {written}\n\nHello"));
+        let email = email(&format!("From: {raw} <a@b.example>\nSubject: {raw}\n\nHello"));
         assert_eq!(email.subject, expected);
         assert_eq!(email.from.map(|from| from.name).as_deref(), Some(expected));
     }
@@ -173,21 +173,21 @@ fn a_subject_and_a_name_have_the_spaces_that_were_written() {
 
 #[test]
 fn a_file_has_the_name_that_was_written_without_its_path() {
-    for (given, name) in [
+    for (raw, name) in [
         ("C:\\Dokumente\\a.csv", "a.csv"),
         ("\\\\server\\new\\a.csv", "a.csv"),
         ("[=?utf-8?Q?K=C3=B6ln?=]-a.csv", "[Köln]-a.csv"),
     ] {
         let email = email(&format!(
             "From: a@b.example\nContent-Type: text/csv\n\
-             Content-Disposition: attachment; filename=\"{given}\"\n\na;b"
+             Content-Disposition: attachment; filename=\"{raw}\"\n\na;b"
         ));
-        assert_eq!(email.attachments[0].filename, name, "{given}");
+        assert_eq!(email.attachments[0].filename, name, "{raw}");
     }
 }
 
 #[test]
-fn headers_for_the_receiver_are_taken_over_decoded_and_on_one_line() {
+fn headers_for_the_receiver_are_preserved_decoded_and_on_one_line() {
     let email = email(
         "From: a@b.example\nReceived: from x\nX-Spam: no\nReferences: <1@b>\n <2@b>\n\
          List-Id: =?utf-8?q?Caf=C3=A9?= <list.b.example>\n\nHello\n",
@@ -322,14 +322,14 @@ fn a_forwarded_email_is_attached_as_it_was() {
 
 #[test]
 fn a_file_name_is_a_name_without_folders_on_one_line() {
-    for (given, expected) in [
+    for (raw, expected) in [
         ("C:\\Users\\ada\\a.pdf", "a.pdf"),
         ("/home/ada/a.pdf", "a.pdf"),
         ("Offer 3/2026.pdf", "Offer 3_2026.pdf"),
         ("A long\tname.pdf", "A long name.pdf"),
         ("a:b.pdf", "a:b.pdf"),
     ] {
-        assert_eq!(file_name(given), expected);
+        assert_eq!(file_name(raw), expected);
     }
 }
 

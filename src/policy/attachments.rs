@@ -131,7 +131,7 @@ fn content_type(draft: &DraftAttachment, declared: Option<&MediaType>, checked: 
     if MediaType::parse(&complete).is_ok() { complete } else { essence.to_owned() }
 }
 
-/// Adds a violation for each problem that the check found. `field` maps `content`, `filename` and `content_type` to the
+/// Adds a violation for each finding of the check. `field` maps `content`, `filename` and `content_type` to the
 /// field name in the violation.
 fn report(
     field: impl Fn(&str) -> String,
@@ -158,7 +158,7 @@ fn report(
         let description = format!("ends in \".{extension}\" and may be run as a program; {advice}");
         violations.add(field("filename"), description);
     }
-    // If the content has the same type, the problem has been reported already.
+    // If the content has the same type, the violation has been reported already.
     let is_reported = !checked.content_allowed && *declared == Some(*detected);
     if let Some(declared) = *declared
         && !checked.declared_allowed

@@ -53,7 +53,7 @@ pub struct MimeDraft {
 }
 
 impl Policy {
-    /// Checks a MIME email, and returns all problems; `now` is the database's time.
+    /// Checks a MIME email, and returns all violations; `now` is the database's time.
     pub fn check_mime(&self, draft: &MimeDraft, now: OffsetDateTime) -> Result<(), Violations> {
         let mut violations = draft.request.unreadable.clone();
         self.check_addresses(draft, &mut violations);

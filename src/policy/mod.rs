@@ -1,7 +1,7 @@
 //! Checks what may be sent, before a message is stored.
 //!
 //! [`Policies`] has the policy of each client. [`Policy::check`] takes an [`EmailRequest`] as the caller wrote it, and
-//! returns the parsed [`Email`] or every problem found. [`Policy::check_mime`] checks an email submitted by SMTP.
+//! returns the parsed [`Email`] or every violation found. [`Policy::check_mime`] checks an email submitted by SMTP.
 
 mod attachments;
 mod content;
@@ -148,8 +148,8 @@ impl Policy {
         !self.recipients.is_empty()
     }
 
-    /// Checks a request, and parses its email. Returns all problems, those of the email first; `now` is the database's
-    /// time.
+    /// Checks a request, and parses its email. Returns all violations, those of the email first; `now` is the
+    /// database's time.
     pub fn check(&self, request: &mut EmailRequest, now: OffsetDateTime) -> Result<Email, Violations> {
         let (email, mut violations) = match request.email.take().map(|draft| self.admit(draft)) {
             Some(Ok(email)) => (Some(email), Violations::default()),
@@ -164,7 +164,7 @@ impl Policy {
         }
     }
 
-    /// Parses and checks an email. Returns all problems in the order of the fields, each with its path in the API
+    /// Parses and checks an email. Returns all violations in the order of the fields, each with its path in the API
     /// (`email.to[2].address`). No description contains content of the email.
     ///
     /// Reads every attachment to detect its type, on the caller's thread: this takes milliseconds per megabyte.

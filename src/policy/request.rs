@@ -144,30 +144,30 @@ impl fmt::Debug for Draft {
     }
 }
 
-/// The maximum total size of the listed problems, in bytes: enough for any genuine request, and small enough for a
+/// The maximum total size of the listed violations, in bytes: enough for any genuine request, and small enough for a
 /// response. gRPC sends them in headers, and grpc-java by default refuses more than 8 KiB of headers, after base64.
 const MAX_LISTED_BYTES: usize = 4_000;
 
-/// The encoding overhead of one problem in a response, in bytes.
+/// The encoding overhead of one violation in a response, in bytes.
 const OVERHEAD_BYTES: usize = 9;
 
-/// The maximum size of a problem's field, and of its description, in bytes. Both may quote the request.
+/// The maximum size of a violation's field, and of its description, in bytes. Both may quote the request.
 const MAX_TEXT_BYTES: usize = 230;
 
 /// The maximum size of a summary in bytes. gRPC sends it in a header.
 const MAX_SUMMARY_BYTES: usize = 500;
 
-/// A problem in a request. It contains no content of the email, so it may be logged.
+/// Something that is wrong with a request. It contains no content of the email, so it may be logged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
     /// The path of the field in the API, for example `email.to[2].address`. For a MIME email it is a header or
     /// a part, such as `From` or `part 2.1`.
     pub field: String,
-    /// The problem, as a phrase that follows the field's name: "has no \"@\"".
+    /// What is wrong, as a phrase that follows the field's name: "has no \"@\"".
     pub description: String,
 }
 
-/// The problems of a request: a list of the first ones, and the total count.
+/// The violations of a request: a list of the first ones, and the total count.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Violations {
     listed: Vec<Violation>,
@@ -177,14 +177,13 @@ pub struct Violations {
 }
 
 impl Violations {
-    /// A single problem.
     pub fn one(field: impl Into<String>, description: impl Into<String>) -> Self {
         let mut violations = Self::default();
         violations.add(field, description);
         violations
     }
 
-    /// Adds a problem. Once the list is too large for a response, further problems are only counted.
+    /// Adds a violation. Once the list is too large for a response, further violations are only counted.
     pub fn add(&mut self, field: impl Into<String>, description: impl Into<String>) {
         let all_are_listed = self.listed.len() == self.count;
         self.count += 1;
@@ -197,13 +196,13 @@ impl Violations {
         }
     }
 
-    /// Adds the problem that the email exceeds `policy.max_message_bytes`.
+    /// Adds the violation that the email exceeds `policy.max_message_bytes`.
     pub(super) fn add_too_large(&mut self, description: String) {
         self.is_too_large = true;
         self.add("email", description);
     }
 
-    /// Adds all problems of another list.
+    /// Adds all violations of another list.
     pub fn append(&mut self, other: Self) {
         let unlisted = other.count - other.listed.len();
         other.listed.into_iter().for_each(|Violation { field, description }| self.add(field, description));
@@ -211,7 +210,7 @@ impl Violations {
         self.is_too_large |= other.is_too_large;
     }
 
-    /// Unwraps a result: returns the value, or adds the problem and returns `None`.
+    /// Unwraps a result: returns the value, or adds the violation and returns `None`.
     pub fn take<T>(&mut self, value: Result<T, Violation>) -> Option<T> {
         match value {
             Ok(value) => Some(value),
@@ -226,22 +225,22 @@ impl Violations {
         self.count == 0
     }
 
-    /// Whether one of the problems is that the email exceeds `policy.max_message_bytes`.
+    /// Whether one of the violations is that the email exceeds `policy.max_message_bytes`.
     pub fn is_too_large(&self) -> bool {
         self.is_too_large
     }
 
-    /// The total number of problems, including those that are not listed.
+    /// The total number of violations, including those that are not listed.
     pub fn count(&self) -> usize {
         self.count
     }
 
-    /// The first problems, as many as fit into a response.
+    /// The first violations, as many as fit into a response.
     pub fn listed(&self) -> &[Violation] {
         &self.listed
     }
 
-    /// One sentence that names the first problems, for the message of an error.
+    /// One sentence that names the first violations, for the message of an error.
     pub fn summary(&self) -> String {
         let start = match self.count {
             1 => "the request is invalid: ".to_owned(),

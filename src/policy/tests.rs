@@ -45,20 +45,20 @@ fn settings() -> config::Policy {
     config::Policy::default()
 }
 
-fn problems_under(settings: &config::Policy, draft: Draft) -> Vec<String> {
+fn violations_under(settings: &config::Policy, draft: Draft) -> Vec<String> {
     let violations = Policy::new(settings).admit(draft).err().unwrap_or_default();
     violations.listed().iter().map(|Violation { field, description }| format!("{field} {description}")).collect()
 }
 
-fn problems(draft: Draft) -> Vec<String> {
-    problems_under(&settings(), draft)
+fn violations_of(draft: Draft) -> Vec<String> {
+    violations_under(&settings(), draft)
 }
 
 #[test]
 fn an_address_inside_another_is_not_allowed_by_its_domain() {
     let recipients = ["example.com", "*.example.com", "odd%one@example.com"].map(str::to_owned).into();
     let settings = config::Policy { recipients, ..settings() };
-    let refused = |address| !problems_under(&settings, Draft { to: vec![mailbox(address)], ..draft() }).is_empty();
+    let refused = |address| !violations_under(&settings, Draft { to: vec![mailbox(address)], ..draft() }).is_empty();
     for address in
         ["ada%shop.example@example.com", "\"ada@shop.example\"@example.com", "shop.example!ada@mail.example.com"]
     {
@@ -71,7 +71,7 @@ fn an_address_inside_another_is_not_allowed_by_its_domain() {
 
 #[test]
 fn a_valid_email_is_accepted_unchanged() {
-    let given = Draft {
+    let input = Draft {
         from: Some(DraftMailbox { address: "Rechnung@MÜNCHEN.example".into(), name: "Müller & Söhne".into() }),
         to: vec![named("Иван"), mailbox("bob@example.com")],
         cc: vec![mailbox("cc@example.com")],
@@ -86,7 +86,7 @@ fn a_valid_email_is_accepted_unchanged() {
         document_type: "INVOICE_2".into(),
         ..draft()
     };
-    let email = Policy::new(&settings()).admit(given).expect("valid");
+    let email = Policy::new(&settings()).admit(input).expect("valid");
     assert_eq!(email.from.address.as_str(), "Rechnung@xn--mnchen-3ya.example");
     assert_eq!(email.from.name.as_deref(), Some("Müller & Söhne"));
     assert_eq!(email.recipient_count(), 4);
@@ -133,19 +133,19 @@ fn senders_and_recipients_are_refused_with_the_reason() {
         (to(named(&"n".repeat(257))), "email.to[0].name has 257 characters; the limit is 256"),
     ];
     for (draft, expected) in table {
-        assert_eq!(problems(draft), [expected]);
+        assert_eq!(violations_of(draft), [expected]);
     }
 }
 
 #[test]
 fn a_duplicate_recipient_gets_the_email_once() {
-    let given = Draft {
+    let input = Draft {
         to: vec![named("Ann"), mailbox("bob@example.com ")],
         cc: vec![mailbox("ANN@example.com"), mailbox("cc@example.com")],
         bcc: vec![mailbox("cc@example.com"), mailbox("bob@example.com")],
         ..draft()
     };
-    let email = Policy::new(&settings()).admit(given).expect("valid");
+    let email = Policy::new(&settings()).admit(input).expect("valid");
     let addresses = |list: &[Mailbox]| list.iter().map(|m| m.address.as_str().to_owned()).collect::<Vec<_>>();
     assert_eq!(addresses(&email.to), ["ann@example.com", "bob@example.com"]);
     assert_eq!((addresses(&email.cc), addresses(&email.bcc)), (vec!["cc@example.com".to_owned()], vec![]));
@@ -159,7 +159,7 @@ fn subjects_and_bodies_are_refused_with_the_reason() {
         ("a\nb".into(), "Hello", "email.subject has a control character, such as a line end or a tab"),
         (String::new(), "", "email.text is empty, and so is email.html; at least one of them is required"),
     ] {
-        assert_eq!(problems(Draft { subject, text: text.into(), ..draft() }), [expected]);
+        assert_eq!(violations_of(Draft { subject, text: text.into(), ..draft() }), [expected]);
     }
 }
 
@@ -181,7 +181,7 @@ fn headers_are_refused_with_the_reason() {
         (vec![header("X-A", "v"); 51], " has 51 headers; the limit is 50"),
         (vec![header("X-A", &"v".repeat(1_000)); 33], " has 33099 bytes in all; the limit is 32768"),
     ] {
-        assert_eq!(problems(Draft { headers, ..draft() }), [format!("email.headers{expected}")]);
+        assert_eq!(violations_of(Draft { headers, ..draft() }), [format!("email.headers{expected}")]);
     }
 }
 
@@ -189,13 +189,13 @@ fn headers_are_refused_with_the_reason() {
 fn structured_headers_are_normalized() {
     let ids: Vec<String> = (0..70).map(|n| format!("<CAJ{n:04}{}@mail.example.com>", "z".repeat(45))).collect();
     let url = format!("<https://shop.example/{}>", "u".repeat(930));
-    let given = [
+    let input = [
         ("References", ids.join("\r\n ")),
         ("In-Reply-To", "<2@example.com> ".to_owned()),
         ("List-Unsubscribe", format!("{url},  <mailto:u@shop.example>")),
         ("X-Campaign", " one  two ".to_owned()),
     ];
-    let headers = given.iter().map(|(name, value)| header(name, value)).collect();
+    let headers = input.iter().map(|(name, value)| header(name, value)).collect();
     let email = Policy::new(&settings()).admit(Draft { headers, ..draft() }).expect("valid");
     let values: Vec<_> = email.headers.iter().map(|header| header.value.as_str()).collect();
     let unsubscribe = format!("{url}, <mailto:u@shop.example>");
@@ -207,25 +207,25 @@ fn structured_headers_are_normalized() {
         ("List-Unsubscribe", &format!("<{}>", "u".repeat(959)), "has an id or a URL of 961 bytes; the limit is 960"),
         ("In-Reply-To", "  ", "is empty"),
     ] {
-        let found = problems(Draft { headers: vec![header(name, value)], ..draft() });
+        let found = violations_of(Draft { headers: vec![header(name, value)], ..draft() });
         assert_eq!(found, [format!("email.headers[0].value {expected}")]);
     }
 }
 
 #[test]
 fn reserved_headers_are_refused() {
-    let taken = "From To CC bcc Sender Subject Date Message-ID message-id Reply-To MIME-Version Content-Type \
+    let reserved = "From To CC bcc Sender Subject Date Message-ID message-id Reply-To MIME-Version Content-Type \
                  Content-Transfer-Encoding Content-Disposition Received Return-Path DKIM-Signature ARC-Seal \
                  ARC-Authentication-Results Resent-To Resent-Bcc Authentication-Results Delivered-To X-Postrider-Id \
                  X-SMTPAPI X-SES-CONFIGURATION-SET X-Mailgun-Variables X-PM-Message-Stream";
-    for name in taken.split_whitespace() {
+    for name in reserved.split_whitespace() {
         let expected = "email.headers[0].name is reserved for Postrider or a provider; a caller cannot set it";
-        assert_eq!(problems(Draft { headers: vec![header(name, "v")], ..draft() }), [expected], "{name}");
+        assert_eq!(violations_of(Draft { headers: vec![header(name, "v")], ..draft() }), [expected], "{name}");
     }
     let free = "List-Unsubscribe List-Unsubscribe-Post In-Reply-To References Auto-Submitted X-Entity-Ref-ID Feedback-ID \
                 Precedence Importance X-Priority Organization Tolerated From-Shop";
     for name in free.split_whitespace() {
-        assert_eq!(problems(Draft { headers: vec![header(name, "v")], ..draft() }), [""; 0], "{name}");
+        assert_eq!(violations_of(Draft { headers: vec![header(name, "v")], ..draft() }), [""; 0], "{name}");
     }
 }
 
@@ -255,7 +255,7 @@ fn tags_metadata_and_document_types_are_refused_with_the_reason() {
         (typed(&"I".repeat(65)), bad_type),
     ];
     for (draft, expected) in table {
-        assert_eq!(problems(draft), [expected]);
+        assert_eq!(violations_of(draft), [expected]);
     }
 }
 
@@ -263,7 +263,7 @@ fn tags_metadata_and_document_types_are_refused_with_the_reason() {
 fn only_listed_document_types_are_accepted() {
     let listed = config::Policy { document_types: vec!["INVOICE".into(), "REMINDER".into()], ..settings() };
     let typed = |document_type: &str| Draft { document_type: document_type.into(), ..draft() };
-    assert_eq!(problems_under(&listed, typed("REMINDER")), [""; 0]);
+    assert_eq!(violations_under(&listed, typed("REMINDER")), [""; 0]);
     let table = [
         ("", "email.document_type is required; there are 2 document types in policy.document_types"),
         (
@@ -271,9 +271,9 @@ fn only_listed_document_types_are_accepted() {
             "email.document_type is not one that the settings allow; there are 2 document types in policy.document_types",
         ),
     ];
-    for (given, expected) in table {
-        assert_eq!(problems_under(&listed, typed(given)), [expected]);
-        assert_eq!(problems_under(&settings(), typed(given)), [""; 0]);
+    for (input, expected) in table {
+        assert_eq!(violations_under(&listed, typed(input)), [expected]);
+        assert_eq!(violations_under(&settings(), typed(input)), [""; 0]);
     }
 }
 
@@ -340,7 +340,7 @@ fn attachments_are_refused_with_the_reason() {
         ),
     ];
     for (attachments, expected) in table {
-        assert_eq!(problems(Draft { attachments, ..draft() }), [format!("email.attachments{expected}")]);
+        assert_eq!(violations_of(Draft { attachments, ..draft() }), [format!("email.attachments{expected}")]);
     }
 }
 
@@ -371,13 +371,13 @@ fn a_file_is_sent_with_its_type_and_parameters() {
 #[test]
 fn a_message_that_is_too_large_is_refused() {
     let small = config::Policy { max_message_bytes: 10, ..settings() };
-    let of = |text: &str, html: &str, content| {
+    let draft_with = |text: &str, html: &str, content| {
         let attachments = vec![file("a.txt", content)];
         Draft { text: text.into(), html: html.into(), attachments, ..draft() }
     };
-    assert_eq!(problems_under(&small, of("12345", "123", b"12")), [""; 0]);
+    assert_eq!(violations_under(&small, draft_with("12345", "123", b"12")), [""; 0]);
     let expected = "email has 11 bytes in bodies and attachments; the limit is 10";
-    assert_eq!(problems_under(&small, of("12345", "123", b"123")), [expected]);
+    assert_eq!(violations_under(&small, draft_with("12345", "123", b"123")), [expected]);
 }
 
 #[test]
@@ -435,7 +435,7 @@ fn no_violation_quotes_the_email() {
         document_type: secret.into(),
         ..draft()
     };
-    let found = problems(wrong);
+    let found = violations_of(wrong);
     assert!(found.len() >= 14 && !found.concat().contains("s3cret"), "{found:?}");
     assert!(!format!("{:?}", draft()).contains("ann"));
 }

@@ -9,7 +9,7 @@ fn parse(url: &str) -> Result<DatabaseUrl, String> {
 }
 
 /// Parses a URL with these parameters. Names that begin with `PG` are passed as environment variables.
-fn with(parameters: &str, home: Option<&Path>) -> Result<DatabaseUrl, String> {
+fn parse_parameters(parameters: &str, home: Option<&Path>) -> Result<DatabaseUrl, String> {
     let (variables, query): (Vec<&str>, Vec<&str>) = parameters.split('&').partition(|pair| pair.starts_with("PG"));
     let variable = |name: &str| variables.iter().find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='));
     let url = format!("postgres://u:hemlig@a/db?{}", query.join("&"));
@@ -105,7 +105,7 @@ fn a_value_that_is_invalid_or_asks_for_missing_protection_is_refused() {
         ("sslnegotiation=direct", "sslnegotiation=direct needs sslmode=require"),
         ("PGSERVICE=shop", "PGSERVICE is not supported"),
     ] {
-        let error = with(parameters, None).unwrap_err();
+        let error = parse_parameters(parameters, None).unwrap_err();
         assert!(error.starts_with(expected), "{parameters}: {error}");
     }
 }
@@ -131,7 +131,7 @@ fn the_mode_is_at_least_that_of_libpq() {
         ("sslmode=require&channel_binding=require", "name by the system"),
         ("PGCHANNELBINDING=require&sslrootcert=a", "name by sslrootcert"),
     ] {
-        assert_eq!(mode(&with(parameters, None).unwrap()), expected, "{parameters}");
+        assert_eq!(mode(&parse_parameters(parameters, None).unwrap()), expected, "{parameters}");
     }
 }
 
@@ -143,18 +143,18 @@ fn the_default_files_of_libpq_are_used() {
     for file in ["root.crt", "root.crl", "postgresql.crt"] {
         fs::write(folder.join(file), "").unwrap();
     }
-    let url = with("sslmode=require", Some(home.path())).unwrap();
+    let url = parse_parameters("sslmode=require", Some(home.path())).unwrap();
     assert_eq!(mode(&url), "issuer by ~/.postgresql/root.crt");
     assert!(matches!(url.tls.mode, SslMode::Verify(Verification { revoked: Some(_), .. })));
     let unusable =
         "~/.postgresql/postgresql.crt: expected a file with certificates in PEM; no client certificate is sent";
     assert_eq!(url.warnings, [unusable]);
-    assert_eq!(with("sslcertmode=disable", Some(home.path())).unwrap().warnings, [""; 0]);
+    assert_eq!(parse_parameters("sslcertmode=disable", Some(home.path())).unwrap().warnings, [""; 0]);
 }
 
 #[test]
-fn a_file_without_which_no_connection_is_made_must_be_readable() {
-    let checked = |parameters: &str| with(parameters, None).unwrap().tls.check_files();
+fn a_file_that_every_connection_needs_must_be_readable() {
+    let checked = |parameters: &str| parse_parameters(parameters, None).unwrap().tls.check_files();
     for parameters in [
         "sslmode=verify-full&sslrootcert=/nonexistent",
         "sslmode=verify-full&sslcrl=/nonexistent",
@@ -176,7 +176,7 @@ fn a_file_without_which_no_connection_is_made_must_be_readable() {
 
 #[test]
 fn a_parameter_without_its_usual_effect_is_a_warning() {
-    let warnings = |parameters: &str| with(parameters, None).unwrap().warnings;
+    let warnings = |parameters: &str| parse_parameters(parameters, None).unwrap().warnings;
     assert_eq!(warnings("options[a]=b&target_session_attrs=any&gssencmode=disable"), [""; 0]);
     for (parameters, expected) in [
         ("conect_timeout=5", "the parameter \"conect_timeout\" is unknown and has no effect"),

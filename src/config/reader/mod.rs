@@ -72,7 +72,7 @@ impl<'a> SettingsReader<'a> {
     fn value<T: Value>(&mut self, path: &str, raw: &RawValue, rule: &ValueRule<T>) -> Option<T> {
         let value = T::read(raw).filter(|value| !matches!(rule, ValueRule::Within(bounds) if !bounds.contains(value)));
         if value.is_none() {
-            self.problems.add(path, T::show_mistaken(raw).as_deref(), &rule.expectation());
+            self.problems.add(path, T::show_wrong_type(raw).as_deref(), &rule.expectation());
         }
         value
     }

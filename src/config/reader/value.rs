@@ -49,7 +49,7 @@ pub trait Value: Clone + PartialOrd {
     }
 
     /// How a value of the wrong type is shown in a problem message; `None` if it may be a secret.
-    fn show_mistaken(raw: &RawValue) -> Option<String> {
+    fn show_wrong_type(raw: &RawValue) -> Option<String> {
         Some(raw.show())
     }
 }

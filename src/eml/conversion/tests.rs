@@ -26,7 +26,7 @@ fn converted(data: impl AsRef<[u8]>) -> Email {
     convert(&mime_email(data)).expect("it can be converted")
 }
 
-fn kept(email: &Email) -> &Converted {
+fn conversion_of(email: &Email) -> &Converted {
     let Origin::Converted(converted) = &email.origin else { panic!("it is not converted") };
     converted
 }
@@ -105,7 +105,7 @@ fn mailboxes_and_labels_are_those_of_the_mime_email() {
     let email = convert(&original).expect("it can be converted");
     let recipients: Vec<_> = email.recipients().map(|(_, mailbox)| mailbox.address.local()).collect();
     assert_eq!((recipients, email.tags.len()), (vec!["ada", "bob", "cy"], 2));
-    assert_eq!(kept(&email).mail_from.as_ref().map(|address| address.local()), Some("bounce"));
+    assert_eq!(conversion_of(&email).mail_from.as_ref().map(|address| address.local()), Some("bounce"));
     assert_eq!(Email { text: None, origin: original.origin.clone(), ..email }, original);
 }
 
@@ -140,11 +140,15 @@ fn a_valid_message_id_and_date_are_kept() {
         ("<ö@host>", "=?utf-8?Q?5_Jan_2026_10:00:00_GMT=0D=0ABcc:_a?=", [None, None]),
     ] {
         let email = converted(format!("Message-ID: {id}\nDate: {written}\n\nHello"));
-        assert_eq!([kept(&email).message_id.as_deref(), kept(&email).date.as_deref()], expected, "{id}");
+        assert_eq!(
+            [conversion_of(&email).message_id.as_deref(), conversion_of(&email).date.as_deref()],
+            expected,
+            "{id}"
+        );
     }
     let added = converted("Hello");
-    assert!(kept(&added).message_id.as_ref().is_some_and(|id| id.ends_with("@shop.example>")));
-    assert_eq!(kept(&added).date.as_deref(), Some("Tue, 01 Dec 2026 12:00:00 +0000"));
+    assert!(conversion_of(&added).message_id.as_ref().is_some_and(|id| id.ends_with("@shop.example>")));
+    assert_eq!(conversion_of(&added).date.as_deref(), Some("Tue, 01 Dec 2026 12:00:00 +0000"));
 }
 
 #[test]
@@ -211,7 +215,7 @@ fn what_a_mail_client_can_show_is_repaired() {
     ] {
         let email = converted(&data);
         assert_eq!(content(&email), expected, "{data}");
-        assert_eq!(kept(&email).repairs, Repairs::from_iter(repair), "{data}");
+        assert_eq!(conversion_of(&email).repairs, Repairs::from_iter(repair), "{data}");
     }
 }
 
@@ -219,15 +223,15 @@ fn what_a_mail_client_can_show_is_repaired() {
 fn extensions_are_the_first_headers_to_be_left_out() {
     let email = converted("X-A: b\n".repeat(60) + "Auto-Submitted: auto-generated\n" + TEXT);
     assert_eq!((email.headers.len(), email.headers[49].name.as_str()), (50, "Auto-Submitted"));
-    assert_eq!(kept(&email).repairs, [Repair::HeaderLeftOut].into());
+    assert_eq!(conversion_of(&email).repairs, [Repair::HeaderLeftOut].into());
 }
 
 #[test]
 fn a_report_loses_only_the_returned_parts_that_the_policy_refuses() {
     const PROGRAM: &str = "Content-Type: application/pdf\nContent-Transfer-Encoding: base64\n\nTVqQAAMAAAAEAAAA";
     let with_program = multipart("mixed", &["\nYour file", PROGRAM]);
-    let unclear = format!("Content-Type: text/plain\n{with_program}");
-    for (returned, remains) in [(&*with_program, "Your file"), (PROGRAM, "Subject: Order"), (&*unclear, "failed")] {
+    let ambiguous = format!("Content-Type: text/plain\n{with_program}");
+    for (returned, remains) in [(&*with_program, "Your file"), (PROGRAM, "Subject: Order"), (&*ambiguous, "failed")] {
         let email = mime_email(report(&format!("Content-Type: message/rfc822\n\nSubject: Order\n{returned}")));
         let original = email.original().expect("an original");
         let mime = String::from_utf8_lossy(&original.mime);

@@ -57,7 +57,7 @@ fn repaired_text(data: &str) -> String {
     rest.replace(id, "ID")
 }
 
-fn listed(mailboxes: &[Mailbox]) -> String {
+fn format_list(mailboxes: &[Mailbox]) -> String {
     mailboxes.iter().map(format_mailbox).collect::<Vec<_>>().join(", ")
 }
 
@@ -101,9 +101,9 @@ fn bcc_never_becomes_text() {
     for start in ["\u{feff}", "From a@shop.example Mon Jan  5 10:00:00 2026\n"] {
         assert_eq!(repaired_text(&format!("{start}{email}")), format!("{COMPLETE}\r\na\r\n"));
     }
-    let noted = "X-Repaired-By-Postrider: broken header joined\r\n";
+    let repair_line = "X-Repaired-By-Postrider: broken header joined\r\n";
     for (start, expected) in [("\n", ""), ("Subject: a\nfolded wrongly\n", "Subject: a\r\n folded wrongly\r\n")] {
-        assert_eq!(repaired_text(&format!("{start}{email}")), format!("{noted}{expected}{COMPLETE}\r\na\r\n"));
+        assert_eq!(repaired_text(&format!("{start}{email}")), format!("{repair_line}{expected}{COMPLETE}\r\na\r\n"));
     }
     let text = repaired_text("no header\nBCC : bob@example.com,\n cy@example.com\nA: b\n c\n\nd\n");
     assert!(text.starts_with("X-Repaired-By-Postrider: headers left out\r\n"), "{text}");
@@ -273,7 +273,7 @@ fn only_the_envelope_decides_who_gets_the_email() {
         (&[ada], "Sender: bob@example.com\nDisposition-Notification-To: Bob <BOB@example.com>", [ada, "", ""], bob),
     ] {
         let email = accepted(&request(envelope, format!("{headers}\n\na"))).email;
-        assert_eq!([&email.to, &email.cc, &email.bcc].map(|list| listed(list)), expected, "{headers}");
+        assert_eq!([&email.to, &email.cc, &email.bcc].map(|list| format_list(list)), expected, "{headers}");
         let found: Vec<_> = original(&email).other_addresses.iter().map(EmailAddress::as_str).collect();
         assert_eq!(found.join(", "), others, "{headers}");
     }
@@ -304,7 +304,7 @@ fn lists_past_their_limit_refuse_the_whole_email() {
 }
 
 #[test]
-fn own_headers_stand_for_the_fields_of_a_request() {
+fn postrider_headers_stand_for_the_fields_of_a_request() {
     // Python writes a long value as encoded words.
     let draft = accepted(&to_ada(
         "X-Postrider-Idempotency-Key:\n =?utf-8?q?order-4711-?=\n =?utf-8?q?a=5Fb?=\nx-postrider-priority: bulk \n\
@@ -318,7 +318,7 @@ fn own_headers_stand_for_the_fields_of_a_request() {
 }
 
 #[test]
-fn a_wrong_own_header_is_named() {
+fn an_invalid_postrider_header_is_named() {
     for (name, value, expected) in [
         ("Send-At", "tomorrow", "is not a header that Postrider knows"),
         ("Priority", "urgent", "must be HIGH, NORMAL or BULK"),
@@ -352,13 +352,13 @@ const HEADERS: [(&str, bool); 10] = [
 ];
 
 #[test]
-fn repairs_change_nothing_else_in_emails_made_by_machine() {
+fn repairs_change_nothing_else_in_generated_emails() {
     let line = vec(any::<u8>().prop_filter("not a line end", |byte| !b"\r\n".contains(byte)), 0..20);
     let values = (vec(select(&HEADERS[..]), 0..8), vec(line, 0..6), select(&["\r\n", "\n", "\r"][..]));
     generated::check(500, values, |(headers, lines, line_end)| {
         let write = |headers: &[(&str, bool)], line_end: &str| {
-            let own: String = headers.iter().map(|(header, _)| format!("{header}\n")).collect();
-            let head = format!("{}{own}\n", COMPLETE.replace('\r', "")).replace('\n', line_end);
+            let header_lines: String = headers.iter().map(|(header, _)| format!("{header}\n")).collect();
+            let head = format!("{}{header_lines}\n", COMPLETE.replace('\r', "")).replace('\n', line_end);
             let body = lines.iter().flat_map(|line| [line, line_end.as_bytes()].concat());
             head.bytes().chain(body).collect::<Vec<u8>>()
         };
@@ -411,7 +411,7 @@ const PIECES: [&[u8]; 24] = [
 ];
 
 #[test]
-fn an_email_damaged_by_machine_is_refused_or_converted_within_the_policy() {
+fn a_randomly_damaged_email_is_refused_or_converted_within_the_policy() {
     let edits = vec((0..MIXED.len(), select(&[0, 0, 0, 1, 7, 60][..]), select(&PIECES[..])), 0..4);
     let (settings, converted) = (config::Policy::default(), std::cell::Cell::new(0));
     generated::check(1_000, edits, |edits| {
@@ -425,7 +425,7 @@ fn an_email_damaged_by_machine_is_refused_or_converted_within_the_policy() {
         if Policy::new(&settings).check_mime(&draft, NOW).is_err() {
             return Ok(());
         }
-        let recipients = |email: &Email| [&email.to, &email.cc, &email.bcc].map(|list| listed(list));
+        let recipients = |email: &Email| [&email.to, &email.cc, &email.bcc].map(|list| format_list(list));
         prop_assert_eq!(draft.email.recipient_count(), 3);
         prop_assert!(matches!(preview(&draft.email).origin, Origin::Converted(_)), "nothing can be read");
         let email = convert(&draft.email).expect("it is not signed");

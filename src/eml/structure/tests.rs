@@ -46,7 +46,7 @@ fn forwarded(email: &str) -> String {
 }
 
 /// Checks that each email is refused with a text that begins as expected, or accepted if nothing is expected.
-fn assert_answers<const N: usize>(settings: &config::Policy, table: [(String, &str); N]) {
+fn assert_refusals<const N: usize>(settings: &config::Policy, table: [(String, &str); N]) {
     for (email, expected) in table {
         let found = refusal(settings, &request(&["ada@example.com"], &email));
         assert!(found.starts_with(expected) && found.is_empty() == expected.is_empty(), "{email:.2000}\n=> {found}");
@@ -60,7 +60,7 @@ fn after_text(part: &str) -> String {
 #[test]
 fn some_parts_need_no_setting() {
     let amp = "Content-Type: text/x-amp-html\n\n<!doctype html><html amp4email>";
-    assert_answers(
+    assert_refusals(
         &config::Policy { attachment_types: Vec::new(), ..Default::default() },
         [
             (multipart("alternative", &[TEXT, amp, "Content-Type: Text/HTML charset=utf-8\n\n<html>"]), ""),
@@ -93,8 +93,8 @@ fn the_types_that_the_default_refuses_can_be_allowed() {
     let emails = files.map(|(essence, name, content)| {
         after_text(&encoded(&format!("Content-Type: {essence}; name={name}"), content))
     });
-    assert_answers(&config::Policy::default(), emails.clone().map(|email| (email, "part 2: is detected as")));
-    assert_answers(&config::Policy { extra_attachment_types, ..Default::default() }, emails.map(|email| (email, "")));
+    assert_refusals(&config::Policy::default(), emails.clone().map(|email| (email, "part 2: is detected as")));
+    assert_refusals(&config::Policy { extra_attachment_types, ..Default::default() }, emails.map(|email| (email, "")));
 }
 
 #[test]
@@ -106,31 +106,31 @@ fn the_check_of_types_can_be_turned_off() {
         encoded("Content-Type: application/octet-stream; name=a.exe", b"\x01\x02"),
         encoded("Content-Type: message/rfc822", b"%PDF-1.4"),
     ];
-    assert_answers(&settings, parts.map(|part| (after_text(&part), "")));
+    assert_refusals(&settings, parts.map(|part| (after_text(&part), "")));
 }
 
 #[test]
 fn encrypted_content_needs_its_type() {
     let refused = "part 1: cannot be checked; to allow it, add application/";
     let table = |expected| [pgp_encrypted(), smime("enveloped-data"), smime("signed-data")].map(|it| (it, expected));
-    let with = |types: &[&str]| config::Policy {
+    let with_types = |types: &[&str]| config::Policy {
         extra_attachment_types: types.iter().map(|it| it.to_string()).collect(),
         ..Default::default()
     };
-    assert_answers(&with(&[]), table(refused));
-    assert_answers(&with(&["application/*"]), table(refused));
-    assert_answers(&with(&["*/*"]), table(""));
-    assert_answers(&with(&["application/pgp-encrypted", "application/pkcs7-mime"]), table(""));
+    assert_refusals(&with_types(&[]), table(refused));
+    assert_refusals(&with_types(&["application/*"]), table(refused));
+    assert_refusals(&with_types(&["*/*"]), table(""));
+    assert_refusals(&with_types(&["application/pgp-encrypted", "application/pkcs7-mime"]), table(""));
 }
 
 #[test]
-fn every_part_that_can_leave_is_checked() {
+fn every_part_that_can_be_sent_is_checked() {
     let [first, second, inner, deep] = ["1", "2", "2.1", "1.2.2"].map(|number| format!("part {number}: {IS_PROGRAM}"));
     let as_type = |essence: &str| PROGRAM.replace("application/pdf", essence);
     let inside = "part 2: is an email that contains application/vnd.microsoft.portable-executable";
     let named_page = "Content-Type: text/html; name=a.html\n\nHello";
     let file = |headers: &str, content: &str| after_text(&format!("Content-Type: {headers}\n\n{content}"));
-    assert_answers(
+    assert_refusals(
         &config::Policy::default(),
         [
             (after_text(PDF), ""),
@@ -166,7 +166,7 @@ fn every_part_that_can_leave_is_checked() {
 fn an_archive_does_not_pass_as_a_text_and_a_reference_to_a_file_is_not_empty() {
     let zip = b"PK\x03\x04\x14\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\x01\0\0\0a";
     let is_zip = "part 2: is detected as application/zip";
-    assert_answers(
+    assert_refusals(
         &config::Policy::default(),
         [
             (multipart("alternative", &[TEXT, &encoded("Content-Type: text/x-amp-html", zip)]), is_zip),
@@ -182,7 +182,7 @@ fn an_archive_does_not_pass_as_a_text_and_a_reference_to_a_file_is_not_empty() {
 #[test]
 fn every_name_of_a_file_is_checked() {
     let program = "the file name of part 1: ends in \".bat\"";
-    let unclear = "email: has a file name that can be read in several ways";
+    let ambiguous = "email: has a file name that can be read in several ways";
     let table = [
         ("Content-Type: text/plain; name=\"a.bat.txt\"", ""),
         ("Content-Disposition: attachment; filename*0=shop.com; filename*1=pany.txt", ""),
@@ -197,11 +197,11 @@ fn every_name_of_a_file_is_checked() {
         ("Content-Disposition: inline; filename=a.bat (b.txt)", program),
         ("Content-Disposition: inline; filename*1=at; filename*0*=utf-8''a%2Eb", program),
         ("Content-Disposition: inline; filename*=utf-8''a.bat%00.txt", program),
-        ("Content-Disposition: inline; filename*0=a.bat; filename*2=.txt", unclear),
-        ("Content-Disposition: inline; filename*0=a.bat; filename*0=a.txt", unclear),
+        ("Content-Disposition: inline; filename*0=a.bat; filename*2=.txt", ambiguous),
+        ("Content-Disposition: inline; filename*0=a.bat; filename*0=a.txt", ambiguous),
         ("Content-Disposition: inline; filename=\"a\u{202e}b.txt\"", "the file name of part 1: has a character"),
     ];
-    assert_answers(&config::Policy::default(), table.map(|(headers, it)| (format!("{headers}\n\nHello"), it)));
+    assert_refusals(&config::Policy::default(), table.map(|(headers, it)| (format!("{headers}\n\nHello"), it)));
 }
 
 #[test]
@@ -210,7 +210,7 @@ fn parts_that_mail_clients_read_differently_are_refused() {
     let (no_boundary, outside) = ("email: is a multipart without exactly one", "email: has the headers of a part");
     let hidden = "part 1: contains the boundary";
     let quoted = |part: &str| format!("Content-Transfer-Encoding: quoted-printable\n{}", after_text(part));
-    assert_answers(
+    assert_refusals(
         &config::Policy::default(),
         [
             (format!("Content-Type: text/plain\n{TEXT}"), ""),
@@ -262,7 +262,7 @@ fn a_part_that_cannot_be_decoded_is_refused() {
         after_text(&format!("Content-Type: {essence}\nContent-Transfer-Encoding: {encoding}\n\n{content}"))
     };
     let (damaged, unknown) = ("part 2: cannot be decoded", "part 2: has a Content-Transfer-Encoding that");
-    assert_answers(
+    assert_refusals(
         &config::Policy::default(),
         [
             (part("text/html", "BASE64", "SGVs\nbG8=\nIQ=="), ""),
@@ -284,7 +284,7 @@ fn depth_and_number_of_parts_are_limited() {
     let nested = |depth| (0..depth).fold(TEXT.to_owned(), |inner, index| multipart(&format!("x{index}x"), &[&inner]));
     let quoted = "Content-Type: message/rfc822\nContent-Transfer-Encoding: quoted-printable\n\n";
     let [deep, forwards] = [30, 29].map(|depth| format!("part 1{}", ".1".repeat(depth)));
-    assert_answers(
+    assert_refusals(
         &config::Policy { max_attachments: 2, ..Default::default() },
         [
             (nested(30), ""),

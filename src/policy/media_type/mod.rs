@@ -350,7 +350,8 @@ pub(super) fn check<'a>(
         },
         declared,
         // A file can only be declared as an email if it is one.
-        declared_allowed: declared.is_none_or(|it| allowed.covers(it) && (it != EMAIL_TYPE || detected == EMAIL_TYPE)),
+        declared_allowed: declared
+            .is_none_or(|essence| allowed.covers(essence) && (essence != EMAIL_TYPE || detected == EMAIL_TYPE)),
         names_program,
         refused_extension: refused_extension(filename, content, allowed),
     }
@@ -405,7 +406,9 @@ fn type_of<'a>(detected: Detected, filename: &str, declared: Option<&'a str>, al
     let is_named = |essence: &&str| allowed.names(essence);
     let claimed_type = || declared.or_else(|| type_by_extension(&BINARY_EXTENSIONS, filename)).filter(is_named);
     match detected {
-        Detected::Known(archive::ZIP) => claimed_type().filter(|it| can_be_archive(it)).unwrap_or(archive::ZIP),
+        Detected::Known(archive::ZIP) => {
+            claimed_type().filter(|essence| can_be_archive(essence)).unwrap_or(archive::ZIP)
+        }
         Detected::Known(OLE_STORAGE) => declared_ole
             .or_else(|| type_by_extension(&OLE_EXTENSIONS, filename))
             .filter(is_named)

@@ -284,10 +284,11 @@ fn a_damaged_archive_does_not_panic() {
     }
 }
 
-/// The problems of a file under the default settings plus the allowed type `more`: of content, declared type and name.
-fn problems(content: &[u8], filename: &str, declared: &str, more: &str) -> (String, [bool; 3]) {
+/// The problems of a file under the default settings plus the allowed type `extra_type`: of content, declared type and
+/// name.
+fn problems(content: &[u8], filename: &str, declared: &str, extra_type: &str) -> (String, [bool; 3]) {
     let mut patterns = config::Policy::default().attachment_types;
-    patterns.push(more.to_owned());
+    patterns.push(extra_type.to_owned());
     let declared = Some(declared).filter(|d| !d.is_empty()).map(|d| MediaType::parse(d).expect("is a media type"));
     let checked = check(content, filename, declared.as_ref(), &AllowedTypes::new(&patterns), 0);
     let declared_refused = !checked.declared_allowed || checked.names_program;
@@ -356,17 +357,17 @@ fn content_declared_type_and_name_must_all_be_allowed() {
         (b"\0\x01\x02", "a.png", "image/png", "image/png", OCTET_STREAM, [true, false, false]),
         (b"\0\x01\x02", "a.bin", "", OCTET_STREAM, OCTET_STREAM, none),
     ];
-    for (content, filename, declared, more, found, expected) in table {
+    for (content, filename, declared, extra_type, found, expected) in table {
         assert_eq!(
-            problems(content, filename, declared, more),
+            problems(content, filename, declared, extra_type),
             (found.to_owned(), expected),
-            "{filename} {declared} {more}"
+            "{filename} {declared} {extra_type}"
         );
     }
 }
 
 #[test]
-fn the_default_allows_data_that_nothing_runs_but_no_archive_of_its_type() {
+fn the_default_allows_inert_data_but_not_an_archive_declared_as_such() {
     let archive = zip(&[("invoice.exe", "MZ")]);
     let table: [(&[u8], &str, &str); 15] = [
         (b"<?xml version=\"1.0\"?><rsm:CrossIndustryInvoice xmlns:rsm=\"urn:un\"/>", "xrechnung.xml", "text/xml"),
@@ -427,9 +428,13 @@ fn an_alias_counts_as_the_registered_type() {
         (b"%PDF-1.7\n", "a.eml", "message/rfc822", "application/pdf"),
     ];
     for (content, filename, declared, found) in table {
-        let more = if found == "application/xml" { "text/xml" } else { "image/jpeg" };
+        let extra_type = if found == "application/xml" { "text/xml" } else { "image/jpeg" };
         let refused = [found == "text/html", declared == "message/rfc822", false];
-        assert_eq!(problems(content, filename, declared, more), (found.to_owned(), refused), "{filename} {declared}");
+        assert_eq!(
+            problems(content, filename, declared, extra_type),
+            (found.to_owned(), refused),
+            "{filename} {declared}"
+        );
     }
 }
 
@@ -468,10 +473,10 @@ fn an_ole_file_without_a_type_has_the_one_that_it_is_declared_as_or_named_like()
     ] {
         assert_eq!(problems(ole, filename, declared, media), (media.to_owned(), [false; 3]), "{filename} {declared}");
     }
-    for (filename, declared, more) in
+    for (filename, declared, extra_type) in
         [("a.msg", "", "application/*"), ("a.xls", "", ""), ("a.pdf", "application/pdf", ""), ("a.msi", "", excel)]
     {
-        let (found, [is_refused, ..]) = problems(ole, filename, declared, more);
+        let (found, [is_refused, ..]) = problems(ole, filename, declared, extra_type);
         assert_eq!((found.as_str(), is_refused), ("application/x-ole-storage", true), "{filename} {declared}");
     }
 }
@@ -482,7 +487,7 @@ fn files_in_a_forwarded_email_are_checked() {
     let email = |part: &str| {
         format!("Subject: a\r\nContent-Type: multipart/mixed; boundary=x\r\n\r\n--x\r\n{part}\r\n--x--\r\n")
     };
-    let inside = |content: &str| check(content.as_bytes(), "a.eml", None, &allowed, 0).refused_part;
+    let refused_part = |content: &str| check(content.as_bytes(), "a.eml", None, &allowed, 0).refused_part;
     let file = |name: &str, content: &str| {
         format!(
             "Content-Type: application/octet-stream\r\nContent-Disposition: attachment; filename={name}\r\n\r\n{content}"
@@ -523,7 +528,7 @@ fn files_in_a_forwarded_email_are_checked() {
         ),
         ("Content-Type: message/rfc822\r\n\r\n".repeat(1_000), Some("emails nested more than 100 levels deep")),
     ] {
-        assert_eq!(inside(&content).as_deref(), expected, "{}", &content[..content.len().min(300)]);
+        assert_eq!(refused_part(&content).as_deref(), expected, "{}", &content[..content.len().min(300)]);
     }
 }
 

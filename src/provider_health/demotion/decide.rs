@@ -166,7 +166,8 @@ fn end_reason(demotion: &Demotion, input: &DecisionInput) -> Option<DemotionEnd>
     }
 }
 
-/// Whether another demotion of the same scope would be a relapse. An operator who sets the provider to `on` resets this.
+/// Whether another demotion of the same scope would be a relapse. An operator who sets the provider to `on` resets
+/// this.
 fn is_recent_end(ended: &RememberedEnd, input: &DecisionInput) -> bool {
     let was_reenabled_since = input.reenabled_at.is_some_and(|at| at >= ended.ended_at);
     ended.ended_at + RELAPSE_WITHIN > input.now && !was_reenabled_since

@@ -44,8 +44,8 @@ impl World {
     /// Plays words such as `3*ip@a`: three emails to different addresses at the domain `a` bounce with the cause `IP`.
     /// `ip@a/news` is from the domain `news`, `ip@a=7` goes to address 7, and each email of `3*ip@?` to another domain.
     /// `wait` lets `slow_after` pass. A decision follows each email, or each group that is joined by `+`.
-    fn play(&mut self, story: &str) {
-        for word in story.split_whitespace() {
+    fn play(&mut self, scenario: &str) {
+        for word in scenario.split_whitespace() {
             if word == "wait" {
                 self.wait(SLOW_AFTER);
                 continue;
@@ -68,7 +68,7 @@ impl World {
         let (email, address_hash) =
             email.split_once('=').map_or((email, number), |(rest, n)| (rest, n.parse().unwrap()));
         let (email, sender) = email.split_once('/').unwrap_or((email, "shop"));
-        let (fate, domain) = email.split_once('@').unwrap();
+        let (result, domain) = email.split_once('@').unwrap();
         self.input.now += Duration::from_millis(1);
         let email = EmailFacts {
             sender_domain: sender.to_owned(),
@@ -79,7 +79,7 @@ impl World {
         };
         let id = Uuid::from_u128(number.into());
         self.sent.push(SentEmail { id, email, has_event: false, has_cause: false, delivered_at: None });
-        match fate {
+        match result {
             "silent" => {}
             "ok" => self.report(id, Delivered, None),
             "full" => self.report(id, Bounced, None),
@@ -88,7 +88,7 @@ impl World {
             "ip" => self.report(id, Bounced, Some(EventCause::Ip)),
             "dkim" => self.report(id, Bounced, Some(EventCause::Authentication)),
             "account" => self.report(id, Bounced, Some(EventCause::Account)),
-            _ => unreachable!("{fate}"),
+            _ => unreachable!("{result}"),
         }
         id
     }
@@ -135,17 +135,17 @@ impl World {
     }
 }
 
-fn check_stories(new_world: impl Fn() -> World, stories: &[(&str, &str)]) {
-    for (story, expected) in stories {
+fn check_scenarios(new_world: impl Fn() -> World, scenarios: &[(&str, &str)]) {
+    for (scenario, expected) in scenarios {
         let mut world = new_world();
-        world.play(story);
-        assert_eq!(world.demoted(), *expected, "{story}");
+        world.play(scenario);
+        assert_eq!(world.demoted(), *expected, "{scenario}");
     }
 }
 
 #[test]
 fn events_with_a_cause_demote_for_the_emails_that_they_concern() {
-    let stories = [
+    let scenarios = [
         ("2*ip@a", ""),
         ("3*ip@a", "emails to a: IP"),
         ("3*deferred@a", "emails to a: IP"),
@@ -173,12 +173,12 @@ fn events_with_a_cause_demote_for_the_emails_that_they_concern() {
         ("9*ok@a+3*ip@a", "emails to a: IP"),
         ("10*ok@a+3*ip@a", ""),
     ];
-    check_stories(World::new, &stories);
+    check_scenarios(World::new, &scenarios);
 }
 
 #[test]
 fn silence_demotes_for_all_emails_only_if_it_is_not_that_of_one_domain() {
-    let stories = [
+    let scenarios = [
         ("9*silent@?", ""),
         ("3*silent@? wait", ""),
         ("4*silent@? wait", "all emails: SILENT"),
@@ -194,13 +194,13 @@ fn silence_demotes_for_all_emails_only_if_it_is_not_that_of_one_domain() {
         ("10*ok@? 30*silent@a wait", ""),
         ("ok@a 10*ok@? 30*silent@a wait", "emails to a: SILENT"),
     ];
-    check_stories(World::new, &stories);
+    check_scenarios(World::new, &scenarios);
 }
 
 #[test]
 fn silence_counts_from_the_first_reported_delivery_until_a_week_after_the_last() {
-    let stories = [("30*silent@? wait", ""), ("full@a 30*silent@? wait", ""), ("30*silent@? ok@a wait", "")];
-    check_stories(|| World::without_events(true), &stories);
+    let scenarios = [("30*silent@? wait", ""), ("full@a 30*silent@? wait", ""), ("30*silent@? ok@a wait", "")];
+    check_scenarios(|| World::without_events(true), &scenarios);
     for (days, expected) in [(6, "all emails: SILENT"), (7, "")] {
         let mut world = World::new();
         world.wait(EVIDENCE_LASTS * days);
@@ -213,9 +213,9 @@ fn silence_counts_from_the_first_reported_delivery_until_a_week_after_the_last()
 
 #[test]
 fn where_only_bounces_are_reported_an_email_without_one_counts_as_delivered() {
-    let stories =
+    let scenarios =
         [("ok@a 30*silent@? wait", ""), ("3*ip@a", "emails to a: IP"), ("2*ip@a 4*silent@a ip@a 9*silent@a ip@a", "")];
-    check_stories(|| World::without_events(false), &stories);
+    check_scenarios(|| World::without_events(false), &scenarios);
 
     let mut world = World::without_events(false);
     world.play("3*ip@a");
@@ -239,13 +239,13 @@ fn hits_that_are_more_than_a_day_apart_do_not_add_up() {
 
 #[test]
 fn a_demotion_has_its_evidence_and_the_time_of_the_first_hit() {
-    for (story, evidence) in [
+    for (scenario, evidence) in [
         ("ip@a 3*ok@a 2*ip@a", "3 of the last 6 addresses were blocked or deferred because of its IP address"),
         ("30*deferred@a+ok@b", "the last 6 addresses were blocked or deferred because of its IP address"),
         ("4*silent@? wait", "it reported nothing about the emails to the last 4 addresses"),
     ] {
         let mut world = World::new();
-        world.play(story);
+        world.play(scenario);
         let demotion = &world.last.demotions[0];
         assert_eq!((demotion.evidence().as_str(), demotion.since), (evidence, world.sent[1].email.accepted_at));
     }
