@@ -15,7 +15,7 @@ use uuid::Uuid;
 use super::{
     SqlRequest,
     context::ReaderContext,
-    inspect::{Slot, SourceState},
+    inspect::SourceState,
     log_lock::LogLock,
     problems::{Reason, Reporter, SourceFault},
     replication::{LogEvent, LogStream},

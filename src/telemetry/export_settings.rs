@@ -192,7 +192,7 @@ mod tests {
         ]);
         assert_eq!((settings.is_enabled(), settings.propagate), (false, false));
         assert_eq!(
-            got.warnings,
+            settings.warnings,
             [
                 "OTEL_EXPORTER_OTLP_PROTOCOL=http/json: expected grpc or http/protobuf, so no spans are exported",
                 "OTEL_EXPORTER_OTLP_PROTOCOL=http/json: expected grpc or http/protobuf, so no metrics are exported",
