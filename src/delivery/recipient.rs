@@ -21,7 +21,8 @@ named_enum! {
 pub struct RecordedVerdict<'a> {
     pub recipient: RecipientIndex,
     pub verdict: &'a Verdict,
-    /// The provider that gave it.
+    /// The provider that gave the verdict.
+    pub provider: Option<&'a ProviderName>,
     /// Whether it is a late outcome: one that arrived after the dispatcher had lost its lease on the message.
     pub is_late: bool,
 }

@@ -21,7 +21,7 @@ use super::{
 use crate::{
     chain::{Chain, ChainCapacity, Chains, ReadyChain, Reservation},
     config::{self, Reloadable},
-    express_message::{ProviderName, SuppressedRecipients},
+    delivery::{ProviderName, SuppressedRecipients},
     message::Message,
     store::{ClaimedMessage, LaneDue, LaneId, Lease, NewMessage, Notifier},
 };
