@@ -4,7 +4,7 @@
 use mail_parser::{MessageParser, MimeHeaders as _};
 
 use super::headers;
-use crate::message::parser::DEEPEST;
+use crate::message::parser::MAX_DEPTH;
 
 /// A multipart that contains the current line.
 struct Multipart {
@@ -58,7 +58,7 @@ pub(super) fn repaired(email: &[u8]) -> Result<Vec<u8>, String> {
             // Remove blanks from the empty line: the parser would read it as a continuation of the last header.
             repairer.email.extend(line.iter().filter(|byte| !b" \t".contains(byte)));
             repairer.end_headers()?;
-            if repairer.open_multiparts.len() > DEEPEST {
+            if repairer.open_multiparts.len() > MAX_DEPTH {
                 // The email is nested too deeply. Return it unrepaired, and the parser reports that.
                 return Ok(email.to_vec());
             }

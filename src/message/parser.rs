@@ -11,7 +11,7 @@ use super::nesting;
 pub use super::nesting::Unreadable;
 
 /// How deeply multiparts and messages may be nested.
-pub const DEEPEST: usize = nesting::MAX_DEPTH;
+pub const MAX_DEPTH: usize = nesting::MAX_DEPTH;
 
 /// Parses an email, after checking its nesting, and turns a panic into an error. Returns `None` if it is not an email.
 pub fn parse<'a>(parser: &MessageParser, email: &'a [u8]) -> Result<Option<Message<'a>>, Unreadable> {

@@ -168,14 +168,14 @@ impl JsonAttachments {
     }
 
     /// Stores the content of an attachment and returns its placeholder for the JSON.
-    pub(crate) fn hold(&mut self, content: &Bytes) -> String {
+    pub(crate) fn placeholder_for(&mut self, content: &Bytes) -> String {
         self.attachments.push(content.clone());
         // Digits of a fixed length, so that no placeholder is the beginning of another.
         format!("{}{:08}", self.prefix, self.attachments.len() - 1)
     }
 
     /// Replaces the placeholders in the JSON by the contents.
-    pub(crate) fn put_into(self, json: &impl Serialize) -> serde_json::Result<RequestBody> {
+    pub(crate) fn into_body(self, json: &impl Serialize) -> serde_json::Result<RequestBody> {
         let mut json = Bytes::from(serde_json::to_vec(json)?);
         let mut pieces = Vec::new();
         while let Some(start) = memmem::find(&json, self.prefix.as_bytes()) {
@@ -240,9 +240,10 @@ mod tests {
     #[test]
     fn placeholders_are_replaced_by_contents() {
         let (mut contents, mut sent) = (JsonAttachments::new(), Vec::new());
-        let texts: Vec<String> = (0..12).map(|n| contents.hold(&Bytes::from(vec![n; usize::from(n)]))).collect();
+        let texts: Vec<String> =
+            (0..12).map(|n| contents.placeholder_for(&Bytes::from(vec![n; usize::from(n)]))).collect();
         let json = serde_json::json!({"a": texts[1], "b": [texts[11], texts[0]], "c": "content-0"});
-        let mut payload = contents.put_into(&json).unwrap();
+        let mut payload = contents.into_body(&json).unwrap();
         while let Some(chunk) = payload.next_chunk() {
             sent.extend_from_slice(&chunk);
         }

@@ -19,7 +19,7 @@ pub(super) fn first_refused_part(content: &[u8], allowed: &AllowedTypes, depth: 
     }
     let email = match parser::parse(&MessageParser::new().with_mime_headers(), content) {
         Ok(email) => email?,
-        Err(Unreadable::TooDeep) => return Some(format!("emails nested more than {} levels deep", parser::DEEPEST)),
+        Err(Unreadable::TooDeep) => return Some(format!("emails nested more than {} levels deep", parser::MAX_DEPTH)),
         Err(Unreadable::TooManyParts) => return Some("too many parts, or parts that never end".to_owned()),
         Err(Unreadable::Malformed) => return Some("parts with unclear boundaries".to_owned()),
     };

@@ -85,7 +85,7 @@ impl Api for Brevo {
             ("tags", email.tags.iter().map(String::as_str).collect()),
             ("attachment", attachments.into()),
         ]);
-        Ok(self.0.post(&["v3", "smtp", "email"], contents.put_into(&json)?))
+        Ok(self.0.post(&["v3", "smtp", "email"], contents.into_body(&json)?))
     }
 
     /// Classifies a response by Brevo's error codes.
@@ -185,7 +185,7 @@ fn custom_headers(context: &RequestContext<'_>, message: &Message) -> Value {
 
 fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Value {
     let name = ascii_filename(&attachment.filename);
-    fields::object([("name", name.into()), ("content", contents.hold(&attachment.content).into())])
+    fields::object([("name", name.into()), ("content", contents.placeholder_for(&attachment.content).into())])
 }
 
 /// A file name in ASCII letters. Brevo writes other letters as raw bytes, which many mail programs show garbled. It

@@ -58,7 +58,7 @@ pub(super) fn render(message: &Message, recipients: &[(RecipientIndex, &str)]) -
         document_type: email.document_type.as_deref(),
         attachments: email.attachments.iter().map(|attachment| File::new(attachment, &mut contents)).collect(),
     };
-    contents.put_into(&request)
+    contents.into_body(&request)
 }
 
 #[derive(Serialize)]
@@ -109,7 +109,7 @@ impl<'a> File<'a> {
             content_type: &attachment.content_type,
             disposition: if content_id.is_some() { "inline" } else { "attachment" },
             content_id,
-            content: contents.hold(&attachment.content),
+            content: contents.placeholder_for(&attachment.content),
         }
     }
 }

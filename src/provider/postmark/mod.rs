@@ -80,7 +80,7 @@ impl Api for Postmark {
             ("MessageStream", self.message_stream.as_deref().into()),
             ("Attachments", attachments.into()),
         ]);
-        Ok(self.endpoint.post(&["email"], contents.put_into(&json)?))
+        Ok(self.endpoint.post(&["email"], contents.into_body(&json)?))
     }
 
     /// Classifies a response by Postmark's error code, whatever its status.
@@ -153,7 +153,7 @@ fn non_empty(text: String) -> Option<String> {
 fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Value {
     fields::object([
         ("Name", attachment.filename.as_str().into()),
-        ("Content", contents.hold(&attachment.content).into()),
+        ("Content", contents.placeholder_for(&attachment.content).into()),
         ("ContentType", attachment.content_type.as_str().into()),
         ("ContentID", attachment.content_id.as_ref().map(|id| format!("cid:{id}")).into()),
     ])

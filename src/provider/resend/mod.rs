@@ -84,7 +84,7 @@ impl Api for Resend {
             ("tags", labels.into_iter().map(|(name, value)| json!({"name": name, "value": value})).collect()),
             ("attachments", attachments.into()),
         ]);
-        let mut http_request = self.0.post(&["emails"], contents.put_into(&json)?);
+        let mut http_request = self.0.post(&["emails"], contents.into_body(&json)?);
         fields::insert_text(&mut http_request.headers, "idempotency-key", &context.key(message).to_string());
         Ok(http_request)
     }
@@ -154,7 +154,7 @@ fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Value {
     let content_type = sends_type.then_some(attachment.content_type.as_str());
     fields::object([
         ("filename", attachment.filename.as_str().into()),
-        ("content", contents.hold(&attachment.content).into()),
+        ("content", contents.placeholder_for(&attachment.content).into()),
         ("content_type", content_type.into()),
         ("content_id", attachment.content_id.as_deref().into()),
     ])

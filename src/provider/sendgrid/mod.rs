@@ -82,7 +82,7 @@ impl Api for Sendgrid {
             ("categories", categories(&email.tags)),
             ("attachments", attachments?.into()),
         ]);
-        Ok(self.0.post(&["v3", "mail", "send"], contents.put_into(&json)?))
+        Ok(self.0.post(&["v3", "mail", "send"], contents.into_body(&json)?))
     }
 
     /// Classifies a response by SendGrid's errors.
@@ -170,7 +170,7 @@ fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Result<Value
     }
     let disposition = if attachment.content_id.is_some() { "inline" } else { "attachment" };
     Ok(fields::object([
-        ("content", contents.hold(&attachment.content).into()),
+        ("content", contents.placeholder_for(&attachment.content).into()),
         ("type", media_type(&attachment.content_type).into()),
         ("filename", ascii_filename(&attachment.filename).into()),
         ("disposition", disposition.into()),

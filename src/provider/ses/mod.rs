@@ -217,11 +217,11 @@ impl Api for Ses {
         let tags = fields::labels(message).into_iter().map(|(name, value)| json!({"Name": name, "Value": value}));
         let json = fields::object([
             ("Destination", destination(context)),
-            ("Content", json!({"Raw": {"Data": contents.hold(&content)}})),
+            ("Content", json!({"Raw": {"Data": contents.placeholder_for(&content)}})),
             ("EmailTags", tags.collect()),
             ("ConfigurationSetName", self.configuration_set.as_deref().into()),
         ]);
-        let body = contents.put_into(&json)?;
+        let body = contents.into_body(&json)?;
         Ok(Request { size, ..self.endpoint.post(&["v2", "email", "outbound-emails"], body) })
     }
 

@@ -31,7 +31,7 @@ impl ClassifiedReply {
     }
 
     /// Reclassifies the reply as a refusal of this identity by Amazon SES.
-    pub(super) fn about(self, identity: RefusedIdentity) -> Self {
+    pub(super) fn for_identity(self, identity: RefusedIdentity) -> Self {
         let ((class, scope, signal), cause) = match identity {
             RefusedIdentity::Sender => (SENDER_DOMAIN, Some(HealthCause::SENDER_NOT_VERIFIED)),
             RefusedIdentity::UnverifiedRecipient => (REFUSING, Some(HealthCause::ACCOUNT_IN_SANDBOX)),
@@ -71,25 +71,25 @@ const SENDER_DOMAIN: Classification =
 const UNKNOWN: Classification = (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, FAILING);
 
 /// The meaning of a positive reply to the final dot.
-pub(super) fn accepted(reply: &Reply) -> ClassifiedReply {
+pub(super) fn classify_acceptance(reply: &Reply) -> ClassifiedReply {
     let classification = (OutcomeClass::Accepted, OutcomeScope::Recipient, ProviderSignal::Healthy);
     ClassifiedReply::new(classification, &reply.code_text(), &reply.text())
 }
 
 pub(super) fn classify(failure: &SmtpFailure) -> ClassifiedReply {
     match &failure.cause {
-        Cause::Reply(reply) => refused(failure.stage, reply),
+        Cause::Reply(reply) => classify_reply(failure.stage, reply),
         Cause::Lost(loss) => {
             let (code, detail) = loss.describe(failure.stage);
-            ClassifiedReply::new(lost(failure.stage, *loss), code, &detail)
+            ClassifiedReply::new(classify_loss(failure.stage, *loss), code, &detail)
         }
-        Cause::Local(refusal) => refused_locally(refusal),
+        Cause::Local(refusal) => classify_local_refusal(refusal),
     }
 }
 
-fn refused(stage: Stage, reply: &Reply) -> ClassifiedReply {
+fn classify_reply(stage: Stage, reply: &Reply) -> ClassifiedReply {
     let reason = RefusalReason::find(reply);
-    let classification = refusal(stage, reply, reason);
+    let classification = classify_by_reason(stage, reply, reason);
     let general = ClassifiedReply::new(classification, &reply.code_text(), &reply.text());
     let is_spam =
         classification == DECLINED && (reason == Some(RefusalReason::Content) || reply.enhanced == Some((7, 1)));
@@ -158,7 +158,7 @@ pub(super) fn priority(signal: ProviderSignal) -> u8 {
 
 /// Classifies a lost connection. Once the final dot may have been sent, the outcome is unknown. Before that, the server
 /// does not have the message.
-fn lost(stage: Stage, loss: ConnectionLoss) -> Classification {
+fn classify_loss(stage: Stage, loss: ConnectionLoss) -> Classification {
     match (stage, loss) {
         (Stage::FinalDot, _) => UNKNOWN,
         (_, ConnectionLoss::Credentials) => ACCOUNT,
@@ -166,7 +166,7 @@ fn lost(stage: Stage, loss: ConnectionLoss) -> Classification {
     }
 }
 
-fn refused_locally(refusal: &LocalRefusal) -> ClassifiedReply {
+fn classify_local_refusal(refusal: &LocalRefusal) -> ClassifiedReply {
     let (unconvertible, blocked);
     let (classification, code, detail) = match refusal {
         LocalRefusal::NoStartTls => (ACCOUNT, "tls", "the server does not offer STARTTLS, which is required"),
@@ -219,7 +219,7 @@ fn neutral((class, scope, _): Classification) -> Classification {
     (class, scope, ProviderSignal::Neutral)
 }
 
-fn refusal(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> Classification {
+fn classify_by_reason(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> Classification {
     match (reason, stage) {
         // The recipient gets another envelope.
         _ if stage == Stage::Rcpt && is_envelope_full(reply) => DEFERRED,
@@ -238,13 +238,13 @@ fn refusal(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> Classi
         (Some(RefusalReason::Access(_)), _) => REFUSING,
         (Some(RefusalReason::SomeAccount), Stage::Mail | Stage::Data | Stage::Body | Stage::FinalDot) => ACCOUNT,
         (Some(RefusalReason::Size), _) => DECLINED,
-        _ if reply.is_temporary() => refused_temporarily(stage, reply, reason),
-        _ => refused_permanently(stage, reply, reason),
+        _ if reply.is_temporary() => classify_temporary(stage, reply, reason),
+        _ => classify_permanent(stage, reply, reason),
     }
 }
 
 /// A 4yz reply to a message, if it is not about our account or sender.
-fn refused_temporarily(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> Classification {
+fn classify_temporary(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> Classification {
     match reason {
         Some(RefusalReason::Greylisting | RefusalReason::Recipient | RefusalReason::SomeAccount) => DEFERRED,
         Some(RefusalReason::ClientAddress | RefusalReason::BlockList) => THROTTLED,
@@ -257,7 +257,7 @@ fn refused_temporarily(stage: Stage, reply: &Reply, reason: Option<RefusalReason
 }
 
 /// A 5yz reply to a message, if it is not about our account or sender.
-fn refused_permanently(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> Classification {
+fn classify_permanent(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> Classification {
     match (reason, stage) {
         // After the content, a block list may be about a link in it.
         (Some(RefusalReason::BlockList), Stage::Body | Stage::FinalDot) => DECLINED,
@@ -270,7 +270,7 @@ fn refused_permanently(stage: Stage, reply: &Reply, reason: Option<RefusalReason
         _ if reply.code == 503 => UNAVAILABLE,
         // A refusal that says "try again" is transient, so it is not about the recipient or the content.
         (None, _) if normalized_text(reply).contains("try again") => REFUSING,
-        (_, Stage::Mail) => sender_refused(reply, reason),
+        (_, Stage::Mail) => classify_refused_mail(reply, reason),
         (Some(RefusalReason::Recipient | RefusalReason::SomeAccount), Stage::Rcpt | Stage::FinalDot) => {
             RECIPIENT_REJECTED
         }
@@ -282,7 +282,7 @@ fn refused_permanently(stage: Stage, reply: &Reply, reason: Option<RefusalReason
 }
 
 /// Classifies a permanent refusal of MAIL. A reply that blames an address can only mean the sender's.
-fn sender_refused(reply: &Reply, reason: Option<RefusalReason>) -> Classification {
+fn classify_refused_mail(reply: &Reply, reason: Option<RefusalReason>) -> Classification {
     const SENDER: [&str; 3] = ["sender", "mail from", "originator"];
     let text = normalized_text(reply);
     let is_policy = matches!(reply.code, 550 | 553) && reply.enhanced == Some((7, 1));

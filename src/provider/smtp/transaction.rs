@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use super::{
-    classify::{ClassifiedReply, accepted, classify},
+    classify::{ClassifiedReply, classify, classify_acceptance},
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     message_data::MessageData,
     recipients::{Envelope, TransactionResult},
@@ -81,7 +81,7 @@ impl Session {
         }
 
         Ok(match self.send_content(message, timeouts).await {
-            Ok(reply) => envelope.finish_sent(accepted(&reply), reply.queue_id()),
+            Ok(reply) => envelope.finish_sent(classify_acceptance(&reply), reply.queue_id()),
             Err(failure) if failure.stage != Stage::Data => {
                 envelope.finish_sent(classify_content(message, &failure), None)
             }
@@ -264,7 +264,7 @@ impl Session {
 fn classify_content(message: &MessageData, failure: &SmtpFailure) -> ClassifiedReply {
     let classified = classify(failure);
     match message.refused_identity(&classified.verdict.detail) {
-        Some(identity) => classified.about(identity),
+        Some(identity) => classified.for_identity(identity),
         None => classified,
     }
 }

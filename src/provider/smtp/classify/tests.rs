@@ -279,7 +279,7 @@ fn the_signal_follows_from_class_and_scope() {
     for (stage, line, expected) in table {
         assert_eq!(classify(&SmtpFailure::reply(stage, reply(line))).signal, expected, "{stage:?}: {line}");
     }
-    assert_eq!(accepted(&reply("250 2.0.0 OK")).signal, ProviderSignal::Healthy);
+    assert_eq!(classify_acceptance(&reply("250 2.0.0 OK")).signal, ProviderSignal::Healthy);
 }
 
 #[test]

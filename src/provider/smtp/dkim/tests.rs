@@ -94,7 +94,7 @@ fn ed25519_signs_the_hash() {
     let fields = "from:Joe SixPack <joe@football.example.com>\r\nto:Suzie Q <suzie@shopping.example.net>\r\n\
                   subject:Is dinner ready?\r\ndate:Fri, 11 Jul 2003 21:00:37 -0700 (PDT)\r\n\
                   message-id:<20030712040037.46341.5F8J@football.example.com>\r\n";
-    let own = "dkim-signature:v=1; a=ed25519-sha256; c=relaxed/relaxed; d=football.example.com; \
+    let signature_field = "dkim-signature:v=1; a=ed25519-sha256; c=relaxed/relaxed; d=football.example.com; \
                  i=@football.example.com; q=dns/txt; s=brisbane; t=1528637909; h=from : to : subject : date : \
                  message-id : from : subject : date; bh=2jUSOH9NhtVGCQWNr9BrIAPreKQjO6Sn7XIkfJVOzv8=; b=";
     let signature = signer.sign(&Sha256::digest(format!("{fields}{signature_field}"))).expect("a signature");
