@@ -168,7 +168,7 @@ fn shorten(text: &str, max: usize) -> String {
 
 fn format_minute(time: OffsetDateTime) -> String {
     let time = time.to_offset(UtcOffset::UTC);
-    format!("{} {:02}:{:02} UTC", time.date(), time.hour(), time.format_minute())
+    format!("{} {:02}:{:02} UTC", time.date(), time.hour(), time.minute())
 }
 
 #[cfg(test)]
