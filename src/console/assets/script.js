@@ -23,7 +23,7 @@ function warn(reason) {
   document.title = `${reason} · Postrider`;
 }
 
-// Loads this page again, and takes over the parts that are marked with data-live.
+// Loads this page again, and copies from it the parts that are marked with data-live.
 async function refresh() {
   const options = { headers: { "x-live-update": "1" }, signal: AbortSignal.timeout(TIMEOUT_MS) };
   const answer = await fetch(location.pathname + location.search, options);

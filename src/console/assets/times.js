@@ -5,7 +5,7 @@ const ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone ?? "local time";
 const WEEKDAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
 const MINUTE_MS = 60000;
 
-// Every zone is a whole number of these from UTC.
+// The offset of every time zone is a multiple of 15 minutes.
 const QUARTER_HOUR_MS = 15 * MINUTE_MS;
 
 // A date whose UTC fields are what the local clock shows at that time.
@@ -21,7 +21,7 @@ function showLocalTimes(page) {
   for (const plot of page.querySelectorAll("svg.plot")) showLocalChart(plot);
 }
 
-// Writes the labels of charts/axis.rs again: in the tooltips, in the description, and on the axis.
+// Converts the labels of charts/axis.rs to local time: in the tooltips, in the description, and on the axis.
 function showLocalChart(plot) {
   const [start, step, last, tickMinutes] = ["start", "step", "last", "tick"].map((name) => Number(plot.dataset[name]));
   const hasDays = "days" in plot.dataset;
