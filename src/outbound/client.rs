@@ -80,7 +80,7 @@ impl Client {
             .map_err(|error| SettingsError::new("HTTP client cannot be created", error))
     }
 
-    /// Sends a request and reads the response, giving up at `deadline`. A response with an incomplete body is not an error.
+    /// Sends a request and reads the response, giving up at `deadline`. An incomplete body is not an error.
     pub(crate) async fn exchange(&self, request: Request, deadline: Instant) -> Result<ApiResponse, RequestFailure> {
         let Request { method, url, headers, body, .. } = request;
         let sent = self.http.request(method, url).headers(headers).body(Body::wrap(body)).send();

@@ -251,7 +251,7 @@ fn default_scope(class: OutcomeClass) -> OutcomeScope {
     }
 }
 
-/// The outcome of a response. `by_adapter` is the adapter's classification by the provider's error codes, and is ignored if
+/// The outcome of a response. `by_adapter` is the classification by the provider's error codes, and is ignored if
 /// the response does not come from the provider. Without it, the HTTP status decides.
 pub(super) fn outcome(
     context: &RequestContext<'_>,
