@@ -74,7 +74,7 @@ impl KnownClient {
     }
 
     /// Counts a call. Fails if the client exceeds its rate limit.
-    pub fn count_call(&self) -> Result<(), RateLimited> {
+    pub(crate) fn count_call(&self) -> Result<(), RateLimited> {
         let Some(Rate { calls_per_second, limiter }) = self.rate.as_deref() else { return Ok(()) };
         limiter.check().map_err(|not_until| RateLimited {
             calls_per_second: calls_per_second.get(),
@@ -127,13 +127,13 @@ impl ClientDirectory {
 
     /// Finds the client with that key, in constant time: the duration does not depend on how much of the key is right,
     /// or on which client has it.
-    pub fn by_key(&self, hash: &KeyHash) -> Option<&KnownClient> {
+    pub(crate) fn by_key(&self, hash: &KeyHash) -> Option<&KnownClient> {
         self.0.iter().fold(None, |found, client| if client.has_key(hash) { Some(client) } else { found })
     }
 
     /// The client with one of these certificate names. A certificate with names of several clients identifies none of
     /// them.
-    pub fn by_certificate(&self, names: &[String]) -> Option<&KnownClient> {
+    pub(crate) fn by_certificate(&self, names: &[String]) -> Option<&KnownClient> {
         let mut matching = self.0.iter().filter(|client| client.has_certificate_name(names));
         let client = matching.next()?;
         if matching.next().is_some() { None } else { Some(client) }

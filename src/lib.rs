@@ -1,5 +1,8 @@
 //! Postrider sends transactional email for other services.
 //!
+//! This crate is a program and offers no Rust API. An item is `pub` only if `main.rs` or the integration tests need it,
+//! and it may change in any version. Everything else is private to the crate, so that the compiler reports dead code.
+//!
 //! `SendEmail` returns once the message is committed to the outbox in Postgres. A dispatcher claims the message, tries
 //! the providers of its chain in order, and writes the outcome of each attempt back.
 //!
@@ -81,49 +84,49 @@ use mimalloc as _;
 pub mod alerts;
 pub mod api;
 pub mod app;
-pub mod backoff;
+mod backoff;
 pub mod bench;
-pub mod blocking;
-pub mod byte_budget;
+mod blocking;
+mod byte_budget;
 pub mod chain;
 pub mod checks;
 pub mod cli;
 pub mod clients;
 pub mod config;
-pub mod console;
+mod console;
 pub mod content_store;
-pub mod contract;
-pub mod credentials;
+mod contract;
+mod credentials;
 pub mod delivery;
 pub mod dispatcher;
 pub mod eml;
-pub mod event_receiver;
-pub mod file_watch;
+mod event_receiver;
+mod file_watch;
 pub mod intake;
 pub mod message;
 pub mod net;
 pub mod notice;
 pub mod operator;
-pub mod outbound;
-pub mod plural;
+mod outbound;
+mod plural;
 pub mod policy;
 pub mod problem;
 pub mod provider;
 pub mod provider_health;
 pub mod readiness;
-pub mod refusal;
-pub mod rfc3339;
+mod refusal;
+mod rfc3339;
 pub mod sandbox;
-pub mod sha256;
+mod sha256;
 pub mod sql_intake;
 pub mod status;
 pub mod store;
 pub mod submission;
-pub mod suppression_csv;
+mod suppression_csv;
 pub mod telemetry;
-pub mod web;
-pub mod webhooks;
-pub mod wording;
+mod web;
+mod webhooks;
+mod wording;
 
 #[cfg(test)]
 #[path = "../tests/support/generated.rs"]
@@ -138,7 +141,7 @@ pub mod proto {
     }
 
     /// The format in which the outbox stores content.
-    #[allow(clippy::all)]
+    #[allow(clippy::all, unreachable_pub)]
     pub(crate) mod stored {
         tonic::include_proto!("postrider.stored.v1");
     }

@@ -166,7 +166,7 @@ impl ProblemSources {
 
 /// Merges problems that have the same key: keeps the first of the most urgent, with the earliest `since` of all. The
 /// result is sorted by severity and code.
-pub fn merge(problems: impl IntoIterator<Item = Problem>) -> Vec<Problem> {
+pub(crate) fn merge(problems: impl IntoIterator<Item = Problem>) -> Vec<Problem> {
     let mut by_key: BTreeMap<String, Problem> = BTreeMap::new();
     for mut problem in problems {
         let key = problem.key();
@@ -184,7 +184,7 @@ pub fn merge(problems: impl IntoIterator<Item = Problem>) -> Vec<Problem> {
 
 impl ProblemCode {
     /// Whether a list that contains this code may be incomplete. A problem missing from such a list may not have ended.
-    pub fn makes_list_incomplete(self) -> bool {
+    pub(crate) fn makes_list_incomplete(self) -> bool {
         matches!(self, Self::DatabaseUnavailable | Self::ListIncomplete)
     }
 }
@@ -212,7 +212,7 @@ impl ProblemSubject {
     }
 
     /// The reverse of [`fields`](Self::fields). It skips unknown names.
-    pub fn from_fields<'a, 'b>(fields: impl IntoIterator<Item = (&'a str, &'b str)>) -> Self {
+    pub(crate) fn from_fields<'a, 'b>(fields: impl IntoIterator<Item = (&'a str, &'b str)>) -> Self {
         let fields: Vec<_> = fields.into_iter().collect();
         let get = |wanted: &str| fields.iter().find(|(field, _)| *field == wanted).map(|&(_, value)| value.to_owned());
         Self {
@@ -268,7 +268,7 @@ impl Problem {
     }
 
     /// Whether this problem can replace `other` in a list. If so, `other` may not have ended although it is missing.
-    pub fn supersedes(&self, other: &Self) -> bool {
+    pub(crate) fn supersedes(&self, other: &Self) -> bool {
         use ProblemCode as Code;
         let (subject, other_subject) = (&self.subject, &other.subject);
         match (self.code, other.code) {
@@ -297,7 +297,7 @@ impl Problem {
     }
 
     /// The detail, followed by the reply if there is one.
-    pub fn detail_with_reply(&self) -> String {
+    pub(crate) fn detail_with_reply(&self) -> String {
         match self.reply.trim_end_matches('.') {
             "" => self.detail.clone(),
             reply => format!("{} Reply: {reply}.", self.detail).trim_start().to_owned(),

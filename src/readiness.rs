@@ -25,7 +25,7 @@ pub enum DatabaseState {
 
 impl DatabaseState {
     /// One fault for each distinct value of [`as_str`](Self::as_str). `OutOfConnections` shares that of `Unreachable`.
-    pub const FAULTS: [Self; 4] = [Self::Unreachable, Self::ReadOnly, Self::DiskFull, Self::Refuses];
+    pub(crate) const FAULTS: [Self; 4] = [Self::Unreachable, Self::ReadOnly, Self::DiskFull, Self::Refuses];
 
     /// The word used in logs and metrics.
     pub fn as_str(self) -> &'static str {

@@ -42,7 +42,9 @@ fn every_module_is_in_the_map() {
     let declared: BTreeSet<String> = fs::read_to_string("src/lib.rs")
         .expect("src/lib.rs can be read")
         .lines()
-        .filter_map(|line| Some(line.strip_prefix("pub mod ")?.strip_suffix(';')?.to_owned()))
+        .filter_map(|line| line.trim_start_matches("pub ").strip_prefix("mod ")?.strip_suffix(';'))
+        .filter(|module| *module != "generated")
+        .map(str::to_owned)
         .collect();
     assert_eq!(declared, map.into_keys().collect());
 }

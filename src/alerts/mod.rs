@@ -13,4 +13,4 @@ mod timing;
 mod tracker;
 
 pub use job::AlertJob;
-pub use outage::OutageAlerts;
+pub(crate) use outage::OutageAlerts;

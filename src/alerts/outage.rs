@@ -26,7 +26,7 @@ use crate::{
 const CONNECT_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Tracks and reports this process's database outages, including one during startup.
-pub struct OutageAlerts(Tracker);
+pub(crate) struct OutageAlerts(Tracker);
 
 impl Default for OutageAlerts {
     fn default() -> Self {
@@ -37,7 +37,7 @@ impl Default for OutageAlerts {
 impl OutageAlerts {
     /// Waits until the database is available, and sends notices about the outage meanwhile. A process that exited
     /// instead would be restarted with an empty ledger, and would report the outage either never or on every start.
-    pub async fn wait_for_database(&mut self, settings: &Settings) {
+    pub(crate) async fn wait_for_database(&mut self, settings: &Settings) {
         let Some(url) = settings.database.url.as_ref() else { return };
         let since = OffsetDateTime::now_utc();
         let Some(error) = probe_database(settings, url).await else { return };
@@ -55,7 +55,7 @@ impl OutageAlerts {
 
     /// Watches the readiness of the running process, and the [fault of its job](super::AlertJob::fault), until `stop`.
     /// It runs no query to do so.
-    pub async fn run(
+    pub(crate) async fn run(
         mut self,
         settings: Reloadable<Settings>,
         process: SharedProcessState,

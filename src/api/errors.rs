@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// The domain of every [`ErrorReason`] in `google.rpc.ErrorInfo`.
-pub const DOMAIN: &str = "postrider";
+const DOMAIN: &str = "postrider";
 
 /// Why a call failed, as `google.rpc.ErrorInfo.reason`. The values are stable, for use by programs; the contract says
 /// what each one means.

@@ -20,6 +20,6 @@ mod watch_status;
 
 pub(crate) use codec::CheckedCodec;
 pub use context::{ApiContext, CLIENT_ID};
-pub use errors::{DOMAIN, ErrorReason};
+pub use errors::ErrorReason;
 pub use health::GrpcHealth;
 pub use server::{Api, ServeError};

@@ -67,12 +67,12 @@ impl Api {
     }
 
     /// Creates a server that only answers health checks, for a process without the API.
-    pub fn health_only() -> Self {
+    pub(crate) fn health_only() -> Self {
         Self { email: None, readiness: GrpcHealth::new(false), problems: ProblemSources::default() }
     }
 
     /// Registers the server's TLS certificate with `problems`, so that its expiry is reported.
-    pub fn with_problem_sources(self, problems: ProblemSources) -> Self {
+    pub(crate) fn with_problem_sources(self, problems: ProblemSources) -> Self {
         Self { problems, ..self }
     }
 

@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// The steps of testing the database, the content store and each provider.
-pub struct ConnectionTests {
+pub(crate) struct ConnectionTests {
     pub database: Vec<CheckStep>,
     /// Empty if there is no content store.
     pub content_store: Vec<CheckStep>,
@@ -27,7 +27,10 @@ pub struct ConnectionTests {
 /// Tests the database and the content store, then all providers concurrently. Given a sender and a recipient, it also
 /// sends a test email through each provider. Fails if an address is invalid or not allowed; the error names the field
 /// `from` or `to`.
-pub async fn test_connections(settings: &Settings, email: Option<(String, String)>) -> Result<ConnectionTests, String> {
+pub(crate) async fn test_connections(
+    settings: &Settings,
+    email: Option<(String, String)>,
+) -> Result<ConnectionTests, String> {
     let addresses = email.map(|(from, to)| TestAddresses { from, to });
     let sample = build_test_message(settings, "", addresses.as_ref())?;
 

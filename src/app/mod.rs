@@ -46,9 +46,9 @@ use crate::{
 use reloadable::ReloadableParts;
 use services::Services;
 
-pub use connections::{ConnectionTests, test_connections};
-pub use providers::check_providers;
-pub use reloader::Reloader;
+pub(crate) use connections::test_connections;
+pub(crate) use providers::check_providers;
+pub(crate) use reloader::Reloader;
 
 /// Why Postrider did not start.
 #[derive(Debug, thiserror::Error)]
@@ -85,7 +85,7 @@ pub enum StartError {
 
 impl StartError {
     /// Whether the database could not be reached, so that a retry may succeed.
-    pub fn is_unavailable(&self) -> bool {
+    pub(crate) fn is_unavailable(&self) -> bool {
         matches!(self, Self::Database(StoreError::Unavailable(_)))
     }
 }
@@ -122,7 +122,7 @@ pub struct App {
 
 /// Migrates the database, and creates partitions for the days ahead. Returns the number of migrations that were
 /// missing.
-pub async fn migrate(settings: &Settings) -> Result<usize, StartError> {
+pub(crate) async fn migrate(settings: &Settings) -> Result<usize, StartError> {
     let store = services::connect(settings).await?;
     let missing = store.database.missing_migrations().await?;
     store.database.migrate().await?;
@@ -133,7 +133,7 @@ pub async fn migrate(settings: &Settings) -> Result<usize, StartError> {
 
 /// The longest time from the stop signal to the end of a process. It covers the sends and the writing of their
 /// outcomes, or the API calls if they may take longer, and then the export of the last spans.
-pub fn stop_limit(settings: &Settings) -> Duration {
+pub(crate) fn stop_limit(settings: &Settings) -> Duration {
     let drain = settings.dispatch.drain_limit;
     let sending = drain + drain.max(MIN_FINAL_WRITE_TIME);
     sending.max(settings.server.call_timeout) + settings.telemetry.flush_limit
@@ -148,7 +148,7 @@ impl App {
     }
 
     /// Like [`start`](Self::start), after [`migrate`].
-    pub async fn migrate_and_start(settings: &Settings) -> Result<Self, StartError> {
+    pub(crate) async fn migrate_and_start(settings: &Settings) -> Result<Self, StartError> {
         let early = Box::pin(EarlyParts::start(settings)).await?;
         migrate(settings).await?;
         Box::pin(Self::start_parts(settings, early)).await
@@ -232,7 +232,7 @@ impl App {
 
     /// Creates the reloader of this process. `source` is what it was started from, and `files` are the files that the
     /// settings name.
-    pub fn reloader(&self, source: SettingsSource, files: BTreeSet<PathBuf>) -> Reloader {
+    pub(crate) fn reloader(&self, source: SettingsSource, files: BTreeSet<PathBuf>) -> Reloader {
         Reloader::new(self.parts.clone(), source, files)
     }
 
@@ -261,7 +261,7 @@ impl App {
     }
 
     /// The state of a provider's circuit breaker: `closed`, `open` or `half-open`.
-    pub fn circuit_state(&self, provider: &str) -> &'static str {
+    pub(crate) fn circuit_state(&self, provider: &str) -> &'static str {
         let state = self.providers.provider(&ProviderName::new(provider)).unwrap_or_default();
         state.health.circuit_state(self.store.database.clock().now()).as_str()
     }

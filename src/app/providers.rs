@@ -53,7 +53,7 @@ pub(super) async fn read_modes(providers: &mut [ConfiguredProvider], in_use: &Ma
 
 /// Builds the providers and the content store as `serve` would, without connecting, and returns the errors and the
 /// warnings. Missing variables of an AWS role are only a warning, since they exist only where the service runs.
-pub fn check_providers(settings: &Settings) -> (Vec<String>, Vec<String>) {
+pub(crate) fn check_providers(settings: &Settings) -> (Vec<String>, Vec<String>) {
     let mut errors = Vec::new();
     let mut warnings = Vec::new();
     warnings.extend(super::connections::test_email_warning(settings));

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// Reloads the settings of a running process.
-pub struct Reloader {
+pub(crate) struct Reloader {
     parts: ReloadableParts,
     /// The settings file as it was last accepted.
     source: SettingsSource,
@@ -41,7 +41,7 @@ impl Reloader {
     }
 
     /// Reloads at each of these signals, and when a file changes. Never returns.
-    pub async fn run(mut self, mut hangups: Signal) {
+    pub(crate) async fn run(mut self, mut hangups: Signal) {
         loop {
             match timeout(CHECK_INTERVAL, hangups.recv()).await {
                 Ok(Some(())) => self.on_signal().await,

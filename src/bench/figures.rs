@@ -90,13 +90,13 @@ impl Figure {
     }
 
     /// Combines the rates of steps that run one after the other on the same machine, by adding their times per item.
-    pub fn of_steps(name: &'static str, steps: &[Figure]) -> Self {
+    pub(crate) fn of_steps(name: &'static str, steps: &[Figure]) -> Self {
         let time: f64 = steps.iter().map(|step| 1.0 / step.value).sum();
         Self::per_second(name, 1.0 / time)
     }
 
     /// A rate per second, without a goal.
-    pub fn per_second(name: &'static str, value: f64) -> Self {
+    pub(crate) fn per_second(name: &'static str, value: f64) -> Self {
         Self::new(name, value, Unit::PerSecond)
     }
 
@@ -106,7 +106,7 @@ impl Figure {
     }
 
     /// Sets the goal: at most this value.
-    pub fn at_most(self, limit: f64) -> Self {
+    pub(crate) fn at_most(self, limit: f64) -> Self {
         Self { max: Some(limit), ..self }
     }
 

@@ -30,7 +30,8 @@ use crate::{
     sandbox::{Inbox, SandboxError, inbox::InboxLimits},
     store::StoreError,
 };
-pub use report::{BenchReport, Figure, ReportRow, Unit};
+pub use report::BenchReport;
+pub(crate) use report::{Figure, ReportRow, Unit};
 pub use scenario::{SCENARIOS, Scenario};
 use testbed::Testbed;
 
@@ -99,7 +100,7 @@ pub struct Scale {
 
 impl Scale {
     /// For reliable figures: takes about half an hour.
-    pub fn full() -> Self {
+    pub(crate) fn full() -> Self {
         Self {
             messages: 20_000,
             callers: 64,

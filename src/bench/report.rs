@@ -4,7 +4,7 @@ use std::fmt::{self, Write as _};
 
 use serde_json::{Map, Value, json};
 
-pub use super::figures::{Figure, Unit};
+pub(crate) use super::figures::{Figure, Unit};
 
 /// The result of one case of a scenario.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -34,19 +34,23 @@ impl ReportRow {
     }
 
     /// A row whose ratio is the first figure of `measured` divided by the first figure of `against`.
-    pub fn compare(case: impl Into<String>, measured: impl Into<Vec<Figure>>, against: impl Into<Vec<Figure>>) -> Self {
+    pub(crate) fn compare(
+        case: impl Into<String>,
+        measured: impl Into<Vec<Figure>>,
+        against: impl Into<Vec<Figure>>,
+    ) -> Self {
         let row = Self { against: against.into(), ..Self::new(case, measured) };
         let pair = row.measured.first().zip(row.against.first());
         Self { ratio: pair.map(|(measured, against)| measured.value / against.value), ..row }
     }
 
     /// Sets the goal: a ratio of at least this.
-    pub fn at_least(self, ratio: f64) -> Self {
+    pub(crate) fn at_least(self, ratio: f64) -> Self {
         Self { min_ratio: Some(ratio), ..self }
     }
 
     /// Sets the goal: a ratio of at most this.
-    pub fn at_most(self, ratio: f64) -> Self {
+    pub(crate) fn at_most(self, ratio: f64) -> Self {
         Self { max_ratio: Some(ratio), ..self }
     }
 

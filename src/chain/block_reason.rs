@@ -17,7 +17,7 @@ use crate::{
 
 /// How many of the messages with one block reason a chain currently takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum BlockState {
+pub(crate) enum BlockState {
     /// The chain takes none of them.
     Blocked,
     /// The chain takes this many, to probe whether the block reason has cleared.
@@ -28,7 +28,7 @@ pub enum BlockState {
 
 impl Chain {
     /// How many of the messages with this block reason the chain currently takes.
-    pub fn check_block(&self, block_reason: &BlockReason) -> BlockState {
+    pub(crate) fn check_block(&self, block_reason: &BlockReason) -> BlockState {
         let bound_to = block_reason.bound_to.as_ref();
         if bound_to.is_some_and(|name| self.providers().all(|provider| provider.name() != name)) {
             // The provider has left the chain. The next round of each message reports that.

@@ -72,14 +72,14 @@ impl Chain {
 
     /// Whether a message beyond the capacity would queue for the first available provider. It would not if that
     /// provider is being probed, or passes messages to the next one while it is busy.
-    pub fn queues_messages(&self) -> bool {
+    pub(crate) fn queues_messages(&self) -> bool {
         let first = self.providers().find(|provider| self.should_claim_for(provider));
         first.is_some_and(|provider| !provider.overflows())
     }
 
     /// Lets providers that answer fast take extra messages, up to `limit` claimed ones. Providers at the same position
     /// share that limit.
-    pub fn allow_prefetch(&self, limit: usize) {
+    pub(crate) fn allow_prefetch(&self, limit: usize) {
         for position in self.positions.iter() {
             for (provider, _) in position.0.iter().filter(|(provider, _)| provider.when_busy() == WhenBusy::Wait) {
                 provider.admission.allow_prefetch(limit / position.0.len());
@@ -88,26 +88,26 @@ impl Chain {
     }
 
     /// Undoes [`Chain::allow_prefetch`] for the chain's providers, even if another chain has allowed it.
-    pub fn forbid_prefetch(&self) {
+    pub(crate) fn forbid_prefetch(&self) {
         for provider in self.providers() {
             provider.admission.forbid_prefetch();
         }
     }
 
     /// How many extra messages its providers take at the moment. [`Chain::readiness`] includes them.
-    pub fn prefetch(&self) -> usize {
+    pub(crate) fn prefetch(&self) -> usize {
         self.providers().map(|provider| provider.admission.prefetch()).sum()
     }
 
     /// The first available provider for this message.
-    pub fn first_for(&self, id: MessageId) -> Option<ProviderName> {
+    pub(crate) fn first_for(&self, id: MessageId) -> Option<ProviderName> {
         let first = self.provider_order(id).find(|provider| self.should_claim_for(provider))?;
         Some(first.name().clone())
     }
 
     /// Counts a claimed message for a provider until the reservation is dropped. Drop it when the message is offered,
     /// since the provider's admission counts it from then on.
-    pub fn reserve(&self, provider: &ProviderName, priority: Priority) -> Option<Reservation> {
+    pub(crate) fn reserve(&self, provider: &ProviderName, priority: Priority) -> Option<Reservation> {
         let provider = self.provider(provider)?;
         Some(provider.admission.reservations.of(priority).add_one())
     }

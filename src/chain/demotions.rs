@@ -3,8 +3,6 @@
 //! A demoted provider is asked after the others and is never left out. So a chain whose other providers are down or
 //! demoted too works as it does without demotions.
 
-use std::sync::Arc;
-
 use tokio::time::Instant;
 
 use super::{Chain, Offer, failover::FailoverRound, managed_provider::ManagedProvider};

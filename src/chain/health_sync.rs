@@ -23,19 +23,19 @@ use crate::{
 
 impl ManagedProviders {
     /// Applies these shares of the account limits. An account that is not listed belongs to this process alone.
-    pub fn set_shares(&self, shares: &BTreeMap<ProviderName, LimitShare>) {
+    pub(crate) fn set_shares(&self, shares: &BTreeMap<ProviderName, LimitShare>) {
         for (name, provider) in self.providers.get().iter() {
             provider.admission.set_share(shares.get(name).copied().unwrap_or_default());
         }
     }
 
     /// Waits until there may be health changes to share.
-    pub async fn changed(&self) {
+    pub(crate) async fn changed(&self) {
         self.context.changed.notified().await;
     }
 
     /// Takes the health changes that are not shared yet.
-    pub fn take_unshared(&self) -> Vec<(ProviderName, HealthChange)> {
+    pub(crate) fn take_unshared(&self) -> Vec<(ProviderName, HealthChange)> {
         let clocks = ClockPair::now(&self.context.clock);
         let providers = self.providers.get();
         let mut unshared = Vec::new();
@@ -54,7 +54,7 @@ impl ManagedProviders {
     }
 
     /// Puts back changes that could not be shared, so that `take_unshared` yields them again.
-    pub fn restore_unshared(&self, provider: &ProviderName, changes: HealthChange) {
+    pub(crate) fn restore_unshared(&self, provider: &ProviderName, changes: HealthChange) {
         let clocks = ClockPair::now(&self.context.clock);
         if let Some(provider) = self.get(provider) {
             provider.health.restore_unshared(changes.map(|time| clocks.to_instant(time)));
@@ -63,7 +63,7 @@ impl ManagedProviders {
     }
 
     /// Merges the shared status of all providers. A process without providers publishes it unchanged.
-    pub fn merge_all(&self, statuses: Vec<ProviderStatus>) {
+    pub(crate) fn merge_all(&self, statuses: Vec<ProviderStatus>) {
         if self.providers.get().is_empty() {
             self.context.registry.publish_shared(&statuses);
         }
@@ -73,7 +73,7 @@ impl ManagedProviders {
     }
 
     /// Merges the shared status of a provider and the mode set by an operator. Outdated versions are ignored.
-    pub fn merge(&self, status: ProviderStatus) {
+    pub(crate) fn merge(&self, status: ProviderStatus) {
         let clocks = ClockPair::now(&self.context.clock);
         if let Some(provider) = self.get(&status.provider) {
             let known = status.known.map(|time| clocks.to_instant(time));
@@ -83,7 +83,7 @@ impl ManagedProviders {
 
     /// Applies the result of a check that was made elsewhere, which shows whether the account is a sandbox. The check
     /// can also end any other misconfiguration or correct its cause, but it never starts or extends one.
-    pub fn record_check(&self, adapter: &Arc<dyn Provider>, check: &Check) {
+    pub(crate) fn record_check(&self, adapter: &Arc<dyn Provider>, check: &Check) {
         let Some(provider) = self.with_adapter(adapter) else { return };
         let is_sandbox = check.cause == Some(HealthCause::SANDBOX);
         if is_sandbox || check.signal == ProviderSignal::Healthy {
@@ -110,7 +110,7 @@ const MIN_CHECK_DELAY: Duration = Duration::from_millis(10);
 
 impl ManagedProviders {
     /// Periodically checks each misconfigured account whose provider has its own API. Never returns.
-    pub async fn check_accounts(&self) {
+    pub(crate) async fn check_accounts(&self) {
         loop {
             let providers = self.providers.get();
             let checks = async {

@@ -29,12 +29,13 @@ use crate::{
     provider_health::DemotionScope,
     sha256,
 };
-pub use block_reason::BlockState;
-pub use capacity::{ChainCapacity, ReadyChain};
+pub(crate) use block_reason::BlockState;
+pub(crate) use capacity::{ChainCapacity, ReadyChain};
 use managed_provider::ManagedProvider;
-pub use managed_provider::{ManagedProviders, ProviderInUse};
-pub use reload::ConfiguredProvider;
-pub use reservations::Reservation;
+pub use managed_provider::ManagedProviders;
+pub(crate) use managed_provider::ProviderInUse;
+pub(crate) use reload::ConfiguredProvider;
+pub(crate) use reservations::Reservation;
 
 /// The chains of a process, by name.
 pub type Chains = BTreeMap<String, Chain>;
@@ -97,7 +98,7 @@ impl Chain {
     }
 
     /// For how long a provider of this chain recognizes a message by its idempotency key; `None` if it does not.
-    pub fn idempotency_window(&self, provider: &ProviderName) -> Option<Duration> {
+    pub(crate) fn idempotency_window(&self, provider: &ProviderName) -> Option<Duration> {
         self.provider(provider)?.capabilities().idempotency
     }
 
@@ -113,14 +114,14 @@ impl Chain {
     }
 
     /// What each provider lacks to send an email to all of its recipients. Empty if any of them can.
-    pub fn missing_capabilities(&self, email: &Email) -> Vec<(ProviderName, MissingCapability)> {
+    pub(crate) fn missing_capabilities(&self, email: &Email) -> Vec<(ProviderName, MissingCapability)> {
         let missing = missing_for_all_providers(email, self.providers().map(|provider| provider.capabilities()));
         let named = missing.into_iter().flatten().zip(self.providers());
         named.map(|(missing, provider)| (provider.name().clone(), missing)).collect()
     }
 
     /// Whether a provider besides this one can send an email to all of its recipients.
-    pub fn has_alternative_to(&self, provider: &ProviderName, email: &Email) -> bool {
+    pub(crate) fn has_alternative_to(&self, provider: &ProviderName, email: &Email) -> bool {
         let others = self.providers().filter(|other| other.name() != provider);
         missing_for_all_providers(email, others.map(|other| other.capabilities())).is_none()
     }

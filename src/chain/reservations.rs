@@ -12,7 +12,7 @@ use crate::message::Priority;
 pub(super) struct Counter(Arc<AtomicUsize>);
 
 /// Counts one message until it is dropped.
-pub struct Reservation(Counter);
+pub(crate) struct Reservation(Counter);
 
 impl Counter {
     pub(super) fn add_one(&self) -> Reservation {

@@ -15,12 +15,12 @@ use crate::{delivery::ProviderName, provider::Provider};
 
 impl ManagedProviders {
     /// Whether this process knows that the provider accepts emails and discards them.
-    pub fn discards_emails(&self, provider: &ProviderName) -> bool {
+    pub(crate) fn discards_emails(&self, provider: &ProviderName) -> bool {
         self.get(provider).is_some_and(|provider| provider.discards_emails())
     }
 
     /// Records whether a check of any process found the account to be a sandbox, unless a later finding is known.
-    pub fn record_sandbox(&self, adapter: &Arc<dyn Provider>, is_sandbox: bool, at: OffsetDateTime) {
+    pub(crate) fn record_sandbox(&self, adapter: &Arc<dyn Provider>, is_sandbox: bool, at: OffsetDateTime) {
         let Some(provider) = self.with_adapter(adapter) else { return };
         let mut known = provider.sandbox.lock();
         if known.is_none_or(|known| known.at <= at) {

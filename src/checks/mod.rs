@@ -25,11 +25,12 @@ use crate::{
     provider_health::registry::ProviderRegistry,
     store::{Store, StoreError, TestEmailAnswer},
 };
-pub use notices::{NOTICE_STEP, notice_message, send_notice};
+pub use notices::notice_message;
+pub(crate) use notices::{NOTICE_STEP, send_notice};
 pub(crate) use requests::ANSWER_TIMEOUT;
-pub use requests::ask_another_process;
+pub(crate) use requests::ask_another_process;
 use steps::TestEmailResult;
-pub use steps::{test_message, test_unrecorded};
+pub(crate) use steps::{test_message, test_unrecorded};
 
 /// Checks the providers that this process sends through, and records the results. Cheap to clone.
 #[derive(Clone)]

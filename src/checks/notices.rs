@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The name of each step that [`send_notice`] returns.
-pub const NOTICE_STEP: &str = "notice";
+pub(crate) const NOTICE_STEP: &str = "notice";
 
 /// Builds the message for a notice. Fails in the same cases as [`test_message`](super::test_message).
 pub fn notice_message(settings: &Settings, email: &NoticeEmail, now: OffsetDateTime) -> Result<Message, Violations> {
@@ -37,7 +37,7 @@ pub fn notice_message(settings: &Settings, email: &NoticeEmail, now: OffsetDateT
 /// Returns a step for each recipient, in their order; or one failed step if the provider gave no verdicts.
 ///
 /// The suppression list does not apply: the database may be down, and one bounce must not silence all later notices.
-pub async fn send_notice(
+pub(crate) async fn send_notice(
     adapter: &dyn Provider,
     settings: &Settings,
     email: &NoticeEmail,

@@ -17,7 +17,7 @@ pub(crate) const ANSWER_TIMEOUT: Duration = TEST_TIMEOUT.saturating_add(Duration
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Returns the steps that the other process took, or `None` if none has answered in time.
-pub async fn ask_another_process(
+pub(crate) async fn ask_another_process(
     checks: &CheckStore,
     notifier: &Notifier,
     provider: &str,

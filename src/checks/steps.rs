@@ -55,7 +55,7 @@ impl TestEmailResult {
 
 /// The test email for a provider. Fails if an address is invalid, if no policy allows the sender, or if the general
 /// policy does not allow the recipient. The fields of the violations are `from` and `to`.
-pub fn test_message(
+pub(crate) fn test_message(
     settings: &Settings,
     provider: &str,
     addresses: &TestAddresses,
@@ -99,7 +99,11 @@ fn all_sender_domains(settings: &Settings) -> Vec<String> {
 }
 
 /// Checks a provider, and sends it the test email if there is one. For a process that is not running as a service.
-pub async fn test_unrecorded(adapter: &dyn Provider, email: Option<Message>, is_suppressed: bool) -> Vec<CheckStep> {
+pub(crate) async fn test_unrecorded(
+    adapter: &dyn Provider,
+    email: Option<Message>,
+    is_suppressed: bool,
+) -> Vec<CheckStep> {
     let deadline = Instant::now() + TEST_TIMEOUT;
     let mut steps = check(adapter).await.steps;
     if let Some(message) = email {

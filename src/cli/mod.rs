@@ -39,7 +39,7 @@ use futures_util::FutureExt as _;
 use rand::distr::{Alphanumeric, SampleString as _};
 
 use crate::{config::KeyHash, telemetry::version};
-pub use output::{CommandError, ExitStatus};
+pub(crate) use output::{CommandError, ExitStatus};
 
 /// Runs the program. The first argument is its own name.
 ///

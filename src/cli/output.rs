@@ -196,7 +196,7 @@ const ADVICE: [(&str, &str); 6] = [
 
 /// The result of a command that ran without an error, with its exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ExitStatus {
+pub(crate) enum ExitStatus {
     /// Done. If the command reports the status of a message: it was sent.
     Done = 0,
     /// The message is not finished yet.

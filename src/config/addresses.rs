@@ -13,7 +13,7 @@ pub(super) fn address(host: &str) -> Option<IpAddr> {
 }
 
 /// Whether the host of a URL is this machine.
-pub fn is_loopback(host: &str) -> bool {
+pub(crate) fn is_loopback(host: &str) -> bool {
     match address(host) {
         Some(address) => address.is_loopback(),
         None => host.eq_ignore_ascii_case("localhost"),
@@ -21,7 +21,7 @@ pub fn is_loopback(host: &str) -> bool {
 }
 
 /// Whether a host on the internet can have this address: it is not private, loopback, link-local or otherwise reserved.
-pub fn is_public(address: IpAddr) -> bool {
+pub(crate) fn is_public(address: IpAddr) -> bool {
     match address.to_canonical() {
         IpAddr::V4(address) => is_public_v4(address),
         IpAddr::V6(address) => is_public_v6(address),

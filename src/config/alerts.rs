@@ -33,7 +33,7 @@ section! {
 
 impl Alerts {
     /// Whether an email recipient or a webhook is configured for notices.
-    pub fn is_enabled(&self) -> bool {
+    pub(crate) fn is_enabled(&self) -> bool {
         !self.to.is_empty() || self.webhook_url.is_some()
     }
 }

@@ -24,7 +24,7 @@ impl Chain {
     }
 
     /// Its positions, in order.
-    pub fn positions(&self) -> &[Position] {
+    pub(crate) fn positions(&self) -> &[Position] {
         &self.0
     }
 

@@ -11,7 +11,7 @@ use super::{
 };
 
 /// The header in which a trusted proxy of the console sends its key.
-pub const PROXY_KEY_HEADER: &str = "postrider-proxy-key";
+pub(crate) const PROXY_KEY_HEADER: &str = "postrider-proxy-key";
 
 section! {
     /// A client that may call the API. The messages that it sends are stored under its name.
@@ -90,7 +90,7 @@ impl EnumValue for ClientScope {
 const MAX_NAME_BYTES: usize = 64;
 
 /// Whether a client can have this name, in the settings and in `x-client-id`.
-pub fn is_client_name(name: &str) -> bool {
+pub(crate) fn is_client_name(name: &str) -> bool {
     let has_valid_characters =
         name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-'));
     (1..=MAX_NAME_BYTES).contains(&name.len()) && has_valid_characters

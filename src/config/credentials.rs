@@ -30,7 +30,7 @@ pub enum CertificateError {
 }
 
 /// Reads the certificates of a file, at least one.
-pub fn read_certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, CertificateError> {
+pub(crate) fn read_certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, CertificateError> {
     let pem = read_pem(file)?;
     match CertificateDer::pem_slice_iter(&pem).collect::<Result<Vec<_>, _>>() {
         Ok(certificates) if !certificates.is_empty() => Ok(certificates),
@@ -39,7 +39,7 @@ pub fn read_certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, Ce
 }
 
 /// Reads CA certificates into a root store.
-pub fn read_ca_certificates(file: &Path) -> Result<RootCertStore, CertificateError> {
+pub(crate) fn read_ca_certificates(file: &Path) -> Result<RootCertStore, CertificateError> {
     let mut roots = RootCertStore::empty();
     for certificate in read_certificates(file)? {
         roots.add(certificate).map_err(|_| CertificateError::NoCertificate)?;
@@ -48,26 +48,26 @@ pub fn read_ca_certificates(file: &Path) -> Result<RootCertStore, CertificateErr
 }
 
 /// Reads a private key: PKCS#8, PKCS#1 or SEC1, without a passphrase.
-pub fn read_private_key(file: &Path) -> Result<PrivateKeyDer<'static>, CertificateError> {
+pub(crate) fn read_private_key(file: &Path) -> Result<PrivateKeyDer<'static>, CertificateError> {
     let pem = read_pem(file)?;
     PrivateKeyDer::from_pem_slice(&pem).map_err(|_| CertificateError::NoKey)
 }
 
 /// Reads a PEM file. An editor may have saved it in another text encoding.
-pub fn read_pem(file: &Path) -> io::Result<Vec<u8>> {
+pub(crate) fn read_pem(file: &Path) -> io::Result<Vec<u8>> {
     let bytes = fs::read(file)?;
     Ok(decode_text(bytes.clone()).map_or(bytes, String::into_bytes))
 }
 
 /// Reads a certificate chain and its private key.
-pub fn read_identity(certificate: &Path, key: &Path) -> Result<CertifiedKey, CertificateError> {
+pub(crate) fn read_identity(certificate: &Path, key: &Path) -> Result<CertifiedKey, CertificateError> {
     let (chain, key) = (read_certificates(certificate)?, read_private_key(key)?);
     CertifiedKey::from_der(chain, key, &ring::default_provider()).map_err(|_| CertificateError::KeyMismatch)
 }
 
 /// The CAs that are trusted for server certificates: the public ones and those of this machine. `SSL_CERT_FILE` and
 /// `SSL_CERT_DIR` replace the latter. They are read once per process.
-pub fn trusted_roots() -> RootCertStore {
+pub(crate) fn trusted_roots() -> RootCertStore {
     static ROOTS: OnceLock<RootCertStore> = OnceLock::new();
     ROOTS.get_or_init(load_trusted_roots).clone()
 }

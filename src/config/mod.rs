@@ -39,44 +39,51 @@ mod webhook_secret;
 
 use std::{collections::BTreeMap, ffi::OsString, path::Path};
 
-pub use addresses::{is_loopback, is_public};
-pub use alerts::Alerts;
-pub use chains::{Chain, Position, Route};
-pub use checks::Checks;
-pub use clients::{Client, ClientScope, PROXY_KEY_HEADER, is_client_name};
-pub use console::ConsoleSettings;
-pub use content_store::{ContentStoreSettings, WhenUnavailable};
-pub use credentials::{
-    CertificateError, KeyHash, read_ca_certificates, read_certificates, read_identity, read_pem, read_private_key,
-    trusted_roots,
+pub(crate) use addresses::{is_loopback, is_public};
+pub(crate) use alerts::Alerts;
+pub(crate) use chains::Route;
+pub use chains::{Chain, Position};
+pub(crate) use checks::Checks;
+pub use clients::{Client, ClientScope};
+pub(crate) use clients::{PROXY_KEY_HEADER, is_client_name};
+pub(crate) use console::ConsoleSettings;
+pub(crate) use content_store::{ContentStoreSettings, WhenUnavailable};
+pub use credentials::KeyHash;
+pub(crate) use credentials::{
+    CertificateError, read_ca_certificates, read_certificates, read_identity, read_pem, read_private_key, trusted_roots,
 };
-pub use database::{Database, Pooling, Retention, SentContent};
-pub use database_url::{ClientIdentity, DatabaseTls, DatabaseUrl, PemSource, SslMode, Target, Verification};
-pub use dispatch::{Dispatch, Growth, Retry};
+pub(crate) use database::SentContent;
+pub use database::{Database, Pooling, Retention};
+pub(crate) use database_url::{ClientIdentity, DatabaseTls, DatabaseUrl, PemSource, SslMode, Target, Verification};
+pub(crate) use dispatch::Retry;
+pub use dispatch::{Dispatch, Growth};
 pub use events::{ComplaintScope, Events, Suppression};
-pub use log_filter::read_log_filter;
+pub(crate) use log_filter::read_log_filter;
 pub use policy::{ClientPolicy, Policy};
-pub use process::{LogFormat, Process, Role, Roles, Telemetry, Web};
-pub use profile::Profile;
+pub use process::{LogFormat, Roles, Telemetry, Web};
+pub(crate) use process::{Process, Role};
+pub(crate) use profile::Profile;
 pub use providers::{
-    ApiProvider, ApiService, AwsPartition, AwsRole, Breaker, Dkim, GraphAccount, HttpProvider, MailgunRegion, OAuth,
-    Provider, ProviderEvents, ProviderKind, Proxy, SendgridRegion, SesAccount, SmtpAuth, SmtpProvider, SmtpTls,
-    WhenBusy,
+    ApiProvider, ApiService, Dkim, GraphAccount, HttpProvider, MailgunRegion, OAuth, Provider, ProviderKind, Proxy,
+    SesAccount, SmtpAuth, SmtpProvider, SmtpTls, WhenBusy,
 };
-pub use reader::{SettingsErrors, source::read_secret};
-pub use reload::{AccountFingerprint, Changes, Fingerprint, ReloadResult, Reloadable, SettingsSource};
-pub use server::{PlainText, Server, ServerTls};
-pub use server_verifier::{ServerVerifier, explain_certificate, is_ca_certificate, is_for_another_name};
+pub(crate) use providers::{AwsPartition, AwsRole, Breaker, ProviderEvents, SendgridRegion};
+pub use reader::SettingsErrors;
+pub(crate) use reader::source::read_secret;
+pub use reload::Reloadable;
+pub(crate) use reload::{AccountFingerprint, Changes, Fingerprint, ReloadResult, SettingsSource};
+pub(crate) use server::{PlainText, Server, ServerTls};
+pub(crate) use server_verifier::{ServerVerifier, explain_certificate, is_ca_certificate, is_for_another_name};
 pub use sql_intake::{IntakeReader, IntakeSource};
-pub use submission::Submission;
-pub use text_file::{EncodingError, decode_text, find_typographic, read_text};
+pub(crate) use submission::Submission;
+pub(crate) use text_file::{EncodingError, decode_text, find_typographic};
 pub use webhook::Webhook;
 pub use webhook_secret::WebhookSecret;
 
 use reader::{Problems, SettingsReader, Table, section, source, source::Environment};
 
 /// The chain of messages that match no route.
-pub const DEFAULT_CHAIN: &str = "default";
+pub(crate) const DEFAULT_CHAIN: &str = "default";
 
 section! {
     /// All settings.
@@ -208,7 +215,7 @@ pub fn load_for_database<K: Into<OsString>, V: Into<OsString>>(
 }
 
 /// Like [`load`], for commands that set up the SQL intake. Ignores problems in unrelated tables.
-pub fn load_for_intake<K: Into<OsString>, V: Into<OsString>>(
+pub(crate) fn load_for_intake<K: Into<OsString>, V: Into<OsString>>(
     file: Option<&Path>,
     environment: impl IntoIterator<Item = (K, V)>,
 ) -> Result<Settings, SettingsErrors> {

@@ -13,7 +13,7 @@ use super::{
 section! {
     /// How to connect to a service, and as which client.
     #[derive(Clone, Debug)]
-    pub struct Profile {
+    pub(crate) struct Profile {
         /// The API key.
         api_key: Option<SecretString> => secret,
         /// The service's URL; `https://` for TLS.
@@ -38,7 +38,7 @@ impl Profile {
     /// # Errors
     ///
     /// The error lists all problems, and contains no secret.
-    pub fn load(file: &Path, name: &str, home: Option<&Path>) -> Result<Option<Self>, SettingsErrors> {
+    pub(crate) fn load(file: &Path, name: &str, home: Option<&Path>) -> Result<Option<Self>, SettingsErrors> {
         let mut problems = Problems::default();
         let mut tree = source::read_file(file, &mut problems);
         let profile = match tree.remove(name).map(|node| node.value) {

@@ -53,12 +53,12 @@ impl EnumValue for IntakeReader {
 
 impl IntakeSource {
     /// Its own URL, or else that of Postrider's database.
-    pub fn url_or<'a>(&'a self, database: &'a Database) -> Option<&'a SecretString> {
+    pub(crate) fn url_or<'a>(&'a self, database: &'a Database) -> Option<&'a SecretString> {
         self.url.as_ref().or(database.url.as_ref())
     }
 
     /// The file that holds that URL, if there is one.
-    pub fn url_file_or<'a>(&'a self, database: &'a Database) -> Option<&'a Path> {
+    pub(crate) fn url_file_or<'a>(&'a self, database: &'a Database) -> Option<&'a Path> {
         if self.url.is_some() { self.url_file.as_deref() } else { database.url_file.as_deref() }
     }
 }

@@ -30,7 +30,7 @@ section! {
 
 impl Submission {
     /// The name in the greeting.
-    pub fn greeting_name(&self) -> String {
+    pub(crate) fn greeting_name(&self) -> String {
         self.hostname.clone().or_else(machine_name).unwrap_or_else(|| "localhost".to_owned())
     }
 }

@@ -50,7 +50,7 @@ section! {
 
 impl Webhook {
     /// Whether the host of the URL is an IP address that these settings forbid. A name is checked when it is resolved.
-    pub fn has_forbidden_address(&self) -> bool {
+    pub(crate) fn has_forbidden_address(&self) -> bool {
         let host = self.url.as_ref().and_then(|url| address(Url::parse(url).ok()?.host_str()?));
         !self.allow_private_addresses && host.is_some_and(|host| !is_public(host))
     }

@@ -24,23 +24,23 @@ pub(super) enum PageError {
 }
 
 impl PageError {
-    pub fn invalid(name: &str, cause: impl Into<String>) -> Self {
+    pub(crate) fn invalid(name: &str, cause: impl Into<String>) -> Self {
         Self::Invalid(InvalidField::new(name, cause))
     }
 
-    pub fn no_such_page() -> Self {
+    pub(crate) fn no_such_page() -> Self {
         Self::NotFound("the console has no such page".to_owned())
     }
 
     /// The invalid field, for a page that shows it beside its form. Any other error is passed on.
-    pub fn into_field(self) -> Result<InvalidField, Self> {
+    pub(crate) fn into_field(self) -> Result<InvalidField, Self> {
         match self {
             Self::Invalid(field) => Ok(field),
             other => Err(other),
         }
     }
 
-    pub fn page(self, process: ProcessState) -> Page {
+    pub(crate) fn page(self, process: ProcessState) -> Page {
         let (status, title, body) = match self {
             Self::DatabaseUnavailable => return database_page(process),
             Self::Internal if process.readiness.database != DatabaseState::Healthy => return database_page(process),

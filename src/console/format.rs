@@ -20,7 +20,7 @@ pub(super) enum Severity {
 }
 
 impl Severity {
-    pub fn of(status: Status) -> Self {
+    pub(crate) fn of(status: Status) -> Self {
         match status {
             Status::SuccessSent => Self::Good,
             Status::RequiredResend | Status::Expired => Self::Warning,
@@ -29,7 +29,7 @@ impl Severity {
         }
     }
 
-    pub fn of_delivery(kind: DeliveryEventKind) -> Self {
+    pub(crate) fn of_delivery(kind: DeliveryEventKind) -> Self {
         match kind {
             DeliveryEventKind::Delivered => Self::Good,
             DeliveryEventKind::Bounced | DeliveryEventKind::Complained => Self::Bad,
@@ -38,7 +38,7 @@ impl Severity {
     }
 
     /// The severity of a message. Once the message is sent, its delivery event decides, if it has one.
-    pub fn of_state(status: Status, delivery: Option<DeliveryEventKind>) -> Self {
+    pub(crate) fn of_state(status: Status, delivery: Option<DeliveryEventKind>) -> Self {
         match delivery {
             Some(kind) if status == Status::SuccessSent => Self::of_delivery(kind),
             _ => Self::of(status),
@@ -46,7 +46,7 @@ impl Severity {
     }
 
     /// Its class in the style sheet.
-    pub fn class(self) -> &'static str {
+    pub(crate) fn class(self) -> &'static str {
         match self {
             Self::Bad => "bad",
             Self::Warning => "warning",
@@ -55,7 +55,7 @@ impl Severity {
         }
     }
 
-    pub fn badge(self, text: &str) -> Markup {
+    pub(crate) fn badge(self, text: &str) -> Markup {
         html! { span.badge.(self.class()) { (text) } }
     }
 }

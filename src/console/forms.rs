@@ -46,11 +46,11 @@ pub(super) struct Fields<'a> {
 }
 
 impl Fields<'_> {
-    pub fn text(&self, name: &str, label: &str) -> Markup {
+    pub(crate) fn text(&self, name: &str, label: &str) -> Markup {
         self.input("text", name, label, self.values.get(name))
     }
 
-    pub fn input(&self, kind: &str, name: &str, label: &str, value: &str) -> Markup {
+    pub(crate) fn input(&self, kind: &str, name: &str, label: &str, value: &str) -> Markup {
         let is_invalid = self.invalid.is_some_and(|invalid| invalid.name == name);
         html! {
             div.field {
@@ -63,7 +63,7 @@ impl Fields<'_> {
     }
 
     /// A dropdown of API enum values, plus "Any". An unlisted value from the URL is kept as an extra option.
-    pub fn select(&self, name: &str, label: &str, options: &[&str]) -> Markup {
+    pub(crate) fn select(&self, name: &str, label: &str, options: &[&str]) -> Markup {
         let selected_value = self.values.all(name).collect::<Vec<_>>().join(",").to_ascii_uppercase();
         let is_listed = selected_value.is_empty() || options.contains(&selected_value.as_str());
         let other = if is_listed { None } else { Some(selected_value.as_str()) };
@@ -81,7 +81,7 @@ impl Fields<'_> {
     }
 
     /// The error message of the invalid field; empty if all fields are valid.
-    pub fn error(&self) -> Markup {
+    pub(crate) fn error(&self) -> Markup {
         self.invalid.map(InvalidField::notice).unwrap_or_default()
     }
 }

@@ -114,14 +114,14 @@ impl Cookie {
     }
 
     /// Its value in a request. Cookies of other applications on the host may contain any bytes.
-    pub fn read(self, request: &HeaderMap) -> Option<&str> {
+    pub(crate) fn read(self, request: &HeaderMap) -> Option<&str> {
         let pairs = request.get_all(COOKIE).iter().flat_map(|line| line.as_bytes().split(|&byte| byte == b';'));
         let mut pairs = pairs.filter_map(|pair| str::from_utf8(pair).ok()?.trim().split_once('='));
         pairs.find(|(name, value)| *name == self.name() && !value.is_empty()).map(|(_, value)| value)
     }
 
     /// The `Set-Cookie` header for the answer to that request. An empty value removes the cookie.
-    pub fn set(self, value: &str, request: &HeaderMap) -> HeaderValue {
+    pub(crate) fn set(self, value: &str, request: &HeaderMap) -> HeaderValue {
         let secure = if is_https(request) { "; Secure" } else { "" };
         let age = if value.is_empty() { "; Max-Age=0" } else { "" };
         // With `SameSite=Strict`, a link in an alert would always lead to the sign-in page.

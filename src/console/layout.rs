@@ -51,25 +51,25 @@ pub(super) struct Page {
 }
 
 impl Page {
-    pub fn new(title: &str, body: Markup) -> Self {
+    pub(crate) fn new(title: &str, body: Markup) -> Self {
         Self { title: title.to_owned(), body, status: StatusCode::OK, is_live: false, search: String::new() }
     }
 
     /// A page that the script keeps current: it updates each element that has `data-live` and an ID.
-    pub fn live(title: &str, body: Markup) -> Self {
+    pub(crate) fn live(title: &str, body: Markup) -> Self {
         Self { is_live: true, ..Self::new(title, body) }
     }
 
     /// A narrow page with one question or one statement.
-    pub fn dialog(title: &str, body: Markup) -> Self {
+    pub(crate) fn dialog(title: &str, body: Markup) -> Self {
         Self::new(title, html! { section.card.dialog { h1 { (title) } (body) } })
     }
 
-    pub fn with_search(self, text: &str) -> Self {
+    pub(crate) fn with_search(self, text: &str) -> Self {
         Self { search: text.to_owned(), ..self }
     }
 
-    pub fn with_status(self, status: StatusCode) -> Self {
+    pub(crate) fn with_status(self, status: StatusCode) -> Self {
         Self { status, ..self }
     }
 }
@@ -89,22 +89,22 @@ enum ReplyBody {
 
 impl PageReply {
     /// Redirects to a relative URL.
-    pub fn redirect(to: &str) -> Self {
+    pub(crate) fn redirect(to: &str) -> Self {
         Redirect::to(to).into_response().into()
     }
 
     /// Redirects to a page, which shows `text` once as a flash message.
-    pub fn notice(to: &str, severity: Severity, text: &str) -> Self {
+    pub(crate) fn notice(to: &str, severity: Severity, text: &str) -> Self {
         let text = URL_SAFE_NO_PAD.encode(&text[..text.floor_char_boundary(MAX_NOTICE_BYTES)]);
         Self::redirect(to).with_cookie(Cookie::Notice, format!("{}.{text}", severity.class()))
     }
 
     /// Keeps the memory of an email reserved until the answer is sent.
-    pub fn with_memory(self, memory: Option<AnswerMemory>) -> Self {
+    pub(crate) fn with_memory(self, memory: Option<AnswerMemory>) -> Self {
         Self { memory, ..self }
     }
 
-    pub fn with_cookie(mut self, cookie: Cookie, value: String) -> Self {
+    pub(crate) fn with_cookie(mut self, cookie: Cookie, value: String) -> Self {
         self.cookies.push((cookie, value));
         self
     }
@@ -132,13 +132,13 @@ pub(super) struct Layout {
 }
 
 impl Layout {
-    pub fn new(request: &Request, now: OffsetDateTime) -> Self {
+    pub(crate) fn new(request: &Request, now: OffsetDateTime) -> Self {
         let page = page_name(request).to_owned();
         let method = request.method().clone();
         Self { session: None, now, page, method, request_headers: request.headers().clone() }
     }
 
-    pub fn render(&self, reply: PageReply) -> Response {
+    pub(crate) fn render(&self, reply: PageReply) -> Response {
         let PageReply { body, mut cookies, memory } = reply;
         let mut response = match body {
             ReplyBody::Complete(response) => response,

@@ -59,7 +59,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 const MAX_CONCURRENT_PAGES: usize = 2;
 
 /// The console of one process.
-pub struct Console {
+pub(crate) struct Console {
     operator: Operator,
     settings: Reloadable<Settings>,
     sessions: Sessions,
@@ -72,7 +72,7 @@ pub struct Console {
 
 impl Console {
     /// Creates the console. It does nothing until it gets a request.
-    pub fn new(settings: &Reloadable<Settings>, operator: Operator) -> Self {
+    pub(crate) fn new(settings: &Reloadable<Settings>, operator: Operator) -> Self {
         Self {
             sessions: Sessions::new(settings, operator.store.sessions.clone(), operator.store.audit.clone()),
             operator,
@@ -84,7 +84,7 @@ impl Console {
     }
 
     /// Answers a request for `/console/` or a page in it.
-    pub async fn answer(self: Arc<Self>, request: Request, process: ProcessState) -> Response {
+    pub(crate) async fn answer(self: Arc<Self>, request: Request, process: ProcessState) -> Response {
         if let Some(asset) = headers::asset(request.uri().path()) {
             return headers::protect(asset);
         }

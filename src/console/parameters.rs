@@ -16,16 +16,16 @@ pub(super) struct InvalidField {
 }
 
 impl InvalidField {
-    pub fn new(name: &str, cause: impl Into<String>) -> Self {
+    pub(crate) fn new(name: &str, cause: impl Into<String>) -> Self {
         Self { name: name.to_owned(), cause: cause.into(), label: None }
     }
 
     /// Takes the field's label from the names and labels of a form.
-    pub fn labeled(self, labels: impl IntoIterator<Item = (&'static str, &'static str)>) -> Self {
+    pub(crate) fn labeled(self, labels: impl IntoIterator<Item = (&'static str, &'static str)>) -> Self {
         Self { label: labels.into_iter().find(|(name, _)| *name == self.name).map(|(_, label)| label), ..self }
     }
 
-    pub fn notice(&self) -> Markup {
+    pub(crate) fn notice(&self) -> Markup {
         html! { p #invalid .notice.bad role="alert" { (self.label.unwrap_or(&self.name)) ": " (self.cause) } }
     }
 }
@@ -41,7 +41,7 @@ pub(super) struct Parameters(Vec<(String, String)>);
 
 impl Parameters {
     /// Parses URL-encoded pairs. Trims white space and byte-order marks, which often come with pasted text.
-    pub fn parse(encoded: &[u8]) -> Result<Self, InvalidField> {
+    pub(crate) fn parse(encoded: &[u8]) -> Result<Self, InvalidField> {
         let mut parameters = Self::default();
         for (name, value) in form_urlencoded::parse(encoded) {
             if value.contains('\0') {
@@ -52,29 +52,29 @@ impl Parameters {
         Ok(parameters)
     }
 
-    pub fn of(pairs: &[(&str, &str)]) -> Self {
+    pub(crate) fn of(pairs: &[(&str, &str)]) -> Self {
         pairs.iter().fold(Self::default(), |parameters, (name, value)| parameters.with(name, value))
     }
 
     /// The first value of that name; empty if there is none.
-    pub fn get(&self, name: &str) -> &str {
+    pub(crate) fn get(&self, name: &str) -> &str {
         self.all(name).next().unwrap_or_default()
     }
 
-    pub fn has(&self, name: &str) -> bool {
+    pub(crate) fn has(&self, name: &str) -> bool {
         !self.get(name).is_empty()
     }
 
-    pub fn all<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a str> {
+    pub(crate) fn all<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a str> {
         self.pairs().filter(move |(key, _)| *key == name).map(|(_, value)| value)
     }
 
-    pub fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub(crate) fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
     /// The one of `values` that the parameter names, in upper or lower case; `None` if it is not given.
-    pub fn choice<T: Copy>(
+    pub(crate) fn choice<T: Copy>(
         &self,
         name: &str,
         values: &[T],
@@ -83,31 +83,31 @@ impl Parameters {
         self.all(name).next().map(|text| choose(name, text, values, as_str)).transpose()
     }
 
-    pub fn message_ids(&self, name: &str) -> Result<Vec<MessageId>, InvalidField> {
+    pub(crate) fn message_ids(&self, name: &str) -> Result<Vec<MessageId>, InvalidField> {
         self.all(name).map(|text| parse_message_id(name, text)).collect()
     }
 
     /// Refuses any parameter that is not in `names`, so that one that looks like a filter is never silently ignored.
-    pub fn allow_only(&self, names: &[&str]) -> Result<(), InvalidField> {
+    pub(crate) fn allow_only(&self, names: &[&str]) -> Result<(), InvalidField> {
         match self.pairs().find(|(name, _)| !names.contains(name)) {
             Some((name, _)) => Err(InvalidField::new(name, "is not a field of this form")),
             None => Ok(()),
         }
     }
 
-    pub fn with(mut self, name: &str, value: &str) -> Self {
+    pub(crate) fn with(mut self, name: &str, value: &str) -> Self {
         if !value.is_empty() {
             self.0.push((name.to_owned(), value.to_owned()));
         }
         self
     }
 
-    pub fn without(&self, names: &[&str]) -> Self {
+    pub(crate) fn without(&self, names: &[&str]) -> Self {
         Self(self.0.iter().filter(|(name, _)| !names.contains(&name.as_str())).cloned().collect())
     }
 
     /// The relative URL of a page with these parameters.
-    pub fn link(&self, page: &str) -> String {
+    pub(crate) fn link(&self, page: &str) -> String {
         let page = if page.is_empty() { "./" } else { page };
         let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(&self.0).finish();
         if query.is_empty() { page.to_owned() } else { format!("{page}?{query}") }

@@ -37,7 +37,7 @@ pub(super) struct ParsedRequest {
 }
 
 impl ParsedRequest {
-    pub async fn read(request: Request) -> Result<Self, PageError> {
+    pub(crate) async fn read(request: Request) -> Result<Self, PageError> {
         let page = page_name(&request).to_owned();
         let (head, body) = request.into_parts();
         let parameters = match head.method {
@@ -52,7 +52,7 @@ impl ParsedRequest {
     }
 
     /// Protects against cross-site request forgery: by the token, and by what the browser says about the form's origin.
-    pub fn check_form_token(&self, expected: &str) -> Result<(), PageError> {
+    pub(crate) fn check_form_token(&self, expected: &str) -> Result<(), PageError> {
         let is_same_origin =
             self.headers.get("sec-fetch-site").is_none_or(|site| site == "same-origin" || site == "none");
         let matches: bool = self.parameters.get("token").as_bytes().ct_eq(expected.as_bytes()).into();
@@ -72,42 +72,42 @@ pub(super) struct PageContext {
 }
 
 impl PageContext {
-    pub fn parameters(&self) -> &Parameters {
+    pub(crate) fn parameters(&self) -> &Parameters {
         &self.input.parameters
     }
 
-    pub fn may(&self, access: Access) -> bool {
+    pub(crate) fn may(&self, access: Access) -> bool {
         self.session.access >= access
     }
 
-    pub fn require(&self, access: Access) -> Result<&Self, PageError> {
+    pub(crate) fn require(&self, access: Access) -> Result<&Self, PageError> {
         if self.may(access) { Ok(self) } else { Err(PageError::ScopeMissing(access)) }
     }
 
     /// Hides `text` from the scope `monitor`. Use it for addresses, content, and provider responses, which may quote
     /// either.
-    pub fn hide_from_monitor<'a>(&self, text: &'a str) -> &'a str {
+    pub(crate) fn hide_from_monitor<'a>(&self, text: &'a str) -> &'a str {
         if self.may(Access::Inspect) || text.is_empty() { text } else { "(hidden)" }
     }
 
     /// Hides `text` from the scope `monitor` if it may contain an address. Use it for text from a caller or a provider
     /// that normally has none.
-    pub fn hide_if_address<'a>(&self, text: &'a str) -> &'a str {
+    pub(crate) fn hide_if_address<'a>(&self, text: &'a str) -> &'a str {
         if may_hold_address(text) { self.hide_from_monitor(text) } else { text }
     }
 
     /// For reading only: changes are made by [`Operator`].
-    pub fn outbox(&self) -> &Outbox {
+    pub(crate) fn outbox(&self) -> &Outbox {
         self.console.outbox()
     }
 
     /// For reading only, like [`Self::outbox`].
-    pub fn store(&self) -> &Store {
+    pub(crate) fn store(&self) -> &Store {
         self.console.store()
     }
 
     /// The operator checks no scope. The routes in `mod.rs` do that.
-    pub fn operator(&self) -> &Operator {
+    pub(crate) fn operator(&self) -> &Operator {
         &self.console.operator
     }
 }

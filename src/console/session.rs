@@ -41,7 +41,7 @@ pub(super) enum Access {
 }
 
 impl Access {
-    pub fn scope(self) -> ClientScope {
+    pub(crate) fn scope(self) -> ClientScope {
         match self {
             Self::Monitor => ClientScope::Monitor,
             Self::Inspect => ClientScope::Inspect,
@@ -63,11 +63,11 @@ pub(super) struct Session {
 
 impl Session {
     /// The CSRF token that each POST form of this session carries.
-    pub fn form_token(&self) -> String {
+    pub(crate) fn form_token(&self) -> String {
         URL_SAFE_NO_PAD.encode(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, self.cookie.as_bytes()), b"form"))
     }
 
-    pub fn actor(&self) -> Actor {
+    pub(crate) fn actor(&self) -> Actor {
         Actor { client: self.client.clone(), source: AuditSource::Console }
     }
 
@@ -100,7 +100,7 @@ struct SignInKey {
 }
 
 impl Sessions {
-    pub fn new(settings: &Reloadable<Settings>, store: SessionStore, audit: AuditLog) -> Self {
+    pub(crate) fn new(settings: &Reloadable<Settings>, store: SessionStore, audit: AuditLog) -> Self {
         let console = &settings.get().console;
         Self {
             settings: settings.clone(),
@@ -125,13 +125,13 @@ impl Sessions {
     }
 
     /// Whether anybody can sign in.
-    pub fn has_keys(&self) -> bool {
+    pub(crate) fn has_keys(&self) -> bool {
         !sign_in_keys(&self.settings.get()).is_empty()
     }
 
     /// Signs in with a key, or as the user of a proxy. `None` if the key is unknown, or its client has no scope for the
     /// console.
-    pub async fn begin(&self, request: &HeaderMap, key: &str) -> Result<Option<Session>, StoreError> {
+    pub(crate) async fn begin(&self, request: &HeaderMap, key: &str) -> Result<Option<Session>, StoreError> {
         let hash = KeyHash::of(key.as_bytes());
         // `keys_for` has already verified the key of a proxy.
         let sign_in_key = self
@@ -153,7 +153,7 @@ impl Sessions {
     }
 
     /// The session of a request, unless it has ended. A request that a person made restarts the idle timeout.
-    pub async fn find(&self, request: &HeaderMap) -> Result<Option<Session>, StoreError> {
+    pub(crate) async fn find(&self, request: &HeaderMap) -> Result<Option<Session>, StoreError> {
         let Some(session) = self.verify(request) else {
             return Ok(None);
         };
@@ -170,17 +170,17 @@ impl Sessions {
     }
 
     /// Whether the form is among the latest that the session has submitted, to any process.
-    pub async fn has_submitted(&self, session: &Session, form_key: &str) -> Result<bool, StoreError> {
+    pub(crate) async fn has_submitted(&self, session: &Session, form_key: &str) -> Result<bool, StoreError> {
         self.store.has_submitted(&session.hash(), &sha256::hash(form_key)).await
     }
 
     /// Records the form as submitted. Returns `false` if it was submitted before, or if the session has ended.
-    pub async fn record_submission(&self, session: &Session, form_key: &str) -> Result<bool, StoreError> {
+    pub(crate) async fn record_submission(&self, session: &Session, form_key: &str) -> Result<bool, StoreError> {
         self.store.record_submission(&session.hash(), &sha256::hash(form_key)).await
     }
 
     /// Ends the session for all processes.
-    pub async fn end(&self, session: &Session) -> Result<(), StoreError> {
+    pub(crate) async fn end(&self, session: &Session) -> Result<(), StoreError> {
         // Look the session up first: a delete that is retried after a lost response would find no row, so its result
         // cannot tell whether the session existed.
         if self.store.session_idle_time(&session.hash()).await?.is_none() {
@@ -195,7 +195,7 @@ impl Sessions {
     }
 
     /// The session of a request whose cookie has a valid signature. It may have ended: only the database knows.
-    pub fn verify(&self, request: &HeaderMap) -> Option<Session> {
+    pub(crate) fn verify(&self, request: &HeaderMap) -> Option<Session> {
         let cookie = Cookie::Session.read(request)?;
         let (random, signature) = cookie.split_once('.')?;
         let signature = URL_SAFE_NO_PAD.decode(signature).ok()?;

@@ -109,7 +109,7 @@ impl ContentStore {
     }
 
     /// Checks the store, reports whether it [is up](Self::is_up), and logs if that has changed.
-    pub async fn check_and_report(&self, is_up: &watch::Sender<bool>) {
+    pub(crate) async fn check_and_report(&self, is_up: &watch::Sender<bool>) {
         let steps = self.check().await;
         let has_versions = steps.iter().any(|step| step.detail == KEEPS_VERSIONS);
         if has_versions && !self.checks.has_warned_of_versions.swap(true, Relaxed) {

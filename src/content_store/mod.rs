@@ -115,7 +115,7 @@ pub(crate) type PartRead = BoxFuture<'static, Result<SealedPart, RequestError>>;
 
 impl SealedPart {
     /// Encrypts with a random key. Each key is used only once, so a zero nonce is safe.
-    pub fn seal(mut bytes: Vec<u8>) -> Self {
+    pub(crate) fn seal(mut bytes: Vec<u8>) -> Self {
         let key: PartKey = rand::random();
         let sealed = cipher(&key).seal_in_place_append_tag(zero_nonce(), Aad::empty(), &mut bytes);
         sealed.expect("an email is far below the 64 GB that AES-GCM takes");
@@ -123,7 +123,7 @@ impl SealedPart {
     }
 
     /// Decrypts the part. Returns `None` if it is damaged.
-    pub fn open(self) -> Option<Vec<u8>> {
+    pub(crate) fn open(self) -> Option<Vec<u8>> {
         let mut bytes = Vec::from(self.bytes);
         let length = cipher(&self.key).open_in_place(zero_nonce(), Aad::empty(), &mut bytes).ok()?.len();
         bytes.truncate(length);

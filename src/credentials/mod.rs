@@ -38,7 +38,7 @@ pub(crate) struct IssuedCredential<T> {
 
 /// Why there is no credential. The message was not sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CredentialError {
+pub(crate) struct CredentialError {
     /// What this says about the provider, which cannot be used without a credential.
     pub(crate) signal: ProviderSignal,
     /// Who refused it and why, without secrets.

@@ -15,22 +15,22 @@ pub struct HealthCause(Cow<'static, str>);
 impl HealthCause {
     pub const CERTIFICATE_EXPIRED: Self = Self::new("certificate expired");
     /// The provider's certificate is not valid yet: one of the clocks is wrong, or it was installed too early.
-    pub const CERTIFICATE_NOT_YET_VALID: Self = Self::new("certificate not yet valid");
-    pub const CERTIFICATE_ISSUER_UNKNOWN: Self = Self::new("certificate of an unknown issuer");
-    pub const CERTIFICATE_FOR_ANOTHER_NAME: Self = Self::new("certificate for another host name");
-    pub const CERTIFICATE_REVOKED: Self = Self::new("certificate revoked");
+    pub(crate) const CERTIFICATE_NOT_YET_VALID: Self = Self::new("certificate not yet valid");
+    pub(crate) const CERTIFICATE_ISSUER_UNKNOWN: Self = Self::new("certificate of an unknown issuer");
+    pub(crate) const CERTIFICATE_FOR_ANOTHER_NAME: Self = Self::new("certificate for another host name");
+    pub(crate) const CERTIFICATE_REVOKED: Self = Self::new("certificate revoked");
     /// The provider presents a CA certificate instead of a server certificate.
-    pub const CA_CERTIFICATE: Self = Self::new("certificate of an authority, not of a server");
+    pub(crate) const CA_CERTIFICATE: Self = Self::new("certificate of an authority, not of a server");
     /// The provider's certificate is invalid for another reason.
-    pub const CERTIFICATE_INVALID: Self = Self::new("certificate invalid");
+    pub(crate) const CERTIFICATE_INVALID: Self = Self::new("certificate invalid");
     /// The provider rejects our API key, or user name and password.
-    pub const CREDENTIALS_REFUSED: Self = Self::new("credentials refused");
+    pub(crate) const CREDENTIALS_REFUSED: Self = Self::new("credentials refused");
     /// The provider does not allow our account to send.
-    pub const ACCOUNT_BLOCKED: Self = Self::new("account may not send");
+    pub(crate) const ACCOUNT_BLOCKED: Self = Self::new("account may not send");
     /// Our account is in the provider's sandbox, which sends to verified recipients only.
-    pub const ACCOUNT_IN_SANDBOX: Self = Self::new("account in the sandbox, recipient not verified");
+    pub(crate) const ACCOUNT_IN_SANDBOX: Self = Self::new("account in the sandbox, recipient not verified");
     /// A check found that our account is a trial account: it accepts emails, but delivers none or only some.
-    pub const SANDBOX: Self = Self::new("account is a sandbox");
+    pub(crate) const SANDBOX: Self = Self::new("account is a sandbox");
     /// The sender's address or domain is not verified with the provider.
     pub const SENDER_NOT_VERIFIED: Self = Self::new("sender not verified");
     /// A call took longer than the settings allow for one (`breaker.slow_call`).

@@ -72,7 +72,7 @@ pub struct NoticeEmail {
 }
 
 /// A request from one process to another that sends through the provider.
-pub enum ProviderRequest {
+pub(crate) enum ProviderRequest {
     /// Check the provider, and send a test email if addresses are given.
     Test(Option<TestAddresses>),
     /// Send this notice through the provider.

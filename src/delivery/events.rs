@@ -118,7 +118,7 @@ pub struct IncomingEvent {
 
 impl IncomingEvent {
     /// Whether the event says that the provider has suspended the whole account. Such an event names no email.
-    pub fn suspends_account(&self) -> bool {
+    pub(crate) fn suspends_account(&self) -> bool {
         let names_email =
             self.message_id.is_some() || self.provider_message_id.is_some() || self.event.recipient.is_some();
         self.event.cause == Some(EventCause::Account) && !names_email
@@ -145,7 +145,7 @@ pub struct RecordedEvent {
 impl DeliveryEvent {
     /// The index of the event's recipient among the recipients of the message. An event that names no recipient matches
     /// only if the message has exactly one.
-    pub fn find_recipient(&self, recipients: &[String]) -> Option<usize> {
+    pub(crate) fn find_recipient(&self, recipients: &[String]) -> Option<usize> {
         let Some(address) = &self.recipient else {
             return if recipients.len() == 1 { Some(0) } else { None };
         };
@@ -164,7 +164,7 @@ impl DeliveryEvent {
 /// Providers' timestamps are too coarse to sort by alone, so events are sorted by stage first: a delay, then a delivery
 /// or a bounce, then a complaint or an unsubscribe. Within a stage the later event wins, and on a tie the worse one.
 /// The view `outbox` sorts in the same way.
-pub fn latest_event(events: &[RecordedEvent], recipient: RecipientIndex) -> Option<&DeliveryEvent> {
+pub(crate) fn latest_event(events: &[RecordedEvent], recipient: RecipientIndex) -> Option<&DeliveryEvent> {
     use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unsubscribed};
     let recipient_events = events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
     recipient_events.map(|recorded| &recorded.event).max_by_key(|event| {

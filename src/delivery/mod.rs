@@ -4,25 +4,29 @@
 
 /// Defines an enum whose values have names for SQL, logs, metrics and the command line.
 macro_rules! named_enum {
-    ($(#[$attribute:meta])* pub enum $type:ident { $($(#[$of_value:meta])* $value:ident = $name:literal,)* }) => {
+    (
+        $(#[$attribute:meta])*
+        $vis:vis enum $type:ident { $($(#[$value_attribute:meta])* $value:ident = $name:literal,)* }
+    ) => {
         $(#[$attribute])*
-        pub enum $type {
-            $($(#[$of_value])* $value,)*
+        $vis enum $type {
+            $($(#[$value_attribute])* $value,)*
         }
 
         impl $type {
             /// All values, in the order of their definition.
-            pub const ALL: [Self; [$($name),*].len()] = [$(Self::$value),*];
+            $vis const ALL: [Self; [$($name),*].len()] = [$(Self::$value),*];
 
             /// The name used in SQL, logs, metrics and on the command line.
-            pub fn as_str(self) -> &'static str {
+            $vis fn as_str(self) -> &'static str {
                 match self {
                     $(Self::$value => $name,)*
                 }
             }
 
             /// The value with that name.
-            pub fn parse(name: &str) -> Option<Self> {
+            #[allow(dead_code, reason = "some enums are only written")]
+            $vis fn parse(name: &str) -> Option<Self> {
                 Self::ALL.into_iter().find(|value| value.as_str() == name)
             }
         }
@@ -44,18 +48,22 @@ mod transition;
 
 pub use crate::config::Growth;
 pub use cause::HealthCause;
-pub use check::{Check, CheckStep, NoticeEmail, ProviderRequest, StepResult, TestAddresses};
+pub use check::{Check, NoticeEmail, StepResult, TestAddresses};
+pub(crate) use check::{CheckStep, ProviderRequest};
 pub use events::{
-    Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, RecordedEvent,
-    SuppressionReason, latest_event,
+    Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, SuppressionReason,
 };
-pub use outcome::{
-    Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict, one_line, text_after_code,
-};
-pub use recipient::{RecipientState, RecordedVerdict, latest_verdicts};
+pub(crate) use events::{RecordedEvent, latest_event};
+pub use outcome::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict};
+pub(crate) use outcome::{one_line, text_after_code};
+pub use recipient::RecipientState;
+pub(crate) use recipient::{RecordedVerdict, latest_verdicts};
 pub use retry::{Deferral, RetryPolicy};
-pub use round::{Attempt, BlockReason, Round, Skip, SkipEnd, unknown_since};
+pub(crate) use round::unknown_since;
+pub use round::{Attempt, BlockReason, Round, Skip, SkipEnd};
 pub use status::Status;
-pub use status_event::{RecipientResult, StatusEvent, StatusEventKind, recipient_results};
-pub use suppression::{SUPPRESSED, SuppressedRecipients, SuppressionEntry};
-pub use transition::{DeliveryState, EndReason, Next, ReclaimDecision, ReclaimFacts, next, reclaim};
+pub(crate) use status_event::{RecipientResult, recipient_results};
+pub use status_event::{StatusEvent, StatusEventKind};
+pub(crate) use suppression::{SUPPRESSED, SuppressedRecipients, SuppressionEntry};
+pub use transition::{DeliveryState, Next, next};
+pub(crate) use transition::{EndReason, ReclaimDecision, ReclaimFacts, reclaim};

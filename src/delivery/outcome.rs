@@ -22,7 +22,7 @@ impl ProviderName {
     }
 
     /// The name as a shared string, without a copy.
-    pub fn shared(&self) -> Arc<str> {
+    pub(crate) fn shared(&self) -> Arc<str> {
         self.0.clone()
     }
 }
@@ -124,13 +124,13 @@ pub struct Verdict {
 }
 
 /// A provider's text without control characters, cut to that many characters.
-pub fn one_line(text: &str, limit: usize) -> String {
+pub(crate) fn one_line(text: &str, limit: usize) -> String {
     text.chars().map(|c| if c.is_control() { ' ' } else { c }).take(limit).collect()
 }
 
 /// A server's text as it is shown after its code: without the type `smtp;` (RFC 3464, section 2.3.6), and without that
 /// code.
-pub fn text_after_code<'a>(code: &str, detail: &'a str) -> &'a str {
+pub(crate) fn text_after_code<'a>(code: &str, detail: &'a str) -> &'a str {
     let mut text = match detail.split_once(';') {
         Some((r#type, reply)) if r#type.trim().eq_ignore_ascii_case("smtp") => reply.trim_start(),
         _ => detail,
@@ -147,7 +147,7 @@ pub fn text_after_code<'a>(code: &str, detail: &'a str) -> &'a str {
 
 impl Verdict {
     /// How much of a provider's text is kept, in characters.
-    pub const DETAIL_LIMIT: usize = 500;
+    pub(crate) const DETAIL_LIMIT: usize = 500;
 
     /// Creates a verdict. The detail is cut to the limit, and control characters become spaces.
     pub fn new(class: OutcomeClass, scope: OutcomeScope, code: impl Into<String>, detail: &str) -> Self {
@@ -162,24 +162,24 @@ impl Verdict {
     }
 
     /// Marks the verdict as a rejection of the content.
-    pub fn about_content(self) -> Self {
+    pub(crate) fn about_content(self) -> Self {
         Self { about_content: true, ..self }
     }
 
     /// Whether this provider rejected the recipient but not the message: another provider may accept it.
-    pub fn refuses_recipient_here(&self) -> bool {
+    pub(crate) fn refuses_recipient_here(&self) -> bool {
         self.class == OutcomeClass::Declined && self.scope == OutcomeScope::RecipientAtProvider
     }
 
     /// Whether this recipient was refused only because another one was: the provider accepts a message for all
     /// recipients or for none, and can be tried again without the other one.
-    pub fn refused_with_another(&self) -> bool {
+    pub(crate) fn refused_with_another(&self) -> bool {
         self.class == OutcomeClass::Declined && self.scope == OutcomeScope::Recipient
     }
 
     /// Whether the message was rejected for its content (spam, or 5.7.1 after the content was sent). Another provider
     /// may accept it, but offering it to many of them makes us look like a spammer.
-    pub fn is_about_content(&self) -> bool {
+    pub(crate) fn is_about_content(&self) -> bool {
         // A recipient is rejected before the content is sent.
         if self.class != OutcomeClass::Declined || self.scope == OutcomeScope::RecipientAtProvider {
             return false;
@@ -259,7 +259,7 @@ impl Outcome {
     }
 
     /// Adds the reason why the provider is unhealthy.
-    pub fn with_cause(self, cause: impl Into<Option<HealthCause>>) -> Self {
+    pub(crate) fn with_cause(self, cause: impl Into<Option<HealthCause>>) -> Self {
         Self { cause: cause.into(), ..self }
     }
 
@@ -272,7 +272,7 @@ impl Outcome {
     }
 
     /// Turns deferrals into unavailability, for a provider that defers every message: waiting for it would not help.
-    pub fn deferred_by_outage(mut self) -> Self {
+    pub(crate) fn deferred_by_outage(mut self) -> Self {
         for (_, verdict) in &mut self.verdicts {
             if verdict.class == OutcomeClass::Deferred {
                 verdict.class = OutcomeClass::Unavailable;

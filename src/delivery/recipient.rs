@@ -18,7 +18,7 @@ named_enum! {
 
 /// A verdict in the history of a message.
 #[derive(Clone, Copy, Debug)]
-pub struct RecordedVerdict<'a> {
+pub(crate) struct RecordedVerdict<'a> {
     pub recipient: RecipientIndex,
     pub verdict: &'a Verdict,
     /// The provider that gave the verdict.
@@ -41,7 +41,7 @@ impl RecipientState {
 }
 
 /// The effective verdict of each recipient, by index. `recipients` is their number; `history` is sorted oldest first.
-pub fn latest_verdicts<'a>(
+pub(crate) fn latest_verdicts<'a>(
     recipients: usize,
     history: impl Iterator<Item = RecordedVerdict<'a>>,
 ) -> Vec<Option<RecordedVerdict<'a>>> {

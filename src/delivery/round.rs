@@ -24,7 +24,7 @@ pub struct Attempt {
 
 impl Attempt {
     /// Whether the attempt was made at that provider.
-    pub fn is_at(&self, provider: &ProviderName) -> bool {
+    pub(crate) fn is_at(&self, provider: &ProviderName) -> bool {
         self.provider.as_ref() == Some(provider)
     }
 
@@ -34,13 +34,13 @@ impl Attempt {
     }
 
     /// Whether the content was rejected: only one more provider is tried then.
-    pub fn declines_content(&self) -> bool {
+    pub(crate) fn declines_content(&self) -> bool {
         self.outcome.verdicts.iter().any(|(_, verdict)| verdict.is_about_content())
     }
 }
 
 /// When the first of these attempts with an unknown outcome began.
-pub fn unknown_since(attempts: &[Attempt]) -> Option<OffsetDateTime> {
+pub(crate) fn unknown_since(attempts: &[Attempt]) -> Option<OffsetDateTime> {
     attempts.iter().find(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown)).map(|attempt| attempt.started_at)
 }
 
@@ -103,7 +103,7 @@ impl Round {
     }
 
     /// The recipients in `open` that got no final outcome in this round.
-    pub fn still_open(&self, open: &[RecipientIndex]) -> Vec<RecipientIndex> {
+    pub(crate) fn still_open(&self, open: &[RecipientIndex]) -> Vec<RecipientIndex> {
         open.iter()
             .copied()
             .filter(|&recipient| !self.last_class(recipient).is_some_and(OutcomeClass::is_final))
@@ -111,13 +111,13 @@ impl Round {
     }
 
     /// The providers skipped since the last attempt, or since the start if there was none.
-    pub fn skipped_since_last_attempt(&self) -> &[Skip] {
+    pub(crate) fn skipped_since_last_attempt(&self) -> &[Skip] {
         let before: usize = self.attempts.iter().map(|attempt| attempt.skipped.len()).sum();
         self.skipped.get(before..).unwrap_or_default()
     }
 
     /// The class of a recipient's last outcome.
-    pub fn last_class(&self, recipient: RecipientIndex) -> Option<OutcomeClass> {
+    pub(crate) fn last_class(&self, recipient: RecipientIndex) -> Option<OutcomeClass> {
         self.last_verdict(recipient).map(|verdict| verdict.class)
     }
 
@@ -148,7 +148,7 @@ pub struct BlockReason {
 
 impl BlockReason {
     /// Whether it blocks all messages of the chain: none of its providers is available.
-    pub fn is_of_whole_chain(&self) -> bool {
+    pub(crate) fn is_of_whole_chain(&self) -> bool {
         self.bound_to.is_none() && self.incapable.is_empty() && self.sender_domain.is_none()
     }
 }

@@ -33,7 +33,7 @@ impl Status {
     }
 
     /// Whether it is still to be sent, without an operator's help.
-    pub fn is_queued(self) -> bool {
+    pub(crate) fn is_queued(self) -> bool {
         !self.is_finished() && !self.is_failed()
     }
 

@@ -60,7 +60,7 @@ pub struct RecipientResult {
 /// The result of each recipient of a message that ended with `status`. `history` has the verdicts up to that end,
 /// oldest first. If there are more than 100 recipients, only the first 100 that were not accepted keep the provider's
 /// text.
-pub fn recipient_results<'a>(
+pub(crate) fn recipient_results<'a>(
     addresses: Vec<String>,
     status: Status,
     history: impl Iterator<Item = RecordedVerdict<'a>>,

@@ -11,14 +11,14 @@ use super::{
 use crate::message::{ClientId, EmailAddress, MessageId, RecipientIndex};
 
 /// The code of a recipient that was rejected because it is on the list.
-pub const SUPPRESSED: &str = "SUPPRESSED";
+pub(crate) const SUPPRESSED: &str = "SUPPRESSED";
 
 /// The code of a recipient that was rejected because `policy.recipients` does not allow it.
 const NOT_ALLOWED: &str = "NOT_ALLOWED";
 
 impl DeliveryEvent {
     /// Why the event puts its recipient on the suppression list; `None` if it does not.
-    pub fn suppression_reason(&self) -> Option<SuppressionReason> {
+    pub(crate) fn suppression_reason(&self) -> Option<SuppressionReason> {
         match (self.kind, self.bounce) {
             (_, Some(Bounce { permanent: true, reason: BounceReason::NoSuchAddress })) => {
                 Some(SuppressionReason::Bounce)
@@ -86,7 +86,7 @@ impl SuppressedRecipients {
 
     /// The history entry that rejects these recipients and those in `forbidden`, which the policy does not allow;
     /// `None` if there are none. It is recorded as an attempt without a provider, a form that every version can read.
-    pub fn rejection(&self, forbidden: &[RecipientIndex], now: OffsetDateTime) -> Option<Attempt> {
+    pub(crate) fn rejection(&self, forbidden: &[RecipientIndex], now: OffsetDateTime) -> Option<Attempt> {
         let mut verdicts = Vec::new();
         for &(recipient, reason) in &self.0 {
             verdicts.push((recipient, suppressed_verdict(reason)));

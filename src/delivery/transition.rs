@@ -83,7 +83,7 @@ pub enum Next {
 
 impl Next {
     /// Ends a round early and makes the message due immediately, starting with the provider that was to be tried next.
-    pub fn resume(open: &[RecipientIndex], provider: &ProviderName, now: OffsetDateTime) -> Self {
+    pub(crate) fn resume(open: &[RecipientIndex], provider: &ProviderName, now: OffsetDateTime) -> Self {
         Next::Retry {
             status: Status::RequiredResend,
             due_at: now,
@@ -97,7 +97,7 @@ impl Next {
 
 /// What a reclaim needs to know besides the delivery state.
 #[derive(Clone, Copy, Debug)]
-pub struct ReclaimFacts {
+pub(crate) struct ReclaimFacts {
     /// The start of the interrupted attempt, if any: one whose lease expired before its outcome was stored.
     pub interrupted_at: Option<OffsetDateTime>,
     /// Whether the provider of that attempt recognizes the message by its idempotency key.
@@ -109,7 +109,7 @@ pub struct ReclaimFacts {
 
 /// What happens to a reclaimed message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ReclaimDecision {
+pub(crate) struct ReclaimDecision {
     /// The rounds that count, an interrupted one included.
     pub rounds: u32,
     /// When the first attempt with an unknown outcome began, an interrupted one included.
@@ -122,7 +122,7 @@ pub struct ReclaimDecision {
 
 /// Why a message ends although it has open recipients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum EndReason {
+pub(crate) enum EndReason {
     Canceled,
     /// Its `expire_at` has passed.
     Expired,
@@ -225,7 +225,7 @@ fn deferral_after(state: &DeliveryState, round: &Round, open: &[RecipientIndex])
 ///
 /// An interrupted attempt has an unknown outcome and counts as a round, so that a message that crashes its process is
 /// not tried forever.
-pub fn reclaim(state: &DeliveryState, facts: ReclaimFacts, now: OffsetDateTime) -> ReclaimDecision {
+pub(crate) fn reclaim(state: &DeliveryState, facts: ReclaimFacts, now: OffsetDateTime) -> ReclaimDecision {
     let is_interrupted = facts.interrupted_at.is_some();
     let rounds = state.rounds + u32::from(is_interrupted);
     let unknown_since = state.unknown_since.or(facts.interrupted_at);

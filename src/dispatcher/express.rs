@@ -75,7 +75,7 @@ pub struct ExpressPath {
 }
 
 /// A send slot for one message, which is about to be stored. It is released when it is dropped.
-pub struct ExpressSlot {
+pub(crate) struct ExpressSlot {
     /// The provider to try first.
     pub provider: ProviderName,
     permits: ExpressPermits,
@@ -84,7 +84,7 @@ pub struct ExpressSlot {
 
 impl ExpressSlot {
     /// Passes the stored message to the dispatcher. Returns its lease if there is no dispatcher any more.
-    pub fn deliver(
+    pub(crate) fn deliver(
         self,
         claimed: ClaimedMessage,
         message: Arc<Message>,
@@ -103,7 +103,7 @@ impl ExpressPath {
 
     /// Reserves a send slot if a message of that lane can be sent immediately. Returns `None` if other messages have
     /// waited too long, or if no provider, slot or memory is available.
-    pub fn reserve(&self, lane: LaneId, new: &NewMessage) -> Option<ExpressSlot> {
+    pub(crate) fn reserve(&self, lane: LaneId, new: &NewMessage) -> Option<ExpressSlot> {
         if !self.is_enabled || self.stop.is_cancelled() {
             return None;
         }

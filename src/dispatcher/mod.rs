@@ -34,6 +34,10 @@ use crate::{
     telemetry,
 };
 
+pub(crate) use self::express::ExpressSlot;
+pub use self::express::{ExpressPath, ExpressReceiver};
+pub(crate) use self::trials::Trials;
+pub(crate) use self::unread_content::UnreadableContent;
 use self::{
     block_reasons::BlockReasonTracker,
     claim_loop::ClaimLoop,
@@ -41,14 +45,9 @@ use self::{
     send::Sender,
     settler::Settler,
 };
-pub use self::{
-    express::{ExpressMessage, ExpressPath, ExpressReceiver, ExpressSlot},
-    trials::Trials,
-    unread_content::UnreadableContent,
-};
 
 /// The minimum time allowed for writing the last outcomes, even if the drain limit is shorter.
-pub const MIN_FINAL_WRITE_TIME: Duration = Duration::from_secs(5);
+pub(crate) const MIN_FINAL_WRITE_TIME: Duration = Duration::from_secs(5);
 
 /// The dispatcher's settings and connections.
 pub struct Dispatcher {

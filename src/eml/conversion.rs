@@ -27,7 +27,7 @@ const MAX_ENCODED_BYTES: usize = 40 * 1024;
 /// does not depend on the settings, so an email that could be converted when it was accepted always can.
 ///
 /// Fails if the email is signed or encrypted. An email that was not submitted as MIME is returned unchanged.
-pub fn convert(email: &Email) -> Result<Email, ConversionError> {
+pub(crate) fn convert(email: &Email) -> Result<Email, ConversionError> {
     let Some(original) = email.original() else { return Ok(email.clone()) };
     let mut converted = read(email, original, protection_error)?;
     if converted.text.is_none() && converted.html.is_none() {
@@ -39,7 +39,7 @@ pub fn convert(email: &Email) -> Result<Email, ConversionError> {
 
 /// Converts as much of a MIME email as possible to fields, for display. It also reads an email that `convert`
 /// refuses: signatures and encrypted parts become attachments.
-pub fn preview(email: &Email) -> Email {
+pub(crate) fn preview(email: &Email) -> Email {
     let Some(original) = email.original() else { return email.clone() };
     convert(email).or_else(|_| read(email, original, |_| None)).unwrap_or_else(|_| email.clone())
 }

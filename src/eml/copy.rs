@@ -19,7 +19,7 @@ const RECIPIENT_HEADERS: [&str; 7] =
 /// Copies an original without its Message-ID and Date, and without the DKIM and ARC signatures that this breaks. If
 /// `to` is given, it replaces all recipients in the headers. Returns `None` if the email has too many headers to be
 /// read.
-pub fn copy_of_original(mime: &[u8], to: Option<&Mailbox>) -> Option<Vec<u8>> {
+pub(crate) fn copy_of_original(mime: &[u8], to: Option<&Mailbox>) -> Option<Vec<u8>> {
     let section = HeaderSection::read(mime, OtherLine::BeginsBody)?;
     let mut changed: Vec<&str> = REGENERATED_HEADERS.to_vec();
     if to.is_some() {

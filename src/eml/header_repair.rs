@@ -24,7 +24,7 @@ const NOT_ENCODABLE: [&str; 5] =
 /// Rewrites the headers of a MIME email's original so that it requires no more than `supported`, and returns it
 /// with the repairs made. `allows_duplicates` gets a header name in lowercase and says whether the provider allows
 /// duplicates of it. Returns `None` if rewriting the headers is not enough.
-pub fn repair_headers(
+pub(crate) fn repair_headers(
     email: &Email,
     supported: Requirement,
     allows_duplicates: impl Fn(&str) -> bool,
@@ -48,7 +48,7 @@ pub fn repair_headers(
 }
 
 /// Every name that a mail client may give a file of the original.
-pub fn file_names(original: &Original) -> Vec<String> {
+pub(crate) fn file_names(original: &Original) -> Vec<String> {
     let decoder = Decoder::new(&original.mime);
     let parts = Reader::new(&decoder).read(&original.mime).unwrap_or_default();
     parts.into_iter().flat_map(|part| part.description.filenames).collect()

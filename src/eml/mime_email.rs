@@ -68,7 +68,7 @@ pub fn read_mime(
 }
 
 /// The repairs that were made when the email was accepted, and that its history names.
-pub fn repairs_at_intake(original: &Original) -> Repairs {
+pub(crate) fn repairs_at_intake(original: &Original) -> Repairs {
     let top = &original.mime[..original.mime.len().min(512)];
     let mut repairs = Repairs::new();
     for at in memmem::find_iter(top, REPAIR_HEADER.as_bytes()) {

@@ -31,13 +31,12 @@ use mail_parser::{
     decoders::{base64::base64_decode, quoted_printable::quoted_printable_decode},
 };
 
+pub(crate) use self::conversion::{convert, preview};
+pub(crate) use self::copy::copy_of_original;
+pub(crate) use self::header_repair::{file_names, repair_headers};
+pub use self::mime_email::read_mime;
+pub(crate) use self::mime_email::repairs_at_intake;
 use self::source::Source;
-pub use self::{
-    conversion::{convert, preview},
-    copy::copy_of_original,
-    header_repair::{file_names, repair_headers},
-    mime_email::{read_mime, repairs_at_intake},
-};
 use crate::{
     message::{
         parser::{self, Unreadable},
@@ -60,13 +59,13 @@ pub struct EmlError(String);
 /// changed. The addresses and the limits are left to [`policy`](crate::policy).
 ///
 /// A panic of the parser or its decoders is returned as an error. The panic hook of the process still runs.
-pub fn read(file: Vec<u8>) -> Result<Draft, EmlError> {
+pub(crate) fn read(file: Vec<u8>) -> Result<Draft, EmlError> {
     let source = Source::new(file).map_err(EmlError)?;
     panic::catch_unwind(|| parse(&source)).unwrap_or_else(|_| Err(Unreadable::Malformed.to_string())).map_err(EmlError)
 }
 
 /// Whether an .eml file has the header that marks a sensitive email. A match in the body counts too.
-pub fn is_sensitive(file: Vec<u8>) -> bool {
+pub(crate) fn is_sensitive(file: Vec<u8>) -> bool {
     Source::new(file).is_ok_and(|source| header_end::has_sensitive_mark(&source.bytes))
 }
 

@@ -37,7 +37,7 @@ const RESULTS: [&str; 7] =
     ["accepted", "ignored", "unreadable", "unauthenticated", "malformed", "too_large", "unavailable"];
 
 /// The endpoints of all providers that have settings for events.
-pub struct EventEndpoints {
+pub(crate) struct EventEndpoints {
     sources: Reloadable<EventSources>,
     event_log: EventLog,
     recorder: EventRecorder,
@@ -50,7 +50,7 @@ pub struct EventEndpoints {
 
 /// The adapters of all providers that have settings for events.
 #[derive(Default)]
-pub struct EventSources(HashMap<String, Arc<ProviderEndpoint>>);
+pub(crate) struct EventSources(HashMap<String, Arc<ProviderEndpoint>>);
 
 struct ProviderEndpoint {
     name: ProviderName,
@@ -61,7 +61,7 @@ struct ProviderEndpoint {
 
 impl EventSources {
     /// Builds the adapters for these settings, and reuses those of unchanged providers. Opens no connection.
-    pub fn reloaded(&self, settings: &Settings, changes: &Changes) -> Result<Self, BuildError> {
+    pub(crate) fn reloaded(&self, settings: &Settings, changes: &Changes) -> Result<Self, BuildError> {
         let mut providers = HashMap::new();
         for (name, provider) in &settings.providers {
             if let Some(endpoint) = self.0.get(name)
@@ -77,7 +77,7 @@ impl EventSources {
     }
 
     /// Starts the counters of each provider at zero, so that an alert sees the first request.
-    pub fn with_metrics(self) -> Self {
+    pub(crate) fn with_metrics(self) -> Self {
         for name in self.0.keys() {
             for result in RESULTS {
                 telemetry::count_event_requests(name, result, 0);
@@ -88,7 +88,7 @@ impl EventSources {
 }
 
 impl EventEndpoints {
-    pub fn new(settings: &Settings, sources: Reloadable<EventSources>, event_log: EventLog) -> Self {
+    pub(crate) fn new(settings: &Settings, sources: Reloadable<EventSources>, event_log: EventLog) -> Self {
         Self {
             sources,
             recorder: EventRecorder::new(event_log.clone(), &settings.suppression),

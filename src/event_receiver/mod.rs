@@ -15,7 +15,7 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use crate::net::{HttpHandler, HttpLimits, UnauthenticatedConnection, serve_http};
-pub use endpoint::{EventEndpoints, EventSources};
+pub(crate) use endpoint::{EventEndpoints, EventSources};
 
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::web::events";
@@ -23,7 +23,7 @@ const LOG_TARGET: &str = "postrider::web::events";
 const BUFFER_BYTES: usize = 32 * 1024;
 
 /// Answers requests until `stop` is canceled. Then closes the port, and returns when the open requests are answered.
-pub async fn serve_events(listener: TcpListener, endpoints: EventEndpoints, stop: CancellationToken) {
+pub(crate) async fn serve_events(listener: TcpListener, endpoints: EventEndpoints, stop: CancellationToken) {
     let limits = HttpLimits {
         connections: endpoints.max_connections,
         buffer_bytes: BUFFER_BYTES,

@@ -20,21 +20,21 @@ const MAX_ARRIVAL_DELAY: time::Duration = time::Duration::minutes(10);
 
 /// Why a request became a failed message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RefusalCode(&'static str);
+pub(crate) struct RefusalCode(&'static str);
 
 impl RefusalCode {
     /// The request cannot be read, or violates the policy.
-    pub const INVALID: Self = Self("INVALID_REQUEST");
+    pub(crate) const INVALID: Self = Self("INVALID_REQUEST");
     const KEY_REUSED: Self = Self("IDEMPOTENCY_KEY_REUSED");
     const SCOPE_MISSING: Self = Self("SCOPE_MISSING");
     /// The client's quota is used up. A retry sends the message.
-    pub const QUOTA_USED_UP: Self = Self("QUOTA_USED_UP");
+    pub(crate) const QUOTA_USED_UP: Self = Self("QUOTA_USED_UP");
     /// The client has reached its limit for one address. A retry sends the message.
-    pub const RATE_LIMITED: Self = Self("RATE_LIMITED");
+    pub(crate) const RATE_LIMITED: Self = Self("RATE_LIMITED");
     const NOT_STORED: Self = Self("INTERNAL_ERROR");
 
     /// Every code that a refused request can be stored with.
-    pub const ALL: [Self; 6] = [
+    pub(crate) const ALL: [Self; 6] = [
         Self::INVALID,
         Self::KEY_REUSED,
         Self::SCOPE_MISSING,
@@ -44,7 +44,7 @@ impl RefusalCode {
     ];
 
     /// The code as the history shows it. It equals the reason that `SendEmail` would return.
-    pub fn as_str(self) -> &'static str {
+    pub(crate) fn as_str(self) -> &'static str {
         self.0
     }
 
@@ -76,7 +76,7 @@ impl Intake {
     /// processes concurrently.
     ///
     /// The content of a request never causes an error. After an error, some of the answers may already be stored.
-    pub async fn accept_assigned<T: AsRef<[u8]> + Send + 'static>(
+    pub(crate) async fn accept_assigned<T: AsRef<[u8]> + Send + 'static>(
         &self,
         client: &ClientId,
         mut requests: Vec<(MessageId, T)>,
@@ -113,7 +113,7 @@ impl Intake {
     }
 
     /// Whether the client sends by SQL, and the id is so recent that its request may not have been read yet.
-    pub fn may_still_arrive(&self, client: &ClientId, id: MessageId) -> bool {
+    pub(crate) fn may_still_arrive(&self, client: &ClientId, id: MessageId) -> bool {
         self.sql_clients.contains(client) && (self.outbox.clock().now() - id.time()).abs() < MAX_ARRIVAL_DELAY
     }
 

@@ -62,12 +62,12 @@ struct Sample {
 
 impl CallResults {
     /// Counts a call that was accepted, or refused through a fault of its caller.
-    pub fn count_answered(&self) {
+    pub(crate) fn count_answered(&self) {
         self.0.answered.fetch_add(1, Relaxed);
     }
 
     /// Counts a call that failed through a fault of the server.
-    pub fn count_failed(&self) {
+    pub(crate) fn count_failed(&self) {
         self.0.failed.fetch_add(1, Relaxed);
     }
 
@@ -86,7 +86,7 @@ impl CallResults {
 
 impl OpenCall {
     /// Counts the call as [answered](CallResults::count_answered).
-    pub fn set_answered(mut self) {
+    pub(crate) fn set_answered(mut self) {
         self.is_answered = true;
     }
 }

@@ -33,7 +33,7 @@ impl Intake {
     /// Accepts a MIME email. Its violations name headers and parts, not fields of the API.
     ///
     /// A commit that has begun is finished even if the future is dropped.
-    pub async fn accept_mime(&self, caller: Caller, request: MimeRequest) -> Answer {
+    pub(crate) async fn accept_mime(&self, caller: Caller, request: MimeRequest) -> Answer {
         let client = caller.client.clone();
         let size_bytes = request.data.len();
         let parser = self.parser_for_known_client(caller)?;

@@ -40,24 +40,24 @@ use crate::{
     store::{AcceptResult, IdempotencyKey, NewMessage, Notifier, Outbox, StoreError},
     telemetry,
 };
-pub use assigned::RefusalCode;
-pub use call_results::{CallResults, OpenCall};
+pub(crate) use assigned::RefusalCode;
+pub(crate) use call_results::CallResults;
 use commit_queue::IdOrigin;
 pub use commit_queue::{CommitQueue, Receipt};
 pub(crate) use copy::{CopyOptions, CopyRecipients, ProviderExclusion, copy_key};
 use fingerprint::{fingerprint, redacted};
 pub(crate) use mime::DERIVED_KEY_PREFIX;
-pub use protocol::Protocol;
+pub(crate) use protocol::Protocol;
 use recipient_counts::RecipientCounts;
-pub use recipient_counts::RecipientLimited;
-pub use refusal_log::RefusalLog;
+pub(crate) use recipient_counts::RecipientLimited;
+pub(crate) use refusal_log::RefusalLog;
 use routes::Routes;
 pub use rules::IntakeRules;
 
 pub(crate) use crate::store::with_call_limit;
 
 /// Larger requests are hashed and checked on a blocking thread, so that they do not delay other calls.
-pub const LARGE_BYTES: usize = 256 * 1024;
+pub(crate) const LARGE_BYTES: usize = 256 * 1024;
 
 /// Accepts emails. Clones share their state.
 #[derive(Clone)]
@@ -184,7 +184,7 @@ impl Intake {
     }
 
     /// Gives the unused quota reservations back to the outbox. Call it when the process stops.
-    pub async fn release_quotas(&self) {
+    pub(crate) async fn release_quotas(&self) {
         self.rules.get().quotas.release(&self.outbox).await;
     }
 

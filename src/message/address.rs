@@ -136,7 +136,7 @@ impl fmt::Debug for EmailAddress {
 ///
 /// Keys are stored, in the suppression list and in hashes, so this function must not change between versions. SQL
 /// statements compare addresses with the patterns of `store/address_pattern.rs`, which are derived from it.
-pub fn address_key(address: &str) -> String {
+pub(crate) fn address_key(address: &str) -> String {
     address.to_lowercase()
 }
 
@@ -279,7 +279,7 @@ fn is_joiner(c: char) -> bool {
 }
 
 /// Whether a text has an at sign, plain or escaped as in a URL, HTML or JSON. Such a text is masked like an address.
-pub fn may_hold_address(text: &str) -> bool {
+pub(crate) fn may_hold_address(text: &str) -> bool {
     ["@", "%40", "&#64;", "\\u0040"].iter().any(|sign| text.contains(sign))
 }
 

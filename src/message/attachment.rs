@@ -58,7 +58,7 @@ pub(crate) fn split_extension(name: &str) -> (&str, &str) {
 }
 
 /// The media type of a forwarded email.
-pub const EMAIL_TYPE: &str = "message/rfc822";
+pub(crate) const EMAIL_TYPE: &str = "message/rfc822";
 
 /// The longest media type including parameters, in bytes.
 const MAX_MEDIA_TYPE: usize = 500;
@@ -69,7 +69,7 @@ const MAX_ATTRIBUTE: usize = 32;
 
 /// A media type (RFC 2045, section 5.1): `text/csv; charset=utf-8`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct MediaType {
+pub(crate) struct MediaType {
     essence: String,
     parameters: Vec<Parameter>,
 }
@@ -77,12 +77,12 @@ pub struct MediaType {
 /// The text is not a media type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("is not a media type of the form type/subtype; attribute=value")]
-pub struct MediaTypeError;
+pub(crate) struct MediaTypeError;
 
 impl MediaType {
     /// Parses type, subtype and parameters. Type, subtype and parameter names are converted to lowercase; comments and
     /// non-ASCII characters are refused.
-    pub fn parse(text: &str) -> Result<Self, MediaTypeError> {
+    pub(crate) fn parse(text: &str) -> Result<Self, MediaTypeError> {
         if text.len() > MAX_MEDIA_TYPE {
             return Err(MediaTypeError);
         }
@@ -104,28 +104,23 @@ impl MediaType {
     }
 
     /// Creates a media type. `essence` must be a valid `type/subtype` in lowercase.
-    pub fn new<'a>(essence: &str, parameters: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
+    pub(crate) fn new<'a>(essence: &str, parameters: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
         let parameters = parameters.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         Self { essence: essence.to_owned(), parameters }
     }
 
-    /// The value of the parameter with that lowercase name.
-    pub fn parameter(&self, name: &str) -> Option<&str> {
-        self.parameters().find(|(key, _)| *key == name).map(|(_, value)| value)
-    }
-
     /// Type and subtype in lowercase: `text/csv`.
-    pub fn essence(&self) -> &str {
+    pub(crate) fn essence(&self) -> &str {
         &self.essence
     }
 
     /// The type alone, in lowercase: `text`.
-    pub fn kind(&self) -> &str {
+    pub(crate) fn kind(&self) -> &str {
         self.essence.split_once('/').map_or("", |(kind, _)| kind)
     }
 
     /// The parameters in order, with lowercase names and unquoted values.
-    pub fn parameters(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub(crate) fn parameters(&self) -> impl Iterator<Item = (&str, &str)> {
         self.parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 }

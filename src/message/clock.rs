@@ -31,7 +31,7 @@ impl Clock {
 
     /// Corrects the clock if the database's time `at` lies outside `between`, which holds this clock's readings from
     /// before and after the query. Returns by how much the clock was ahead (positive) or behind (negative).
-    pub fn correct_by(&self, at: OffsetDateTime, between: RangeInclusive<OffsetDateTime>) -> Duration {
+    pub(crate) fn correct_by(&self, at: OffsetDateTime, between: RangeInclusive<OffsetDateTime>) -> Duration {
         let ahead = (*between.start() - at).max(Duration::ZERO);
         let behind = (*between.end() - at).min(Duration::ZERO);
         let skew = ahead + behind;

@@ -13,7 +13,7 @@ mod id;
 pub mod mime;
 mod nesting;
 mod origin;
-pub mod parser;
+pub(crate) mod parser;
 mod repair;
 mod structured;
 
@@ -23,14 +23,17 @@ use bytes::Bytes;
 use time::OffsetDateTime;
 
 pub(crate) use address::quoted;
-pub use address::{AddressError, EmailAddress, Mailbox, address_key, may_hold_address};
-pub use attachment::{Attachment, EMAIL_TYPE, MediaType, MediaTypeError};
+pub(crate) use address::{AddressError, address_key, may_hold_address};
+pub use address::{EmailAddress, Mailbox};
+pub use attachment::Attachment;
+pub(crate) use attachment::{EMAIL_TYPE, MediaType};
 pub(crate) use attachment::{MAX_CONTENT_ID, is_content_id, safe_filename, split_extension};
-pub use clock::Clock;
-pub use id::{MessageId, MessageIdError};
-pub use origin::{ConversionError, Converted, Origin, Original, Requirement};
-pub use repair::{Repair, Repairs};
-pub use structured::{HeaderKind, MAX_TOKEN, NotAscii, unfold};
+pub(crate) use clock::Clock;
+pub use id::MessageId;
+pub(crate) use origin::{ConversionError, Converted};
+pub use origin::{Origin, Original, Requirement};
+pub(crate) use repair::{Repair, Repairs};
+pub(crate) use structured::{HeaderKind, MAX_TOKEN, unfold};
 
 /// A message as it was accepted. It never changes.
 #[derive(Clone)]
@@ -206,7 +209,7 @@ impl Email {
 
     /// Keeps only what people may see of a sensitive email: its mailboxes, subject, tags and document type. The
     /// original of a MIME email is replaced by an empty line.
-    pub fn without_body(self) -> Self {
+    pub(crate) fn without_body(self) -> Self {
         let Self { from, to, cc, bcc, reply_to, subject, tags, document_type, mut origin, .. } = self;
         if let Origin::Mime(original) = &mut origin {
             original.mime = Bytes::from_static(b"\r\n");
@@ -224,7 +227,7 @@ impl Email {
             .map(|(index, mailbox)| (RecipientIndex(u16::try_from(index).unwrap_or(u16::MAX)), mailbox))
     }
 
-    pub fn recipient_count(&self) -> usize {
+    pub(crate) fn recipient_count(&self) -> usize {
         self.to.len() + self.cc.len() + self.bcc.len()
     }
 

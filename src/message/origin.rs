@@ -27,7 +27,7 @@ impl Email {
     }
 
     /// What it keeps of its original, if it is converted.
-    pub fn converted(&self) -> Option<&Converted> {
+    pub(crate) fn converted(&self) -> Option<&Converted> {
         match &self.origin {
             Origin::Converted(converted) => Some(converted),
             Origin::Fields | Origin::Mime(_) => None,
@@ -37,7 +37,7 @@ impl Email {
     /// The envelope sender, to which bounces go. It is the address of `MAIL FROM` if that is in the domain of From or
     /// in a subdomain, and otherwise From. The policy checks only From, and a client must not direct bounces to any
     /// other domain.
-    pub fn envelope_sender(&self) -> &EmailAddress {
+    pub(crate) fn envelope_sender(&self) -> &EmailAddress {
         let mail_from = match &self.origin {
             Origin::Fields => None,
             Origin::Mime(original) => original.mail_from.as_ref(),

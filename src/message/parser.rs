@@ -8,13 +8,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use mail_parser::{Message, MessageParser};
 
 use super::nesting;
-pub use super::nesting::Unreadable;
+pub(crate) use super::nesting::Unreadable;
 
 /// How deeply multiparts and messages may be nested.
-pub const MAX_DEPTH: usize = nesting::MAX_DEPTH;
+pub(crate) const MAX_DEPTH: usize = nesting::MAX_DEPTH;
 
 /// Parses an email, after checking its nesting, and turns a panic into an error. Returns `None` if it is not an email.
-pub fn parse<'a>(parser: &MessageParser, email: &'a [u8]) -> Result<Option<Message<'a>>, Unreadable> {
+pub(crate) fn parse<'a>(parser: &MessageParser, email: &'a [u8]) -> Result<Option<Message<'a>>, Unreadable> {
     let read = || nesting::check(email).map(|()| parser.parse(email));
     catch_unwind(AssertUnwindSafe(read)).unwrap_or(Err(Unreadable::Malformed))
 }

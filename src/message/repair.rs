@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 /// The repairs made to one form of an email: the original, or its conversion to fields.
-pub type Repairs = BTreeSet<Repair>;
+pub(crate) type Repairs = BTreeSet<Repair>;
 
 /// A change made to a MIME email. The doc of each variant says what made it necessary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

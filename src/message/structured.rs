@@ -8,11 +8,11 @@ use url::Url;
 
 /// The longest id or URL in a structured header, in bytes: with the header's name it fits into a line of 998
 /// characters.
-pub const MAX_TOKEN: usize = 960;
+pub(crate) const MAX_TOKEN: usize = 960;
 
 /// The syntax of a header's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum HeaderKind {
+pub(crate) enum HeaderKind {
     /// Unstructured text.
     Text,
     /// Message ids (RFC 5322, section 3.6.4).
@@ -26,11 +26,11 @@ pub enum HeaderKind {
 /// A part of a structured header that cannot be written in ASCII.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("has letters other than ASCII, which this header cannot carry")]
-pub struct NotAscii;
+pub(crate) struct NotAscii;
 
 impl HeaderKind {
     /// The kind of the header with that name, in upper or lower case.
-    pub fn of(name: &str) -> Self {
+    pub(crate) fn of(name: &str) -> Self {
         match name.to_ascii_lowercase().as_str() {
             "in-reply-to" | "references" | "original-message-id" | "supersedes" => Self::Ids,
             "list-unsubscribe"
@@ -47,7 +47,7 @@ impl HeaderKind {
 
     /// Normalizes a value on one line: one space between its parts, none inside angle brackets, URLs in ASCII. Text is
     /// not changed.
-    pub fn normalize(self, value: &str) -> Result<Cow<'_, str>, NotAscii> {
+    pub(crate) fn normalize(self, value: &str) -> Result<Cow<'_, str>, NotAscii> {
         match self {
             Self::Text => Ok(Cow::Borrowed(value)),
             Self::Named => Ok(Cow::Owned(collapse_whitespace(value, ""))),
@@ -71,7 +71,7 @@ pub(super) fn split_name(value: &str) -> Option<(&str, &str)> {
 
 /// Joins the lines of a folded value. Each continuation line begins with a space or a tab (RFC 5322, section 2.2.3).
 /// Inside angle brackets that white space is dropped, because it is not part of the URL (RFC 2369, section 2).
-pub fn unfold(value: &str) -> String {
+pub(crate) fn unfold(value: &str) -> String {
     let value = value.replace("\r\n", "\n").replace('\t', " ");
     let (mut joined, mut is_in_brackets) = (String::with_capacity(value.len()), false);
     for line in value.split("\n ") {

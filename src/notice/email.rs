@@ -64,7 +64,7 @@ struct SharedState {
 }
 
 /// Returns a warning if the policy refuses the addresses of notices, so that none could be sent by email.
-pub fn email_warning(settings: &Settings) -> Option<String> {
+pub(crate) fn email_warning(settings: &Settings) -> Option<String> {
     let email = build_email(&Notice::test(), settings)?;
     let violations = notice_message(settings, &email, OffsetDateTime::now_utc()).err()?;
     Some(format!("alerts: no notice can be sent by email: {}", violations.summary()))

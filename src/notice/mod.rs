@@ -19,7 +19,7 @@ use crate::{
     store::{Notifier, Store},
     webhooks::post_json,
 };
-pub use email::email_warning;
+pub(crate) use email::email_warning;
 
 /// What operators are told in one email or chat message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -96,7 +96,7 @@ impl NoticeSender {
     }
 
     /// The channels that are set up.
-    pub fn channels(&self) -> Vec<Channel> {
+    pub(crate) fn channels(&self) -> Vec<Channel> {
         let settings = self.settings.get();
         let mut channels = Vec::new();
         if !settings.alerts.to.is_empty() {
@@ -111,7 +111,7 @@ impl NoticeSender {
     /// Makes one attempt, which can take half a minute for each provider. The error is safe to log.
     ///
     /// An email counts as sent if any recipient was accepted, so that one wrong address does not flood the others.
-    pub async fn send_by(&self, channel: Channel, notice: &Notice) -> Result<(), String> {
+    pub(crate) async fn send_by(&self, channel: Channel, notice: &Notice) -> Result<(), String> {
         match channel {
             Channel::Email => Box::pin(self.send_email(notice)).await?.into_result(),
             Channel::Webhook => self.post(notice).await,

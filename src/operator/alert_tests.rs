@@ -17,7 +17,7 @@ const CHANNEL_TIMEOUT: Duration = ANSWER_TIMEOUT.saturating_add(Duration::from_s
 
 impl Operator {
     /// Sets the sender that is used for test notices.
-    pub fn with_notice_sender(self, sender: NoticeSender) -> Self {
+    pub(crate) fn with_notice_sender(self, sender: NoticeSender) -> Self {
         Self { notice_sender: Some(sender), ..self }
     }
 

@@ -39,7 +39,7 @@ pub(crate) enum Availability {
 
 impl Availability {
     /// Completes "the provider is …".
-    pub fn label(self) -> &'static str {
+    pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Available => "available",
             Self::Untested => "not known to work",
@@ -54,7 +54,7 @@ impl Availability {
         }
     }
 
-    pub fn takes_messages(self) -> bool {
+    pub(crate) fn takes_messages(self) -> bool {
         !matches!(self, Self::Probing | Self::Unavailable | Self::Draining | Self::Off)
     }
 }
@@ -89,7 +89,7 @@ impl ProviderView {
     }
 
     /// The provider's current problem, unless that problem is a demotion.
-    pub fn problem(&self) -> Option<&ProviderProblem> {
+    pub(crate) fn problem(&self) -> Option<&ProviderProblem> {
         self.provider.assessment.problem.as_ref().filter(|problem| problem.source != ProblemOrigin::Demotion)
     }
 }

@@ -61,7 +61,7 @@ struct Alternative {
 
 impl<'a> TrafficEffect<'a> {
     /// Derives the effect on traffic from the provider's current state.
-    pub fn of(view: &'a ProviderView) -> Self {
+    pub(crate) fn of(view: &'a ProviderView) -> Self {
         if matches!(view.state, Availability::Off | Availability::Draining | Availability::Unavailable) {
             return Self::Stopped;
         }
@@ -75,7 +75,7 @@ impl<'a> TrafficEffect<'a> {
 }
 
 impl Fallback {
-    pub fn is_likely_to_fail(self) -> bool {
+    pub(crate) fn is_likely_to_fail(self) -> bool {
         matches!(self, Self::Failing | Self::None)
     }
 }

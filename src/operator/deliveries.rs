@@ -31,14 +31,14 @@ pub(crate) struct DeliveryFigure {
 
 impl Deliveries {
     /// Whether any event was counted.
-    pub fn has_events(&self) -> bool {
+    pub(crate) fn has_events(&self) -> bool {
         self.figures.iter().any(|figure| figure.count > 0)
     }
 }
 
 impl DeliveryFigure {
     /// The rate, from 0 to 1; `None` if no provider that reports such events has sent anything.
-    pub fn rate(self) -> Option<f64> {
+    pub(crate) fn rate(self) -> Option<f64> {
         (self.recipients > 0).then(|| self.count as f64 / self.recipients as f64)
     }
 }

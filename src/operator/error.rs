@@ -32,12 +32,12 @@ pub(crate) enum Error {
 }
 
 impl Error {
-    pub fn invalid(field: &str, description: impl Into<String>) -> Self {
+    pub(crate) fn invalid(field: &str, description: impl Into<String>) -> Self {
         Self::Invalid(Violations::one(field, description))
     }
 
     /// The error for a task that has panicked. It leaves out the panic message, which may quote an email.
-    pub fn panicked() -> Self {
+    pub(crate) fn panicked() -> Self {
         tracing::error!(target: LOG_TARGET, "a call failed: one of its tasks panicked");
         Self::Internal(SEE_THE_LOG.to_owned())
     }

@@ -109,7 +109,7 @@ impl Operator {
 
 impl FilterText {
     /// Parses the conditions into a filter. Invalid ones are added to `violations`, with `prefix` as their field prefix.
-    pub fn read(self, prefix: &str, violations: &mut Violations) -> Filter {
+    pub(crate) fn read(self, prefix: &str, violations: &mut Violations) -> Filter {
         if !self.client.is_empty() && !is_client_name(&self.client) {
             violations.add(format!("{prefix}.client"), "is not the name of a client");
         }

@@ -121,12 +121,12 @@ impl Operator {
     }
 
     /// Sets the checker that tests this process's providers. Without one, tests are passed to a dispatcher process.
-    pub fn with_checker(self, checker: Option<Checker>) -> Self {
+    pub(crate) fn with_checker(self, checker: Option<Checker>) -> Self {
         Self { checker, ..self }
     }
 
     /// Sets the process state, so that the list of problems includes those that this process's readiness shows.
-    pub fn with_process_state(self, process: SharedProcessState) -> Self {
+    pub(crate) fn with_process_state(self, process: SharedProcessState) -> Self {
         Self { process, ..self }
     }
 

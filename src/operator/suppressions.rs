@@ -238,7 +238,7 @@ impl Operator {
 
 impl RemovedAddress {
     /// The providers that may still have the address, each with the cause.
-    pub fn failures(&self) -> impl Iterator<Item = (&ProviderName, &str)> {
+    pub(crate) fn failures(&self) -> impl Iterator<Item = (&ProviderName, &str)> {
         self.providers.iter().filter_map(|(provider, removal)| match removal {
             Removal::Failed(cause) => Some((provider, cause.as_str())),
             Removal::Removed | Removal::NotListed => None,

@@ -10,7 +10,7 @@ pub(crate) mod response;
 mod settings;
 pub(crate) mod tls;
 
-pub use self::settings::SettingsError;
+pub(crate) use self::settings::SettingsError;
 pub(crate) use self::{
     client::{Client, ClientOptions, RequestFailure, http_client_builder},
     request::{Request, url_below},

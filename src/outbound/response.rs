@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout_at};
 
 /// A response. The status and the headers are complete; the body may not be.
 #[derive(Debug)]
-pub struct ApiResponse {
+pub(crate) struct ApiResponse {
     pub(crate) status: u16,
     pub(crate) headers: HeaderMap,
     /// The body, truncated at `MAX_BODY_BYTES`; `None` if the connection broke or timed out before its end.

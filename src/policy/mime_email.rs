@@ -11,7 +11,7 @@ use crate::message::{Email, EmailAddress};
 
 /// The maximum number of addresses that occur only in the headers of a MIME email. They are stored, so that
 /// erasure finds them.
-pub const MAX_OTHER_ADDRESSES: usize = 1_000;
+pub(crate) const MAX_OTHER_ADDRESSES: usize = 1_000;
 
 /// The names of the headers that stand for fields of a request.
 pub(crate) mod own_headers {

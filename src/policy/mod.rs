@@ -8,7 +8,7 @@ mod content;
 mod mailboxes;
 mod media_type;
 mod mime_email;
-pub mod request;
+pub(crate) mod request;
 #[cfg(test)]
 mod tests;
 
@@ -19,8 +19,9 @@ use std::{
 
 use time::OffsetDateTime;
 
-pub use self::mime_email::{MAX_OTHER_ADDRESSES, MimeDraft, MimeRequest};
-pub use self::request::{
+pub use self::mime_email::MimeRequest;
+pub(crate) use self::mime_email::{MAX_OTHER_ADDRESSES, MimeDraft};
+pub(crate) use self::request::{
     Draft, DraftAttachment, DraftHeader, DraftMailbox, DraftPart, EmailRequest, PartRole, Violation, Violations,
 };
 use self::{attachments::AttachmentRules, mailboxes::RecipientAllowlist, media_type::AllowedTypes};
@@ -62,7 +63,7 @@ impl Policies {
     }
 
     /// The general policy, which applies to clients that are not in the settings.
-    pub fn general(&self) -> &Arc<Policy> {
+    pub(crate) fn general(&self) -> &Arc<Policy> {
         &self.general
     }
 
@@ -127,7 +128,7 @@ impl Policy {
         self.emails_per_recipient_per_hour
     }
 
-    pub fn list_limits(&self) -> ListLimits {
+    pub(crate) fn list_limits(&self) -> ListLimits {
         ListLimits {
             recipients: self.max_recipients,
             reply_to: mailboxes::MAX_REPLY_TO,
@@ -139,12 +140,12 @@ impl Policy {
     }
 
     /// Whether `policy.recipients` allows this recipient.
-    pub fn allows_recipient(&self, address: &EmailAddress) -> bool {
+    pub(crate) fn allows_recipient(&self, address: &EmailAddress) -> bool {
         self.recipients.allows(address)
     }
 
     /// Whether `policy.recipients` has entries.
-    pub fn limits_recipients(&self) -> bool {
+    pub(crate) fn limits_recipients(&self) -> bool {
         !self.recipients.is_empty()
     }
 
@@ -168,7 +169,7 @@ impl Policy {
     /// (`email.to[2].address`). No description contains content of the email.
     ///
     /// Reads every attachment to detect its type, on the caller's thread: this takes milliseconds per megabyte.
-    pub fn admit(&self, draft: Draft) -> Result<Email, Violations> {
+    pub(crate) fn admit(&self, draft: Draft) -> Result<Email, Violations> {
         let mut violations = Violations::default();
         let (text, html) = (non_empty(draft.text), non_empty(draft.html));
         let attachment_bytes: usize = draft.attachments.iter().map(|a| a.content.len()).sum();

@@ -8,13 +8,13 @@ use time::{Duration, OffsetDateTime};
 use crate::message::{Priority, UnknownOutcome};
 
 /// The longest idempotency key in bytes.
-pub const MAX_IDEMPOTENCY_KEY: usize = 255;
+pub(crate) const MAX_IDEMPOTENCY_KEY: usize = 255;
 
 /// The longest correlation id in characters.
-pub const MAX_CORRELATION_ID: usize = 128;
+pub(crate) const MAX_CORRELATION_ID: usize = 128;
 
 /// How far in the future `send_at` can be.
-pub const MAX_SEND_AHEAD: Duration = Duration::days(30);
+pub(crate) const MAX_SEND_AHEAD: Duration = Duration::days(30);
 
 /// A request to send an email, as the caller wrote it. An empty text means that the field is not set.
 #[derive(Default)]
@@ -66,13 +66,13 @@ impl EmailRequest {
 }
 
 /// Whether the text is a valid idempotency key: up to 255 bytes without control characters.
-pub fn is_idempotency_key(text: &str) -> bool {
+pub(crate) fn is_idempotency_key(text: &str) -> bool {
     text.len() <= MAX_IDEMPOTENCY_KEY && !text.contains(is_control)
 }
 
 /// Whether the text is a valid correlation id: 1 to 128 printable ASCII characters, including spaces. Used for ids in a
 /// call's metadata, where an invalid one is replaced instead of refused.
-pub fn is_correlation_id(text: &str) -> bool {
+pub(crate) fn is_correlation_id(text: &str) -> bool {
     (1..=MAX_CORRELATION_ID).contains(&text.len()) && text.bytes().all(|b| (b' '..=b'~').contains(&b))
 }
 
@@ -226,7 +226,7 @@ impl Violations {
     }
 
     /// Whether one of the violations is that the email exceeds `policy.max_message_bytes`.
-    pub fn is_too_large(&self) -> bool {
+    pub(crate) fn is_too_large(&self) -> bool {
         self.is_too_large
     }
 
@@ -253,14 +253,14 @@ impl Violations {
 
 /// Checks that a time is in the range of `google.protobuf.Timestamp`. `None` stands for a value that is not a valid
 /// time.
-pub fn check_time(field: &str, time: Option<OffsetDateTime>) -> Result<OffsetDateTime, Violation> {
+pub(crate) fn check_time(field: &str, time: Option<OffsetDateTime>) -> Result<OffsetDateTime, Violation> {
     let description = "is not a time between the years 1 and 9999";
     time.filter(|time| time.year() >= 1)
         .ok_or_else(|| Violation { field: field.into(), description: description.into() })
 }
 
 /// Truncates a text that is longer than `limit` bytes, and then appends "…".
-pub fn cut(mut text: String, limit: usize) -> String {
+pub(crate) fn cut(mut text: String, limit: usize) -> String {
     if text.len() > limit {
         text.truncate(text.floor_char_boundary(limit));
         text.push('…');

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use bytes::{BufMut as _, Bytes};
 
 use super::{AttachmentNames, Capabilities, capabilities};
-use crate::message::{Attachment, Email, EmailHeader, HeaderKind, Mailbox, Repair, Repairs};
+use crate::message::{Attachment, Email, EmailHeader, HeaderKind, Repair, Repairs};
 
 const NO_SUBJECT: &str = "(no subject)";
 
@@ -162,7 +162,10 @@ fn zip_archive(name: &str, content: &[u8]) -> Option<Bytes> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{message::EmailAddress, provider::RepeatedHeaders};
+    use crate::{
+        message::{EmailAddress, Mailbox},
+        provider::RepeatedHeaders,
+    };
 
     fn mailbox(name: &str, address: &str) -> Mailbox {
         Mailbox { name: Some(name.to_owned()), address: EmailAddress::parse(address).expect("an address") }

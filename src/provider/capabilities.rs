@@ -74,7 +74,7 @@ pub enum AttachmentNames {
 
 /// What happened to the recipients that are not offered to the provider in this attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OtherRecipients {
+pub(crate) enum OtherRecipients {
     /// There are none, or each was rejected. Nobody else has the email, so its headers may name only the recipients
     /// offered.
     Refused,
@@ -125,7 +125,7 @@ impl From<ConversionError> for MissingCapability {
 
 impl Capabilities {
     /// Capabilities without any limit, and without support for original MIME emails or idempotency keys.
-    pub fn unlimited() -> Self {
+    pub(crate) fn unlimited() -> Self {
         Self {
             max_bytes: None,
             encoding: Encoding::Json,
@@ -149,7 +149,7 @@ impl Capabilities {
 
     /// Returns the first capability that the provider lacks to send the email to the offered recipients. The email must
     /// already be in the form that the provider gets.
-    pub fn missing(
+    pub(crate) fn missing(
         &self,
         email: &Email,
         offered: &[RecipientIndex],

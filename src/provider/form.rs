@@ -45,7 +45,7 @@ struct Form {
 
 impl ConversionCache {
     /// Makes the form of the message for a provider with these capabilities.
-    pub async fn prepare(&self, message: &Arc<Message>, capabilities: &Capabilities) {
+    pub(crate) async fn prepare(&self, message: &Arc<Message>, capabilities: &Capabilities) {
         if may_need_conversion(&message.email, capabilities) {
             // An error is cached, and `missing` reports it later.
             drop(self.get_or_make(message, capabilities).await);
@@ -54,7 +54,7 @@ impl ConversionCache {
 
     /// Like [`Capabilities::missing`], for the form that the provider gets. Until that is [prepared](Self::prepare),
     /// nothing counts as missing.
-    pub fn missing(
+    pub(crate) fn missing(
         &self,
         message: &Message,
         capabilities: &Capabilities,

@@ -57,17 +57,17 @@ impl LoginGate {
     }
 
     /// Whether there are refusals that other processes do not know of yet.
-    pub fn has_unshared(&self) -> bool {
+    pub(crate) fn has_unshared(&self) -> bool {
         self.state.lock().unshared > 0
     }
 
     /// Returns the number of refusals that other processes do not know of yet, and resets it.
-    pub fn take_unshared(&self) -> u16 {
+    pub(crate) fn take_unshared(&self) -> u16 {
         std::mem::take(&mut self.state.lock().unshared)
     }
 
     /// Adds back refusals from `take_unshared` that could not be shared.
-    pub fn restore_unshared(&self, count: u16) {
+    pub(crate) fn restore_unshared(&self, count: u16) {
         let mut state = self.state.lock();
         state.unshared = state.unshared.saturating_add(count);
     }

@@ -19,12 +19,15 @@ mod ses;
 pub mod smtp;
 mod suppression_lists;
 
-pub use capabilities::{AttachmentNames, Capabilities, Encoding, MissingCapability, OtherRecipients, RepeatedHeaders};
+pub use capabilities::MissingCapability;
+pub(crate) use capabilities::{AttachmentNames, Capabilities, Encoding, OtherRecipients, RepeatedHeaders};
 pub(crate) use check::CHECK_TIMEOUT;
-pub use form::{ConversionCache, missing_for_all_providers};
-pub use http_api::{HttpApiProvider, Removal};
-pub use login_gate::LoginGate;
-pub use suppression_lists::ProviderLists;
+pub(crate) use form::ConversionCache;
+pub use form::missing_for_all_providers;
+pub use http_api::HttpApiProvider;
+pub(crate) use http_api::Removal;
+pub(crate) use login_gate::LoginGate;
+pub(crate) use suppression_lists::ProviderLists;
 
 use std::sync::Arc;
 

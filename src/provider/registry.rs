@@ -39,7 +39,10 @@ pub fn build(name: &str, settings: &config::Provider) -> Result<Arc<dyn Provider
 }
 
 /// Creates the adapter for a provider's delivery events; `None` if the settings accept none.
-pub fn build_event_source(name: &str, settings: &config::Provider) -> Result<Option<Box<dyn EventSource>>, BuildError> {
+pub(crate) fn build_event_source(
+    name: &str,
+    settings: &config::Provider,
+) -> Result<Option<Box<dyn EventSource>>, BuildError> {
     let source = settings.events.as_ref().map(|events| event_source(&settings.kind, events));
     source.transpose().map_err(|reason| BuildError { name: ProviderName::new(name), reason })
 }

@@ -21,7 +21,7 @@ const SAME_CAUSE_WITHIN: Duration = Duration::MINUTE;
 named_enum! {
     /// Whether a provider is known to work.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-    pub enum Condition {
+    pub(crate) enum Condition {
         /// It has passed a check or accepted an email, and nothing has failed since.
         Working = "working",
         /// It has a [`ProviderProblem`].
@@ -65,24 +65,22 @@ impl FailureKind {
     }
 }
 
-named_enum! {
-    /// The kind of evidence that revealed a provider's problem.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-    pub enum ProblemOrigin {
-        /// A check of the connection and the login, which sends no email.
-        Check = "check",
-        /// The emails of clients.
-        Emails = "emails",
-        /// A test email, or its delivery.
-        TestEmail = "test_email",
-        /// Delivery events, or their absence, that got the provider demoted for all emails.
-        Demotion = "demotion",
-    }
+/// The kind of evidence that revealed a provider's problem.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ProblemOrigin {
+    /// A check of the connection and the login, which sends no email.
+    Check,
+    /// The emails of clients.
+    Emails,
+    /// A test email, or its delivery.
+    TestEmail,
+    /// Delivery events, or their absence, that got the provider demoted for all emails.
+    Demotion,
 }
 
 /// Why a provider does not work. No `Debug`, since the reply may hold an address.
 #[derive(Clone, PartialEq, Eq)]
-pub struct ProviderProblem {
+pub(crate) struct ProviderProblem {
     pub source: ProblemOrigin,
     /// When it was last seen, if that is known.
     pub at: Option<OffsetDateTime>,
@@ -131,7 +129,7 @@ pub struct Evidence {
 
 /// Whether a provider works, and when it last did.
 #[derive(Clone)]
-pub struct Assessment {
+pub(crate) struct Assessment {
     pub condition: Condition,
     /// When it last passed a check or accepted an email with its present account.
     pub worked_at: Option<OffsetDateTime>,
@@ -141,7 +139,7 @@ pub struct Assessment {
 
 impl Evidence {
     /// Decides whether the provider works. `health` is the state of its circuit breaker and cooldowns.
-    pub fn assess(&self, health: &ProviderHealth, demotions: &[Demotion], now: OffsetDateTime) -> Assessment {
+    pub(crate) fn assess(&self, health: &ProviderHealth, demotions: &[Demotion], now: OffsetDateTime) -> Assessment {
         let problem = self
             .check_problem()
             .or_else(|| self.sandbox_problem())
@@ -161,12 +159,12 @@ impl Evidence {
     }
 
     /// Whether the last check or the last email has failed, and nothing has ended that failure.
-    pub fn has_recent_failure(&self) -> bool {
+    pub(crate) fn has_recent_failure(&self) -> bool {
         self.check_problem().is_some() || self.sandbox_problem().is_some() || self.current_email_failure().is_some()
     }
 
     /// Whether the present account is a sandbox, and when a check showed that; `None` if none has shown either.
-    pub fn sandbox_finding(&self) -> Option<(bool, OffsetDateTime)> {
+    pub(crate) fn sandbox_finding(&self) -> Option<(bool, OffsetDateTime)> {
         let (is_sandbox, at) = match self.sandbox_at {
             Some(at) => (true, at),
             None => (false, self.passed_at?),
@@ -180,7 +178,7 @@ impl Evidence {
     }
 
     /// Whether the last check failed, and an operator cleared that before any email was accepted.
-    pub fn is_failed_check_cleared(&self) -> bool {
+    pub(crate) fn is_failed_check_cleared(&self) -> bool {
         let Some((at, StepResult::Failed)) = self.check else { return false };
         !self.accepted_since(at) && self.cleared_at.is_some_and(|cleared_at| cleared_at > at)
     }
@@ -322,7 +320,7 @@ impl Failure {
 
 /// The providers of a chain, grouped by their mode and condition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ChainCondition {
+pub(crate) struct ChainCondition {
     pub chain: String,
     /// The providers that are on and known to work.
     pub working: Vec<String>,
@@ -336,7 +334,7 @@ pub struct ChainCondition {
 
 impl ChainCondition {
     /// Groups the providers of a chain. `state` returns `None` for one that no process sends through.
-    pub fn new<'a>(
+    pub(crate) fn new<'a>(
         chain: &str,
         providers: impl IntoIterator<Item = &'a str>,
         state: impl Fn(&str) -> Option<(ProviderMode, Condition)>,
@@ -355,7 +353,7 @@ impl ChainCondition {
     }
 
     /// Whether at least two providers are known to work, so that the chain survives the failure of one.
-    pub fn has_second_provider(&self) -> bool {
+    pub(crate) fn has_second_provider(&self) -> bool {
         self.working.len() >= 2
     }
 }

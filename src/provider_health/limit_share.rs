@@ -26,18 +26,18 @@ impl LimitShare {
     }
 
     /// Whether this process ranks first, and so runs the tasks that only one process should run.
-    pub fn is_first(self) -> bool {
+    pub(crate) fn is_first(self) -> bool {
         self.rank == 0
     }
 
     /// How many of `total` slots this process has.
-    pub fn slots(self, total: usize) -> usize {
+    pub(crate) fn slots(self, total: usize) -> usize {
         total / self.processes + usize::from(self.rank < total % self.processes)
     }
 
     /// How many of `total` messages per second this process may send, given the account's slots. Only processes with a
     /// slot get a part.
-    pub fn rate(self, total: f64, slots: usize) -> f64 {
+    pub(crate) fn rate(self, total: f64, slots: usize) -> f64 {
         total / self.processes.min(slots.max(1)) as f64
     }
 }

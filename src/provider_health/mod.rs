@@ -11,7 +11,7 @@ use std::{collections::BTreeMap, fmt};
 use time::OffsetDateTime;
 
 use crate::delivery::{HealthCause, ProviderName, named_enum};
-pub use condition::{
+pub(crate) use condition::{
     Assessment, ChainCondition, Condition, Evidence, Failure, FailureKind, ProblemOrigin, ProviderProblem,
 };
 pub use demotion::{Demotion, DemotionReason, DemotionScope};
@@ -33,7 +33,7 @@ named_enum! {
 
 impl ProviderMode {
     /// Why a provider in this mode gets no new messages; `None` if it does.
-    pub fn unavailable_reason(self) -> Option<UnavailableReason> {
+    pub(crate) fn unavailable_reason(self) -> Option<UnavailableReason> {
         match self {
             ProviderMode::On => None,
             ProviderMode::Off => Some(UnavailableReason::TurnedOff),
@@ -180,7 +180,7 @@ impl<T: Copy + Ord> ProviderHealth<T> {
     }
 
     /// Whether this reason is recorded for the provider, even if its time has expired.
-    pub fn is_unavailable_for(&self, reason: &UnavailableReason) -> bool {
+    pub(crate) fn is_unavailable_for(&self, reason: &UnavailableReason) -> bool {
         match reason {
             UnavailableReason::CircuitOpen => self.circuit.is_some(),
             UnavailableReason::Misconfigured => self.misconfigured_until.is_some(),
@@ -201,7 +201,7 @@ impl<T: Copy + Ord> ProviderHealth<T> {
     }
 
     /// The state of its circuit. An open one whose time has passed is half-open, even if no call was made since.
-    pub fn circuit_state(&self, now: T) -> CircuitState {
+    pub(crate) fn circuit_state(&self, now: T) -> CircuitState {
         match self.circuit {
             None => CircuitState::Closed,
             Some(OpenCircuit { until, .. }) if until > now => CircuitState::Open,
@@ -266,7 +266,7 @@ impl<T: Clone + PartialEq> HealthChange<T> {
     }
 
     /// Removes the cooldown and its cause.
-    pub fn forget_cooldown(&mut self) {
+    pub(crate) fn forget_cooldown(&mut self) {
         self.cooldown = None;
         self.causes.retain(|reason, _| !reason.is_cooldown());
     }
@@ -331,12 +331,12 @@ pub enum UnavailableReason {
 
 impl UnavailableReason {
     /// Whether this is one of our own limits, which say nothing about the provider.
-    pub fn is_our_limit(&self) -> bool {
+    pub(crate) fn is_our_limit(&self) -> bool {
         matches!(self, UnavailableReason::ConcurrencyLimit | UnavailableReason::RateLimit)
     }
 
     /// Whether this is a cooldown: the provider works, but takes no messages for a while.
-    pub fn is_cooldown(&self) -> bool {
+    pub(crate) fn is_cooldown(&self) -> bool {
         use UnavailableReason::{AskedToWait, QuotaUsedUp, Throttled};
         matches!(self, AskedToWait | Throttled | QuotaUsedUp)
     }
@@ -355,7 +355,7 @@ impl UnavailableReason {
 }
 
 /// A reason with its cause, if known: "misconfigured (certificate expired)".
-pub fn with_cause(reason: impl fmt::Display, cause: Option<&HealthCause>) -> String {
+pub(crate) fn with_cause(reason: impl fmt::Display, cause: Option<&HealthCause>) -> String {
     match cause {
         Some(cause) => format!("{reason} ({cause})"),
         None => reason.to_string(),

@@ -30,12 +30,12 @@ pub struct ProviderRegistry {
 
 impl ProviderRegistry {
     /// Sets the providers of a chain, in order.
-    pub fn set_chain(&self, chain: &str, providers: Vec<ProviderName>) {
+    pub(crate) fn set_chain(&self, chain: &str, providers: Vec<ProviderName>) {
         self.chains.write().insert(chain.to_owned(), providers);
     }
 
     /// Removes the chains for which `keep` returns `false`.
-    pub fn retain_chains(&self, keep: impl Fn(&str) -> bool) {
+    pub(crate) fn retain_chains(&self, keep: impl Fn(&str) -> bool) {
         self.chains.write().retain(|name, _| keep(name));
     }
 
@@ -49,7 +49,7 @@ impl ProviderRegistry {
     }
 
     /// Replaces all states with the shared ones. It is for a process that has no providers of its own.
-    pub fn publish_shared(&self, providers: &[ProviderStatus]) {
+    pub(crate) fn publish_shared(&self, providers: &[ProviderStatus]) {
         let mut states = BTreeMap::new();
         for shared in providers {
             let state =
@@ -71,7 +71,7 @@ impl ProviderRegistry {
 
     /// The providers of a chain, in order; `None` if this process does not have the chain. A process without any chains
     /// returns all providers, since each may belong to the chain.
-    pub fn providers_of(&self, chain: &str) -> Option<Vec<ProviderName>> {
+    pub(crate) fn providers_of(&self, chain: &str) -> Option<Vec<ProviderName>> {
         let chains = self.chains.read();
         if chains.is_empty() {
             let all: Vec<_> = self.providers().into_iter().map(|(provider, _)| provider).collect();
@@ -81,7 +81,7 @@ impl ProviderRegistry {
     }
 
     /// Why a provider is unavailable, as text; `None` if it is available.
-    pub fn unavailable_text(&self, provider: &ProviderName, now: OffsetDateTime) -> Option<String> {
+    pub(crate) fn unavailable_text(&self, provider: &ProviderName, now: OffsetDateTime) -> Option<String> {
         let states = self.states.read();
         let ProviderState { health, mode, .. } = states.get(provider)?;
         if let Some(reason) = mode.unavailable_reason() {

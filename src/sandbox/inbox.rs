@@ -216,7 +216,7 @@ pub struct InboxLimits {
 
 impl InboxLimits {
     /// For looking at emails: the last 10,000, with 256 MB of content.
-    pub const CONTENT: InboxLimits = InboxLimits { mails: 10_000, bytes: 256 * 1024 * 1024, listed: true };
+    pub(crate) const CONTENT: InboxLimits = InboxLimits { mails: 10_000, bytes: 256 * 1024 * 1024, listed: true };
     /// For load tests: keeps only counts, and detects duplicates among the last million emails.
     pub const COUNTS: InboxLimits = InboxLimits { mails: 1_000_000, bytes: 0, listed: false };
 }

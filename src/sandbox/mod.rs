@@ -17,9 +17,10 @@ mod test_server;
 
 use std::{io, net::SocketAddr, path::PathBuf};
 
-pub use fault::{AddressPattern, DeliveryFault, FaultSwitch};
+pub use fault::AddressPattern;
+pub(crate) use fault::{DeliveryFault, FaultSwitch};
 pub use inbox::Inbox;
-pub use test_server::{ProviderFault, TestServer};
+pub(crate) use test_server::{ProviderFault, TestServer};
 
 /// Why a part of the sandbox could not start, or switch to a fault.
 #[derive(Debug, thiserror::Error)]

@@ -23,17 +23,17 @@ pub(super) struct ReaderContext {
 }
 
 impl ReaderContext {
-    pub fn report(&self, reporter: Reporter, problems: &[SourceFault]) {
+    pub(crate) fn report(&self, reporter: Reporter, problems: &[SourceFault]) {
         self.health.report(&self.source.name, reporter, problems);
     }
 
     /// Sleeps for `delay`, or until the process stops.
-    pub async fn sleep(&self, delay: Duration) {
+    pub(crate) async fn sleep(&self, delay: Duration) {
         self.stop.run_until_cancelled(sleep(delay)).await;
     }
 
     /// Checks the source periodically. This is a separate loop, so that it still reports while a reader is blocked.
-    pub async fn monitor(&self) {
+    pub(crate) async fn monitor(&self) {
         let mut connection = self.source.connection();
         loop {
             let problems = self.check(&mut connection).await.unwrap_or_else(|problem| vec![problem]);

@@ -45,7 +45,7 @@ pub(super) struct Slot {
 }
 
 impl SourceState {
-    pub async fn read(connection: &mut SourceConnection<'_>) -> Result<Self, SourceFault> {
+    pub(crate) async fn read(connection: &mut SourceConnection<'_>) -> Result<Self, SourceFault> {
         let rows = connection.transact(include_str!("inspect.sql")).await?;
         let row = rows.first().ok_or(sqlx::Error::RowNotFound)?;
         let slot_name: Option<String> = row.try_get("slot_name")?;
@@ -61,7 +61,7 @@ impl SourceState {
     }
 
     /// The key with which the function signs messages in the log.
-    pub fn secret(&self) -> Result<SecretSlice<u8>, SourceFault> {
+    pub(crate) fn secret(&self) -> Result<SecretSlice<u8>, SourceFault> {
         if let Some(secret) = &self.secret {
             return Ok(secret.clone());
         }
@@ -69,7 +69,7 @@ impl SourceState {
     }
 
     /// Returns the slot if it is usable and reading from it would skip no request.
-    pub async fn intact_slot(&self, source: &str, positions: &IntakePositions) -> Result<&Slot, SourceFault> {
+    pub(crate) async fn intact_slot(&self, source: &str, positions: &IntakePositions) -> Result<&Slot, SourceFault> {
         let slot = self.slot.as_ref().ok_or_else(|| Reason::SlotMissing.with("further requests use the table"))?;
         if slot.is_lost {
             return Err(Reason::SlotLost.with(format_args!("Postgres has invalidated {}", slot.name)));
@@ -87,7 +87,7 @@ impl SourceState {
     }
 
     /// The problems that do not keep the source from being read.
-    pub fn warnings(&self, settings: &IntakeSource) -> Vec<SourceFault> {
+    pub(crate) fn warnings(&self, settings: &IntakeSource) -> Vec<SourceFault> {
         let mut warnings = Vec::new();
         if self.oldest_seconds >= settings.backlog_warning.as_secs() {
             warnings.push(Reason::Backlog.with(format_args!("the oldest is {} s old", self.oldest_seconds)));

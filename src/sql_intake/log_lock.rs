@@ -31,13 +31,13 @@ pub(super) struct LogLock {
 
 impl LogLock {
     /// Creates the lock, not yet held, for a slot that this process is reading.
-    pub fn new(slot: &Slot) -> Self {
+    pub(crate) fn new(slot: &Slot) -> Self {
         let progress = Progress { end_lsn: slot.end_lsn, read_lsn: slot.confirmed_lsn, advanced_at: Instant::now() };
         Self { pid: slot.active_pid, slot: slot.name.clone(), is_held: false, progress, is_final: false }
     }
 
     /// Takes the lock if `read_lsn` has reached the end of the log, as it was at the last check.
-    pub async fn take_if_caught_up(
+    pub(crate) async fn take_if_caught_up(
         &mut self,
         read_lsn: i64,
         connection: &mut SourceConnection<'_>,
@@ -58,7 +58,11 @@ impl LogLock {
     ///
     /// The position is compared with the end of the log at the previous check, so that an asynchronous commit has had
     /// time to be flushed.
-    pub async fn check(&mut self, read_lsn: i64, connection: &mut SourceConnection<'_>) -> Result<(), SourceFault> {
+    pub(crate) async fn check(
+        &mut self,
+        read_lsn: i64,
+        connection: &mut SourceConnection<'_>,
+    ) -> Result<(), SourceFault> {
         let source = connection.source;
         let is_stalled = self.progress.stalled_for(read_lsn, Instant::now()) > source.settings.timeout;
         if self.is_final && (is_stalled || read_lsn >= self.progress.end_lsn) {

@@ -117,7 +117,7 @@ impl Reason {
         }
     }
 
-    pub fn with(self, detail: impl ToString) -> SourceFault {
+    pub(crate) fn with(self, detail: impl ToString) -> SourceFault {
         SourceFault { reason: self, detail: detail.to_string() }
     }
 }
@@ -178,7 +178,7 @@ struct SourceRecord {
 
 impl SourceHealth {
     /// Creates the shared state, and registers the gauges of the sources with telemetry.
-    pub fn exported(warning: watch::Sender<Option<&'static str>>) -> Self {
+    pub(crate) fn exported(warning: watch::Sender<Option<&'static str>>) -> Self {
         let health = Self { sources: Arc::default(), warning };
         let sources = health.sources.clone();
         telemetry::observe_sources(move || sources.lock().iter().map(|(name, record)| record.gauges(name)).collect());
@@ -186,7 +186,7 @@ impl SourceHealth {
     }
 
     /// Replaces what one loop has reported of a source, and logs the problems that begin or end.
-    pub fn report(&self, source: &str, reporter: Reporter, problems: &[SourceFault]) {
+    pub(crate) fn report(&self, source: &str, reporter: Reporter, problems: &[SourceFault]) {
         let mut sources = self.sources.lock();
         let record = sources.entry(source.to_owned()).or_default();
         for SourceFault { reason, detail } in problems.iter().filter(|problem| !record.has(problem.reason)) {
@@ -200,7 +200,7 @@ impl SourceHealth {
         self.warning.send_if_modified(|warning| std::mem::replace(warning, worst) != worst);
     }
 
-    pub fn measure(&self, source: &str, oldest_seconds: u64, retained_bytes: u64) {
+    pub(crate) fn measure(&self, source: &str, oldest_seconds: u64, retained_bytes: u64) {
         let mut sources = self.sources.lock();
         let record = sources.entry(source.to_owned()).or_default();
         record.oldest_seconds = oldest_seconds;

@@ -21,7 +21,7 @@ use crate::{
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The readers of all sources in the settings.
-pub struct Readers {
+pub(crate) struct Readers {
     sources: Vec<ReaderContext>,
     health: SourceHealth,
     stop: CancellationToken,
@@ -30,7 +30,7 @@ pub struct Readers {
 impl Readers {
     /// Creates the readers without connecting, so that a source that is down does not keep the process from starting.
     /// `warning` receives the most serious problem of any source.
-    pub fn new(
+    pub(crate) fn new(
         settings: &Settings,
         intake: &Intake,
         positions: &IntakePositions,
@@ -51,12 +51,12 @@ impl Readers {
     }
 
     /// Reports the most serious problem of each source.
-    pub fn problem_source(&self) -> Arc<dyn ProblemSource> {
+    pub(crate) fn problem_source(&self) -> Arc<dyn ProblemSource> {
         Arc::new(self.health.clone())
     }
 
     /// Reads until `stop` is canceled or a reader panics.
-    pub async fn run(self) {
+    pub(crate) async fn run(self) {
         let mut tasks: JoinSet<()> = self.sources.into_iter().map(run_source).collect();
         tokio::select! {
             biased;

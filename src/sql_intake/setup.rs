@@ -31,7 +31,7 @@ const PEEK_SLOT: &str = "select count(*) from pg_logical_slot_peek_binary_change
 
 /// What [`resume`] has found.
 #[derive(Debug, PartialEq, Eq)]
-pub enum ResumeResult {
+pub(crate) enum ResumeResult {
     /// The slot was intact, or was never read.
     NothingSkipped,
     /// A part of the log was skipped. The gap begins after the last commit that was read, at this time, if there was
@@ -64,7 +64,7 @@ pub async fn install(settings: &Settings, name: &str) -> Result<(), SetupError> 
 
 /// Lets the log reader continue after its slot was lost, dropped, replaced or advanced, or cannot be decoded. Leaves
 /// an intact slot as it is.
-pub async fn resume(settings: &Settings, name: &str) -> Result<ResumeResult, SetupError> {
+pub(crate) async fn resume(settings: &Settings, name: &str) -> Result<ResumeResult, SetupError> {
     let source = Source::new(settings, name)?;
     let mut connection = source.connection();
     let state = SourceState::read(&mut connection).await?;

@@ -34,7 +34,7 @@ pub(super) struct Source {
 
 impl Source {
     /// The source of that name in the settings. Does not connect.
-    pub fn new(settings: &Settings, name: &str) -> Result<Self, SetupError> {
+    pub(crate) fn new(settings: &Settings, name: &str) -> Result<Self, SetupError> {
         let source = settings.intake.get(name).ok_or(SetupError::Settings("the settings have no such source"))?;
         let url = source.url_or(&settings.database).ok_or(SetupError::Settings("url is not set"))?;
         let servers = Servers::parse(url, source.url_file_or(&settings.database))
@@ -43,18 +43,18 @@ impl Source {
     }
 
     /// A connection that is opened at its first use.
-    pub fn connection(&self) -> SourceConnection<'_> {
+    pub(crate) fn connection(&self) -> SourceConnection<'_> {
         SourceConnection { source: self, open: None }
     }
 
     /// The delay after a failure, and between two steps that are not urgent.
-    pub fn delay(&self) -> Duration {
+    pub(crate) fn delay(&self) -> Duration {
         self.settings.check_interval.min(Duration::from_secs(1))
     }
 
     /// Returns the SQL that begins a transaction which the server ends if this process hangs. It sets all that it
     /// needs, so the settings of the database and the role do not matter.
-    pub fn begin(&self) -> String {
+    pub(crate) fn begin(&self) -> String {
         let limit_ms = self.settings.timeout.as_millis();
         // Shorter than `timeout`, so that a statement that waits for a lock is not mistaken for a dead connection.
         let statement_ms = limit_ms * 9 / 10;
@@ -92,13 +92,13 @@ struct OpenConnection {
 
 impl SourceConnection<'_> {
     /// Opens the connection unless it is open.
-    pub async fn connect(&mut self) -> sqlx::Result<()> {
+    pub(crate) async fn connect(&mut self) -> sqlx::Result<()> {
         self.open = Some(self.take().await?);
         Ok(())
     }
 
     /// Runs statements in one round trip, and returns the rows of all.
-    pub async fn run(&mut self, statements: &str) -> sqlx::Result<Vec<PgRow>> {
+    pub(crate) async fn run(&mut self, statements: &str) -> sqlx::Result<Vec<PgRow>> {
         let mut open = self.take().await?;
         let limit = self.source.settings.timeout;
         let answer = timeout(limit, open.connection.fetch_all(sqlx::raw_sql(AssertSqlSafe(statements))));
@@ -117,28 +117,28 @@ impl SourceConnection<'_> {
     }
 
     /// Runs statements as one transaction.
-    pub async fn transact(&mut self, statements: &str) -> sqlx::Result<Vec<PgRow>> {
+    pub(crate) async fn transact(&mut self, statements: &str) -> sqlx::Result<Vec<PgRow>> {
         self.run(&format!("{} {statements}\n; commit", self.source.begin())).await
     }
 
     /// Returns the options for opening another connection to the same server.
-    pub fn options(&self) -> PgConnectOptions {
+    pub(crate) fn options(&self) -> PgConnectOptions {
         let servers = &self.source.servers;
         servers.options_of(self.open.as_ref().map_or(servers.first(), |open| open.server))
     }
 
     /// Returns a token that is canceled when this connection, or any other to the source, times out.
-    pub fn timeout_token(&self) -> CancellationToken {
+    pub(crate) fn timeout_token(&self) -> CancellationToken {
         self.open.as_ref().map(|open| open.timed_out.clone()).unwrap_or_default()
     }
 
     /// Closes the connection, which releases its locks.
-    pub fn close(&mut self) {
+    pub(crate) fn close(&mut self) {
         self.open = None;
     }
 
     /// Closes the connection to a read-only server, so that the next connection tries the next server first.
-    pub fn close_read_only(&mut self) -> SourceFault {
+    pub(crate) fn close_read_only(&mut self) -> SourceFault {
         if let Some(open) = self.open.take() {
             self.source.servers.mark_read_only(open.server);
         }

@@ -31,7 +31,7 @@ pub(crate) struct Recipient<'a> {
 
 impl Recipient<'_> {
     /// Whether it was left out because it was on Postrider's suppression list.
-    pub fn is_suppressed(&self) -> bool {
+    pub(crate) fn is_suppressed(&self) -> bool {
         self.provider.is_none() && self.verdict.is_some_and(|verdict| verdict.code == SUPPRESSED)
     }
 }

@@ -67,7 +67,7 @@ impl StoreError {
     }
 
     /// Whether the database rejected a value, so that a retry will not help.
-    pub fn is_refusal(&self) -> bool {
+    pub(crate) fn is_refusal(&self) -> bool {
         matches!(self, Self::Refused(_) | Self::Unencodable)
     }
 }

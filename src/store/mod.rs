@@ -24,41 +24,49 @@ use secrecy::SecretString;
 
 use crate::config;
 
-pub use audit::{Actor, AuditAction, AuditEntry, AuditFilter, AuditLog, AuditSource, remove::AuditRetention};
+pub(crate) use audit::AuditLog;
+pub use audit::remove::AuditRetention;
+pub use audit::{Actor, AuditAction, AuditEntry, AuditFilter, AuditSource};
 pub(crate) use audit::{AuditKey, AuditTarget};
 pub use checks::test_emails::TestEmailAnswer;
-pub use checks::{CheckStore, FailedAttempt, ProviderRecord, RefusedLogins};
+pub(crate) use checks::{CheckStore, FailedAttempt, ProviderRecord, RefusedLogins};
 pub(crate) use cluster::Dispatchers;
+pub(crate) use cluster::ReloadFailure;
 pub(crate) use cluster::alert_state::AlertLease;
 pub(crate) use cluster::ended_demotions::EndedDemotion;
-pub use cluster::notifier::{DueWork, Notifier, PeerEvents};
-pub use cluster::pg_notify::PeerListener;
+pub(crate) use cluster::notifier::PeerEvents;
+pub use cluster::notifier::{DueWork, Notifier};
 pub use cluster::provider_state::ProviderTimes;
-pub use cluster::{Cluster, Member, Membership, ReloadFailure};
+pub use cluster::{Cluster, Member, Membership};
 pub use database::Database;
 pub(crate) use database::Servers;
-pub use error::{DatabaseFault, FaultKind, StoreError};
+pub(crate) use error::DatabaseFault;
+pub use error::{FaultKind, StoreError};
+pub(crate) use events::EventLog;
 pub(crate) use events::blocked::{BlockedMessage, ResendingClients};
 pub(crate) use events::bounces::RecentBounces;
-pub use events::client_event::{ClientEvent, EventBody, EventId};
+pub use events::client_event::EventBody;
+pub(crate) use events::client_event::{ClientEvent, EventId};
 pub use events::demotion_check::DemotionCheck;
+pub use events::record::EventRecorder;
+pub use events::remove::EventRetention;
 pub use events::stream::{StreamBounds, StreamPosition, StreamSelection};
 pub use events::unreported::ReportCheck;
-pub use events::{EventLog, record::EventRecorder, remove::EventRetention};
 pub(crate) use intake_position::IntakePosition;
-pub use intake_position::IntakePositions;
+pub(crate) use intake_position::IntakePositions;
 pub use outbox::*;
-pub use sessions::SessionStore;
-pub use statistics::{
-    AttemptCounts, ClientActivity, ClientCounts, ClientStatistics, DeliveryCounts, DeliveryStatistics, ProviderTotals,
-    Statistics, StatisticsStore, StatisticsWriter, UnfinishedCounts,
+pub(crate) use sessions::SessionStore;
+pub(crate) use statistics::{
+    AttemptCounts, ClientActivity, ClientStatistics, DeliveryStatistics, Statistics, StatisticsStore,
 };
+pub use statistics::{ClientCounts, DeliveryCounts, ProviderTotals, StatisticsWriter, UnfinishedCounts};
+pub use suppressions::SuppressionFilter;
 pub(crate) use suppressions::read_suppressed;
-pub use suppressions::{SuppressionCursor, SuppressionFilter, SuppressionList};
+pub(crate) use suppressions::{SuppressionCursor, SuppressionList};
+pub(crate) use webhooks::manage::FailedWebhook;
 pub(crate) use webhooks::manage::FailedWebhookCount;
-pub use webhooks::{
-    ClaimedWebhook, WebhookLease, WebhookOutcome, WebhookQueue, WebhookSelection, WebhookWork, manage::FailedWebhook,
-};
+pub(crate) use webhooks::{ClaimedWebhook, WebhookLease, WebhookQueue};
+pub use webhooks::{WebhookOutcome, WebhookSelection};
 
 /// All parts of the store, over one database.
 #[derive(Clone)]
@@ -121,7 +129,7 @@ impl Store {
     }
 
     /// Sets how long a subscription to status events lasts after a stream or a webhook has last asked for it.
-    pub fn set_subscription_length(&mut self, length: Duration) {
+    pub(crate) fn set_subscription_length(&mut self, length: Duration) {
         self.events.subscription_length = length;
         self.webhooks.events = self.events.clone();
     }

@@ -67,7 +67,7 @@ impl SubmissionPorts {
     }
 
     /// Returns the bound addresses. If the settings name port 0, these have the port that the system chose.
-    pub fn addresses(&self) -> SubmissionAddresses {
+    pub(crate) fn addresses(&self) -> SubmissionAddresses {
         SubmissionAddresses {
             plain: self.plain.as_ref().map(|port| port.address),
             tls: self.tls.as_ref().map(|port| port.address),

@@ -21,7 +21,7 @@ use crate::{
     intake::Intake,
     net::{MemoryBudget, Tls},
 };
-pub use listener::{ListenError, SubmissionAddresses, SubmissionPorts};
+pub(crate) use listener::{ListenError, SubmissionAddresses, SubmissionPorts};
 
 /// The SMTP submission server, with the state and limits that its sessions share.
 pub struct SubmissionServer {

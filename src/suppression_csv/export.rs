@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// The first line of an export.
-pub const CSV_HEADER: &str = "address,client,reason,created_at,provider,message_id,code,detail\n";
+pub(crate) const CSV_HEADER: &str = "address,client,reason,created_at,provider,message_id,code,detail\n";
 
 /// The characters with which a formula begins, also in full width.
 const FORMULA_STARTS: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
@@ -19,7 +19,7 @@ const MAX_ENTRIES_PER_FILE: usize = 1_000;
 
 /// Collects entries as CSV files that each fit into one API call. The files take less memory than the entries would.
 #[derive(Default)]
-pub struct CsvParts {
+pub(crate) struct CsvParts {
     parts: Vec<Vec<u8>>,
     pending: Vec<SuppressionEntry>,
 }
@@ -37,7 +37,7 @@ impl Extend<SuppressionEntry> for CsvParts {
 
 impl CsvParts {
     /// The files, each with a header.
-    pub fn into_files(mut self) -> Vec<Vec<u8>> {
+    pub(crate) fn into_files(mut self) -> Vec<Vec<u8>> {
         if !self.pending.is_empty() {
             self.end_part();
         }
@@ -51,7 +51,7 @@ impl CsvParts {
 }
 
 /// A line for each entry, with the columns of [`CSV_HEADER`].
-pub fn csv_rows(entries: &[SuppressionEntry]) -> Vec<u8> {
+pub(crate) fn csv_rows(entries: &[SuppressionEntry]) -> Vec<u8> {
     let mut writer = csv::Writer::from_writer(Vec::new());
     for entry in entries {
         let cells: [&str; 8] = [

@@ -27,7 +27,7 @@ const MAX_NAME_CHARS: usize = 100;
 
 /// The defaults for what a file does not say itself.
 #[derive(Clone, Debug, Default)]
-pub struct ImportOptions {
+pub(crate) struct ImportOptions {
     /// The client of the entries; `None` for all clients.
     pub client: Option<ClientId>,
     /// The reason of rows that have no known one.
@@ -38,7 +38,7 @@ pub struct ImportOptions {
 
 /// The result of reading a file. `Entries` is the collection that receives its entries.
 #[derive(Debug, Default)]
-pub struct Import<Entries = Vec<SuppressionEntry>> {
+pub(crate) struct Import<Entries = Vec<SuppressionEntry>> {
     /// The format that was recognized, such as "Mailgun's bounces".
     pub format: &'static str,
     /// The addresses to suppress.
@@ -56,7 +56,7 @@ pub struct Import<Entries = Vec<SuppressionEntry>> {
 impl<Entries: Default + Extend<SuppressionEntry>> Import<Entries> {
     /// Reads a file. Rows without a time get `now`. Fails if it is not a table of addresses; the error completes the
     /// sentence "the file …".
-    pub fn read(bytes: &[u8], options: ImportOptions, now: OffsetDateTime) -> Result<Self, String> {
+    pub(crate) fn read(bytes: &[u8], options: ImportOptions, now: OffsetDateTime) -> Result<Self, String> {
         let table = CsvTable::read(bytes)?;
         let format = ExportFormat::detect(&table);
         let mut reader = RowReader::new(&table, format.kind, options, now);
@@ -82,13 +82,13 @@ impl<Entries: Default + Extend<SuppressionEntry>> Import<Entries> {
 }
 
 /// The id of an import, which its entries keep so that it can be undone: the first half of the file's SHA-256, in hex.
-pub fn import_id(file: &[u8]) -> String {
+pub(crate) fn import_id(file: &[u8]) -> String {
     hex::encode(&sha256::hash(file)[..16])
 }
 
 /// Selects the entries of the suppression list that one row of a file refers to.
 #[derive(Clone, PartialEq, Eq)]
-pub struct NamedEntry {
+pub(crate) struct NamedEntry {
     /// Their address, as [`EmailAddress::key`] returns it.
     pub address: String,
     /// For an export of Postrider, the client of the one entry that is meant; empty for the entry for all clients. For
@@ -97,7 +97,7 @@ pub struct NamedEntry {
 }
 
 /// Reads the addresses of a file, whatever else it says about them. The error completes the sentence "the file …".
-pub fn named_entries(bytes: &[u8]) -> Result<Vec<NamedEntry>, String> {
+pub(crate) fn named_entries(bytes: &[u8]) -> Result<Vec<NamedEntry>, String> {
     let table = CsvTable::read(bytes)?;
     let kind = ExportFormat::detect(&table).kind;
     let reader = RowReader::new(&table, kind, ImportOptions::default(), OffsetDateTime::UNIX_EPOCH);

@@ -12,6 +12,6 @@ mod table;
 mod tests;
 mod times;
 
-pub use export::{CSV_HEADER, CsvParts, csv_rows};
-pub use import::{Import, ImportOptions, NamedEntry, import_id, named_entries};
-pub use times::DateOrder;
+pub(crate) use export::{CSV_HEADER, CsvParts, csv_rows};
+pub(crate) use import::{Import, ImportOptions, NamedEntry, import_id, named_entries};
+pub(crate) use times::DateOrder;

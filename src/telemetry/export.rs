@@ -149,7 +149,7 @@ fn meter_provider(exporter: Option<MetricExporter>, reader: Option<PrometheusExp
 }
 
 /// Whether metrics are exported or kept for scraping. If not, skip the statements that only feed metrics.
-pub fn has_readers() -> bool {
+pub(crate) fn has_readers() -> bool {
     HAS_READERS.load(Ordering::Relaxed)
 }
 

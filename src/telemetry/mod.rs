@@ -48,30 +48,32 @@ use self::{
     log::{LogFormatter, RateLimitFilter, SpanFields, exported, without_retries},
 };
 use crate::config::{self, LogFormat};
-pub use export::{TelemetryGuard, has_readers};
-pub use metrics::{
-    CallTimer, OutboxGauges, PoolUsage, ProviderGauges, TEXT_FORMAT, UnreportedMessages, count_circuit_change,
-    count_claim, count_delivery_events, count_event_requests, count_failover, count_flush, count_late_outcome,
-    count_lease_lost, count_sent, count_settle, metrics_text, observe_connections, observe_database, observe_providers,
-    observe_send_slots, record_attempt, record_statement,
+pub(crate) use export::{TelemetryGuard, has_readers};
+pub(crate) use metrics::{
+    CallTimer, PoolUsage, ProviderGauges, TEXT_FORMAT, UnreportedMessages, count_circuit_change, count_claim,
+    count_delivery_events, count_event_requests, count_flush, count_late_outcome, count_lease_lost, count_sent,
+    count_settle, observe_connections, observe_database, observe_providers, observe_send_slots, record_attempt,
+    record_statement,
 };
-pub use metrics::{CheckGauges, observe_checks};
-pub use metrics::{
+pub(crate) use metrics::{CheckGauges, observe_checks};
+pub use metrics::{OutboxGauges, count_failover, metrics_text};
+pub(crate) use metrics::{
     SourceGauges, count_intake_refusal, count_unsigned_requests, observe_intake_refusals, observe_sources,
 };
-pub use metrics::{WebhookBacklog, WebhookGauges, count_webhook_attempts};
-pub use metrics::{count_accepted, count_bounce, count_duplicate, count_refusal};
-pub use metrics::{count_content_missed, observe_content_store, record_content_request};
-pub use metrics::{
+pub(crate) use metrics::{WebhookBacklog, WebhookGauges, count_webhook_attempts};
+pub(crate) use metrics::{count_accepted, count_bounce, count_duplicate, count_refusal};
+pub(crate) use metrics::{count_content_missed, observe_content_store, record_content_request};
+pub(crate) use metrics::{
     count_reload, observe_reloads, record_provider_added, record_provider_removed, start_circuit_changes,
 };
-pub use metrics::{count_submission_reply, observe_submission_sessions};
-pub use metrics::{count_suppressed_message, count_suppressed_recipient, observe_suppression};
-pub use printable::printable;
+pub(crate) use metrics::{count_submission_reply, observe_submission_sessions};
+pub(crate) use metrics::{count_suppressed_message, count_suppressed_recipient, observe_suppression};
+pub(crate) use printable::printable;
 pub use traces::{
-    accept_context, attempt_span, dispatch_span, end_attempt, end_dispatch, record_skips, record_stage, server_span,
-    submission_span, trace_id, traceparent,
+    accept_context, attempt_span, dispatch_span, end_attempt, end_dispatch, record_skips, server_span, trace_id,
+    traceparent,
 };
+pub(crate) use traces::{record_stage, submission_span};
 
 /// Logs each panic as one line with its location, and with a backtrace if `RUST_BACKTRACE` asks for it. The text of the
 /// panic is left out: it may quote the content of a message.
@@ -109,7 +111,7 @@ pub fn init(settings: &config::Telemetry, web: &config::Web) -> Result<Telemetry
 
 /// Like [`init`] with the default settings, but log lines are discarded unless `RUST_LOG` is set. The benchmark uses
 /// it, so that spans cost as much as in a running service while the benchmark's output stays readable.
-pub fn init_without_output() -> Result<TelemetryGuard, InitError> {
+pub(crate) fn init_without_output() -> Result<TelemetryGuard, InitError> {
     let is_wanted = env::var_os("RUST_LOG").is_some_and(|filter| !filter.is_empty());
     let output = if is_wanted { BoxMakeWriter::new(io::stderr) } else { BoxMakeWriter::new(io::sink) };
     init_with(&config::Telemetry::default(), &config::Web::default(), output)
@@ -156,7 +158,7 @@ fn init_with(
 static LEVEL: OnceLock<reload::Handle<EnvFilter, Registry>> = OnceLock::new();
 
 /// Changes the log level to that of the settings. If the filter is invalid, the previous one stays active.
-pub fn change_level(settings: &config::Telemetry) -> Result<(), InitError> {
+pub(crate) fn change_level(settings: &config::Telemetry) -> Result<(), InitError> {
     let new_filter = filter(settings)?;
     let log_level = new_filter.to_string();
     if let Some(level) = LEVEL.get()
@@ -170,7 +172,7 @@ pub fn change_level(settings: &config::Telemetry) -> Result<(), InitError> {
 
 /// Checks the log filter, which `RUST_LOG` overrides, and returns the warnings that [`init`] would log. Exports
 /// nothing.
-pub fn check(settings: &config::Telemetry, web: &config::Web) -> Result<Vec<String>, InitError> {
+pub(crate) fn check(settings: &config::Telemetry, web: &config::Web) -> Result<Vec<String>, InitError> {
     filter(settings)?;
     let mut export = ExportSettings::read(web, |name| env::var(name).ok());
     drop(Exporters::new(&mut export));

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 /// Replaces each character that a terminal interprets by an escape such as `\u009b`. Line feeds are kept.
 ///
 /// Strings in JSON and TOML have the same escape, so such a document keeps its meaning.
-pub fn printable(text: &str) -> Cow<'_, str> {
+pub(crate) fn printable(text: &str) -> Cow<'_, str> {
     if !text.contains(is_terminal_control) {
         return Cow::Borrowed(text);
     }

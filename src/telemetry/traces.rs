@@ -163,7 +163,7 @@ pub fn server_span(system: &'static str, method: &str, headers: &HeaderMap) -> S
 /// The span of an email that is submitted by SMTP, from its final dot to the reply. It begins a trace.
 ///
 /// Recorded later: the same as in a [`server_span`], with `code` for the reply's code.
-pub fn submission_span(client: &ClientId) -> Span {
+pub(crate) fn submission_span(client: &ClientId) -> Span {
     tracing::info_span!(
         parent: None,
         "submission",
@@ -240,7 +240,7 @@ pub fn record_skips(span: &Span, skipped: &[Skip]) {
 }
 
 /// Adds an event to the current attempt: the provider answered at this stage with this code.
-pub fn record_stage(stage: &'static str, code: u16) {
+pub(crate) fn record_stage(stage: &'static str, code: u16) {
     if is_exported() {
         Span::current().add_event(stage, vec![KeyValue::new("code", i64::from(code))]);
     }

@@ -42,7 +42,7 @@ use crate::{
     readiness::{DatabaseState, Readiness, SharedProcessState},
     telemetry,
 };
-pub use probe::{ReadinessAnswer, ask_readiness};
+pub(crate) use probe::ask_readiness;
 use problems::ProblemsEndpoint;
 
 const LIMITS: HttpLimits = HttpLimits {
@@ -55,7 +55,7 @@ const LIMITS: HttpLimits = HttpLimits {
 };
 
 /// The HTTP server. Dropping it closes the port.
-pub struct WebServer {
+pub(crate) struct WebServer {
     /// The bound address, with the actual port if port 0 was asked for.
     pub address: SocketAddr,
     _stop: DropGuard,
@@ -63,7 +63,7 @@ pub struct WebServer {
 
 impl WebServer {
     /// Opens the port.
-    pub async fn open(address: SocketAddr, lifecycle: &LifecycleHandle) -> io::Result<Self> {
+    pub(crate) async fn open(address: SocketAddr, lifecycle: &LifecycleHandle) -> io::Result<Self> {
         let listener = TcpListener::bind(address).await?;
         let address = listener.local_addr()?;
         tracing::info!(%address, console = format!("http://{address}/console/"), "metrics and probes are served");
@@ -166,21 +166,21 @@ struct WebState {
 
 /// Lets the process publish its state for `/readyz`, `/problems` and the console. Clones share it.
 #[derive(Clone, Default)]
-pub struct LifecycleHandle(Arc<Mutex<WebState>>);
+pub(crate) struct LifecycleHandle(Arc<Mutex<WebState>>);
 
 impl LifecycleHandle {
     /// Serves this console while the process runs.
-    pub fn set_console(&self, console: Console) {
+    pub(crate) fn set_console(&self, console: Console) {
         self.0.lock().console = Some(Arc::new(console));
     }
 
     /// The state that [`set_running`](Self::set_running) keeps up to date.
-    pub fn process_state(&self) -> SharedProcessState {
+    pub(crate) fn process_state(&self) -> SharedProcessState {
         self.0.lock().process.clone()
     }
 
     /// Answers `/problems` with this operator's list while the process runs.
-    pub fn set_problems(&self, operator: Operator) {
+    pub(crate) fn set_problems(&self, operator: Operator) {
         let find = move || {
             let operator = operator.clone();
             async move { operator.problems().await }
@@ -189,7 +189,7 @@ impl LifecycleHandle {
     }
 
     /// Reports the readiness of the running process. This has no effect once it is stopping.
-    pub fn set_running(&self, readiness: Readiness) {
+    pub(crate) fn set_running(&self, readiness: Readiness) {
         let mut state = self.0.lock();
         if state.lifecycle == Lifecycle::Stopping {
             return;
@@ -199,7 +199,7 @@ impl LifecycleHandle {
     }
 
     /// Reports that the process is stopping.
-    pub fn set_stopping(&self) {
+    pub(crate) fn set_stopping(&self) {
         *self.0.lock() = WebState { lifecycle: Lifecycle::Stopping, ..WebState::default() };
     }
 }

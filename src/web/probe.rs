@@ -21,14 +21,14 @@ const MAX_ANSWER_BYTES: u64 = 64 * 1024;
 
 /// The answer of `/readyz`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ReadinessAnswer {
+pub(crate) struct ReadinessAnswer {
     pub is_ready: bool,
     /// The response body: "ready" or "not ready", then one reason on each line.
     pub text: String,
 }
 
 /// Asks the process that listens on that address whether it is ready.
-pub async fn ask_readiness(listens_on: SocketAddr) -> io::Result<ReadinessAnswer> {
+pub(crate) async fn ask_readiness(listens_on: SocketAddr) -> io::Result<ReadinessAnswer> {
     let answer = async {
         let mut stream = TcpStream::connect(on_this_machine(listens_on)).await?;
         // With HTTP/1.0 the server closes the connection after the response, so reading to the end is enough.

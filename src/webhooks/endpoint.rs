@@ -121,7 +121,7 @@ impl Endpoint {
 }
 
 /// Posts JSON once, unsigned, to an operator's URL, which may be a private address. The error does not contain the URL.
-pub async fn post_json(url: &str, body: String) -> Result<(), String> {
+pub(crate) async fn post_json(url: &str, body: String) -> Result<(), String> {
     let http = http_client_builder(None).map_err(|error| error.to_string())?;
     let http = http.build().map_err(|error| error.to_string())?;
     let request = http.post(url).header(CONTENT_TYPE, "application/json").body(body);

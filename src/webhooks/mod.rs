@@ -22,7 +22,7 @@ use crate::{
     telemetry::{self, WebhookGauges},
 };
 use endpoint::Endpoint;
-pub use endpoint::post_json;
+pub(crate) use endpoint::post_json;
 use worker::Worker;
 
 /// How often the poller looks for events and due retries.
@@ -41,7 +41,7 @@ pub struct WebhookSettingsError {
 
 /// The webhooks that this process posts. Clones share them.
 #[derive(Clone)]
-pub struct Webhooks {
+pub(crate) struct Webhooks {
     queue: WebhookQueue,
     workers: Reloadable<WebhookWorkers>,
     maintenance_interval: Duration,
@@ -50,7 +50,7 @@ pub struct Webhooks {
 
 /// A worker for each client that has a webhook.
 #[derive(Default)]
-pub struct WebhookWorkers(Vec<Arc<Worker>>);
+pub(crate) struct WebhookWorkers(Vec<Arc<Worker>>);
 
 impl WebhookWorkers {
     fn has(&self, worker: &Arc<Worker>) -> bool {
@@ -64,7 +64,7 @@ impl WebhookWorkers {
 
 impl Webhooks {
     /// Starts without any webhook.
-    pub fn new(settings: &Settings, queue: &WebhookQueue) -> Self {
+    pub(crate) fn new(settings: &Settings, queue: &WebhookQueue) -> Self {
         Self {
             queue: queue.clone(),
             workers: Reloadable::default(),
@@ -75,7 +75,7 @@ impl Webhooks {
 
     /// Builds the workers for these settings; those of unchanged webhooks are kept. `events.webhook` belongs to
     /// `default_client`.
-    pub fn build(
+    pub(crate) fn build(
         &self,
         settings: &Settings,
         changes: &Changes,
@@ -108,7 +108,7 @@ impl Webhooks {
     ///
     /// A webhook that has never run gets the events that are stored after this call or, if the database is
     /// unavailable, after its first poll.
-    pub async fn open(&self, workers: &WebhookWorkers) {
+    pub(crate) async fn open(&self, workers: &WebhookWorkers) {
         let in_use = self.workers.get();
         let added = WebhookWorkers(workers.0.iter().filter(|worker| !in_use.has(worker)).cloned().collect());
         if let Err(error) = self.poll(Arc::new(added)).await {
@@ -117,7 +117,7 @@ impl Webhooks {
     }
 
     /// Switches to these workers. Replaced workers first finish their requests in flight.
-    pub fn replace(&self, workers: WebhookWorkers) {
+    pub(crate) fn replace(&self, workers: WebhookWorkers) {
         let in_use = self.workers.get();
         if workers.0.len() != in_use.0.len() || !workers.0.iter().all(|worker| in_use.has(worker)) {
             self.workers.set(workers);
@@ -125,7 +125,7 @@ impl Webhooks {
     }
 
     /// Posts webhooks until `stop` is canceled. Requests in flight then have `dispatch.drain_limit` to finish.
-    pub async fn run(self, stop: CancellationToken) {
+    pub(crate) async fn run(self, stop: CancellationToken) {
         let gauges = WebhookGauges::exported();
         let until_cutoff = async {
             let polling = run_periodically(POLL_INTERVAL, || self.poll(self.workers.get()));

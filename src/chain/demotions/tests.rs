@@ -1,4 +1,4 @@
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use time::{OffsetDateTime, macros::datetime};
 use tokio::time::advance;

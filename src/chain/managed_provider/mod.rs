@@ -51,7 +51,7 @@ pub struct ManagedProviders {
 }
 
 /// A provider as this process uses it.
-pub struct ProviderInUse {
+pub(crate) struct ProviderInUse {
     pub adapter: Arc<dyn Provider>,
     pub settings: Arc<config::Provider>,
     /// When this process began to use the adapter.
@@ -88,12 +88,12 @@ impl ManagedProviders {
 
     /// The current adapters, for calls that send no email and so need no admission. A reload keeps the `Arc` of a
     /// provider whose settings did not change.
-    pub fn adapters(&self) -> Vec<Arc<dyn Provider>> {
+    pub(crate) fn adapters(&self) -> Vec<Arc<dyn Provider>> {
         self.providers.get().values().map(|provider| provider.adapter.clone()).collect()
     }
 
     /// The current adapters, each with its settings and since when it is in use.
-    pub fn in_use(&self) -> Vec<ProviderInUse> {
+    pub(crate) fn in_use(&self) -> Vec<ProviderInUse> {
         let mut in_use = Vec::new();
         for provider in self.providers.get().values() {
             in_use.push(ProviderInUse {

@@ -12,11 +12,11 @@ use secrecy::SecretString;
 use url::{Host, ParseError, form_urlencoded};
 
 use parameters::{Parameters, TARGET, Variables, decode};
-pub use protection::{ClientIdentity, DatabaseTls, PemSource, SslMode, Verification};
+pub(crate) use protection::{ClientIdentity, DatabaseTls, PemSource, SslMode, Verification};
 
 /// A parsed database URL.
 #[derive(Debug)]
-pub struct DatabaseUrl {
+pub(crate) struct DatabaseUrl {
     /// One URL for each server, in order, written so that sqlx parses it correctly. These URLs have no TLS parameters.
     pub servers: Vec<SecretString>,
     /// Which of them to use.
@@ -29,7 +29,7 @@ pub struct DatabaseUrl {
 
 /// Which server to use (libpq: `target_session_attrs`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Target {
+pub(crate) enum Target {
     /// The first server that answers.
     Any,
     /// A server that accepts writes. This is the default if several servers are named.
@@ -42,7 +42,7 @@ impl DatabaseUrl {
     /// Parses a URL. Hosts and ports are in its authority or in the parameters `host` and `port`, separated by commas.
     /// The `PG` variables and the files in `~/.postgresql` give defaults. The error quotes no part of the URL, which
     /// may hold the password.
-    pub fn parse(url: &str) -> Result<Self, String> {
+    pub(crate) fn parse(url: &str) -> Result<Self, String> {
         Self::parse_with(url, &|name| env::var(name).ok(), env::home_dir().as_deref())
     }
 

@@ -62,7 +62,7 @@ pub(super) struct Parameter {
 
 impl Parameters {
     /// Reads the part of a URL after the `?`.
-    pub fn parse(query: &str, variables: Variables<'_>) -> Result<Self, String> {
+    pub(crate) fn parse(query: &str, variables: Variables<'_>) -> Result<Self, String> {
         let mut parameters = Self(Vec::new());
         for (name, variable) in INTERPRETED.into_iter().filter(|(_, variable)| !variable.is_empty()) {
             if let Some(value) = variables(variable).filter(|value| !value.is_empty()) {
@@ -98,7 +98,7 @@ impl Parameters {
     }
 
     /// The parameter of that name, unless it is empty.
-    pub fn get(&self, name: &str) -> Option<&Parameter> {
+    pub(crate) fn get(&self, name: &str) -> Option<&Parameter> {
         self.last(name).filter(|parameter| !parameter.value.is_empty())
     }
 
@@ -107,21 +107,21 @@ impl Parameters {
     }
 
     /// The value of that parameter in lower case.
-    pub fn lowercase_value(&self, name: &str) -> Option<String> {
+    pub(crate) fn lowercase_value(&self, name: &str) -> Option<String> {
         self.get(name).map(|parameter| parameter.value.to_ascii_lowercase())
     }
 
     /// The parameter of that name, if it has that value.
-    pub fn with_value(&self, name: &str, value: &str) -> Option<&Parameter> {
+    pub(crate) fn with_value(&self, name: &str, value: &str) -> Option<&Parameter> {
         self.get(name).filter(|parameter| parameter.value.eq_ignore_ascii_case(value))
     }
 
-    pub fn driver_parameters(&self) -> impl Iterator<Item = &Parameter> {
+    pub(crate) fn driver_parameters(&self) -> impl Iterator<Item = &Parameter> {
         self.0.iter().filter(|parameter| parameter.is_passed_on())
     }
 
     /// A line for each parameter that is unknown.
-    pub fn warnings(&self) -> Vec<String> {
+    pub(crate) fn warnings(&self) -> Vec<String> {
         let known: Vec<&str> = PASSED_ON.into_iter().chain(INTERPRETED.map(|(name, _)| name)).collect();
         let mut warnings = Vec::new();
         for parameter in &self.0 {

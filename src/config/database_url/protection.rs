@@ -11,7 +11,7 @@ use crate::config::read_pem;
 
 /// How the connections to a database are protected. A Unix socket never has TLS.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DatabaseTls {
+pub(crate) struct DatabaseTls {
     /// Whether TLS is used, and how the server is verified.
     pub mode: SslMode,
     /// The client certificate.
@@ -20,7 +20,7 @@ pub struct DatabaseTls {
 
 /// Whether TLS is used (libpq: `sslmode`).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SslMode {
+pub(crate) enum SslMode {
     /// TLS is never used.
     Disable,
     /// TLS is used only if the server refuses a login without it.
@@ -35,7 +35,7 @@ pub enum SslMode {
 
 /// What is required of a server and its certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Verification {
+pub(crate) struct Verification {
     /// The only CAs that are trusted; `None` for [those of the system](crate::config::trusted_roots).
     pub roots: Option<PemSource>,
     /// The certificate revocation lists (CRLs).
@@ -50,7 +50,7 @@ pub struct Verification {
 
 /// A client certificate and its private key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ClientIdentity {
+pub(crate) struct ClientIdentity {
     /// The certificate, followed by those of intermediate CAs.
     pub certificate: PemSource,
     /// The certificate's private key.
@@ -59,7 +59,7 @@ pub struct ClientIdentity {
 
 /// A parameter whose value is the path of a file in PEM, or the PEM itself.
 #[derive(Clone, PartialEq, Eq)]
-pub struct PemSource {
+pub(crate) struct PemSource {
     /// The name of the parameter, variable or default file that gave the value, for error messages.
     name: String,
     value: String,
@@ -103,7 +103,7 @@ impl SslMode {
 
 impl ClientIdentity {
     /// Reads the certificate and the key, and checks that they belong together.
-    pub fn read(&self) -> Result<CertifiedKey, String> {
+    pub(crate) fn read(&self) -> Result<CertifiedKey, String> {
         let chain = self.certificate.certificates()?;
         let key = self.key.read::<PrivateKeyDer<'static>>("a private key without a passphrase")?.swap_remove(0);
         CertifiedKey::from_der(chain, key, &ring::default_provider()).map_err(|_| {
@@ -115,22 +115,22 @@ impl ClientIdentity {
 
 impl PemSource {
     /// The file; `None` if the value is the PEM itself.
-    pub fn file(&self) -> Option<&Path> {
+    pub(crate) fn file(&self) -> Option<&Path> {
         (!self.value.trim_start().starts_with("-----BEGIN")).then(|| Path::new(&self.value))
     }
 
     /// The value as it was given.
-    pub fn value(&self) -> &str {
+    pub(crate) fn value(&self) -> &str {
         &self.value
     }
 
     /// Reads its certificates, at least one.
-    pub fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, String> {
+    pub(crate) fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, String> {
         self.read("certificates")
     }
 
     /// Reads its certificate revocation lists, at least one.
-    pub fn revocation_lists(&self) -> Result<Vec<CertificateRevocationListDer<'static>>, String> {
+    pub(crate) fn revocation_lists(&self) -> Result<Vec<CertificateRevocationListDer<'static>>, String> {
         self.read("a certificate revocation list")
     }
 

@@ -2,7 +2,7 @@
 
 /// A group of AWS regions with domains of its own.
 #[derive(Clone, Copy, Debug)]
-pub struct AwsPartition {
+pub(crate) struct AwsPartition {
     /// The domain of its usual hosts.
     pub domain: &'static str,
     /// The domain of its dual-stack hosts, which have both IPv4 and IPv6.
@@ -11,7 +11,7 @@ pub struct AwsPartition {
 
 impl AwsPartition {
     /// The partition of a region, as in `partitions.json` of the AWS SDKs.
-    pub fn of(region: &str) -> Self {
+    pub(crate) fn of(region: &str) -> Self {
         let (domain, dual_stack_domain) = match region.split('-').collect::<Vec<_>>()[..] {
             ["cn", ..] => ("amazonaws.com.cn", "api.amazonwebservices.com.cn"),
             ["eusc", ..] => ("amazonaws.eu", "api.amazonwebservices.eu"),

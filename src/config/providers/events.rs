@@ -49,22 +49,22 @@ pub struct ProviderEvents {
 
 impl ProviderEvents {
     /// Settings with only a secret.
-    pub fn with_secret(secret: impl Into<SecretString>) -> Self {
+    pub(crate) fn with_secret(secret: impl Into<SecretString>) -> Self {
         Self { secret: Some(secret.into()), ..Self::default() }
     }
 
     /// The secrets that are accepted, the current one first.
-    pub fn secrets(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn secrets(&self) -> impl Iterator<Item = &str> {
         self.secret.iter().chain(&self.previous_secret).map(|secret| secret.expose_secret())
     }
 
     /// The public keys as uncompressed points of P-256.
-    pub fn public_points(&self) -> Vec<Vec<u8>> {
+    pub(crate) fn public_points(&self) -> Vec<Vec<u8>> {
         self.public_keys.iter().filter_map(|key| public_point(key)).collect()
     }
 
     /// Each topic, with the URL of the SNS service that it belongs to.
-    pub fn topic_urls(&self) -> impl Iterator<Item = (&String, String)> {
+    pub(crate) fn topic_urls(&self) -> impl Iterator<Item = (&String, String)> {
         self.topics.iter().filter_map(|topic| Some((topic, self.sns_url.clone().or_else(|| sns_url(topic))?)))
     }
 }

@@ -21,12 +21,13 @@ use super::{
         DAY, EnumValue, HOUR, MINUTE, Problems, SECOND, Section, Value, ValueRule, Visitor, check_name, millis, section,
     },
 };
-pub use aws_partition::AwsPartition;
-pub use events::ProviderEvents;
+pub(crate) use aws_partition::AwsPartition;
+pub(crate) use events::ProviderEvents;
 pub use http::{ApiProvider, HttpProvider};
 use kinds::Kind;
 pub(super) use kinds::check_aws_keys;
-pub use kinds::{ApiService, AwsRole, GraphAccount, MailgunRegion, ProviderKind, SendgridRegion, SesAccount};
+pub use kinds::{ApiService, GraphAccount, MailgunRegion, ProviderKind, SesAccount};
+pub(crate) use kinds::{AwsRole, SendgridRegion};
 pub use oauth::OAuth;
 pub use proxy::Proxy;
 pub use smtp::{Dkim, SmtpAuth, SmtpProvider, SmtpTls};
@@ -107,24 +108,24 @@ impl Provider {
     }
 
     /// Whether a delivery event is expected for each message. SMTP relays and Graph report only bounces.
-    pub fn reports_deliveries(&self) -> bool {
+    pub(crate) fn reports_deliveries(&self) -> bool {
         self.events.is_some() && !matches!(self.kind, ProviderKind::Smtp(_)) && !self.kind.is_graph()
     }
 
     /// Whether the account is checked while it counts as misconfigured, even if the regular checks are off. The kinds
     /// `smtp` and `http` get only the regular checks.
-    pub fn has_account_checks(&self) -> bool {
+    pub(crate) fn has_account_checks(&self) -> bool {
         matches!(self.kind, ProviderKind::Api(_))
     }
 
     /// Whether a sandbox account of this provider accepts emails and discards them. The sandboxes of other providers
     /// refuse what they do not deliver.
-    pub fn sandbox_discards_emails(&self) -> bool {
+    pub(crate) fn sandbox_discards_emails(&self) -> bool {
         matches!(&self.kind, ProviderKind::Api(api) if matches!(api.service, ApiService::Postmark { .. }))
     }
 
     /// Whether failed logins can lock the account or get our IP address blocked, as is common at SMTP relays.
-    pub fn counts_failed_logins(&self) -> bool {
+    pub(crate) fn counts_failed_logins(&self) -> bool {
         matches!(self.kind, ProviderKind::Smtp(_))
     }
 

@@ -97,7 +97,7 @@ impl EnumValue for SmtpAuth {
 
 impl SmtpAuth {
     /// Whether it uses a token instead of a password.
-    pub fn is_by_token(self) -> bool {
+    pub(crate) fn is_by_token(self) -> bool {
         matches!(self, Self::Xoauth2 | Self::Oauthbearer)
     }
 }

@@ -14,11 +14,9 @@ use std::{
 
 use secrecy::SecretString;
 
-pub use self::{
-    problems::*,
-    section::{Section, ValueRule, Visitor},
-    value::*,
-};
+pub use self::problems::*;
+pub(crate) use self::section::{Section, ValueRule, Visitor};
+pub(crate) use self::value::*;
 pub(super) use section::section;
 
 /// Reads one table. Keys that no setting has asked for are unknown.

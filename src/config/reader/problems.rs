@@ -9,12 +9,12 @@ use std::{
 use super::value::{Value, ValueOrigin};
 use crate::plural::counted;
 
-pub const DOMAIN_PATTERN: &str =
+pub(crate) const DOMAIN_PATTERN: &str =
     "expected a domain such as \"example.com\", or \"*.example.com\" for all its subdomains; in ASCII (xn--…)";
 
 /// Checks the name of a provider or a chain, which is used in logs, metrics and environment variables. `all` holds
 /// every entry of its section.
-pub fn check_name<T>(section: &str, name: &str, all: &BTreeMap<String, T>, problems: &mut Problems) {
+pub(crate) fn check_name<T>(section: &str, name: &str, all: &BTreeMap<String, T>, problems: &mut Problems) {
     let has_valid_words =
         name.split(['-', '_']).all(|word| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphanumeric()));
     if !has_valid_words || name.len() > 40 {
@@ -25,7 +25,7 @@ pub fn check_name<T>(section: &str, name: &str, all: &BTreeMap<String, T>, probl
 }
 
 /// Checks that the environment variables of two names in a section cannot be confused.
-pub fn check_distinct<T>(section: &str, name: &str, all: &BTreeMap<String, T>, problems: &mut Problems) {
+pub(crate) fn check_distinct<T>(section: &str, name: &str, all: &BTreeMap<String, T>, problems: &mut Problems) {
     if let Some(other) = all.keys().take_while(|other| *other != name).find(|other| same_name(other, name)) {
         let what = format!("differs from {section}.{other} only by case, - or _: expected another name");
         problems.add(&format!("{section}.{name}"), None, &what);
@@ -33,12 +33,12 @@ pub fn check_distinct<T>(section: &str, name: &str, all: &BTreeMap<String, T>, p
 }
 
 /// Whether it is a DNS name. Names of hosts and records may contain `_` and end with a dot.
-pub fn is_domain(name: &str) -> bool {
+pub(crate) fn is_domain(name: &str) -> bool {
     name.len() <= 253 && name.strip_suffix('.').unwrap_or(name).split('.').all(|label| is_label(label, b"-_"))
 }
 
 /// Whether it is a valid domain of an email address, optionally with the prefix `*.`.
-pub fn is_domain_pattern(pattern: &str) -> bool {
+pub(crate) fn is_domain_pattern(pattern: &str) -> bool {
     let domain = pattern.strip_prefix("*.").unwrap_or(pattern);
     domain.len() <= 253 && domain.split('.').all(|label| is_label(label, b"-"))
 }
@@ -78,7 +78,7 @@ impl fmt::Display for SettingsErrors {
 /// The problems found so far, the source of each setting, and the files that settings name. It never holds a secret
 /// value.
 #[derive(Default)]
-pub struct Problems {
+pub(crate) struct Problems {
     found: Vec<Problem>,
     origins: BTreeMap<String, ValueOrigin>,
     /// For each setting with a relative path, the full paths at which its file was looked for.
@@ -95,36 +95,36 @@ struct Problem {
 
 impl Problems {
     /// Remembers the source of a setting, for later problem messages.
-    pub fn set_origin(&mut self, path: &str, origin: &ValueOrigin) {
+    pub(crate) fn set_origin(&mut self, path: &str, origin: &ValueOrigin) {
         self.origins.insert(path.to_owned(), origin.clone());
     }
 
     /// Remembers where the file of a setting was looked for, for later problem messages.
-    pub fn set_tried(&mut self, path: &str, files: Vec<PathBuf>) {
+    pub(crate) fn set_tried(&mut self, path: &str, files: Vec<PathBuf>) {
         self.tried.insert(path.to_owned(), files);
     }
 
     /// Remembers a file that a setting names, so that it can be watched.
-    pub fn add_file(&mut self, file: &Path) {
+    pub(crate) fn add_file(&mut self, file: &Path) {
         self.files.insert(file.to_owned());
     }
 
-    pub fn files(&self) -> &BTreeSet<PathBuf> {
+    pub(crate) fn files(&self) -> &BTreeSet<PathBuf> {
         &self.files
     }
 
     /// Whether the setting was given, and not left at its default.
-    pub fn is_given(&self, path: &str) -> bool {
+    pub(crate) fn is_given(&self, path: &str) -> bool {
         self.origins.contains_key(path)
     }
 
     /// Whether the secret was given, as a value or as a file.
-    pub fn has_secret(&self, path: &str) -> bool {
+    pub(crate) fn has_secret(&self, path: &str) -> bool {
         self.is_given(path) || self.is_given(&format!("{path}_file"))
     }
 
     /// Adds a problem of a setting; `what` says what is expected.
-    pub fn add(&mut self, path: &str, value: Option<&str>, what: &str) {
+    pub(crate) fn add(&mut self, path: &str, value: Option<&str>, what: &str) {
         let value = value.map(|value| format!(" = {value}")).unwrap_or_default();
         let origin_text = self.origins.get(path).map(|origin| format!(" ({origin})")).unwrap_or_default();
         let table = path.split(['.', '[']).next().unwrap_or_default().to_owned();
@@ -132,7 +132,7 @@ impl Problems {
     }
 
     /// Adds a problem of the file that a setting names. For a relative path, it says which full paths were tried.
-    pub fn add_for_file(&mut self, path: &str, file: &Path, what: &str) {
+    pub(crate) fn add_for_file(&mut self, path: &str, file: &Path, what: &str) {
         let tried: Vec<String> = self.tried.get(path).into_iter().flatten().map(Value::show).collect();
         let what = if tried.is_empty() { what.to_owned() } else { format!("{what}; tried {}", tried.join(" and ")) };
         self.add(path, Some(&file.to_owned().show()), &what);
@@ -140,57 +140,57 @@ impl Problems {
 
     /// Adds a problem at the first path unless `holds`. Does nothing if one of the paths already has a problem, since
     /// the values cannot be compared then.
-    pub fn require<T: Value>(&mut self, holds: bool, paths: &[&str], value: &T, what: &str) {
+    pub(crate) fn require<T: Value>(&mut self, holds: bool, paths: &[&str], value: &T, what: &str) {
         if !holds && paths.iter().all(|path| self.is_valid(path)) {
             self.add(paths[0], Some(&value.show_refused()), what);
         }
     }
 
     /// Requires that a setting does not exceed another one. Each is given with its path.
-    pub fn require_at_most<T: Value>(&mut self, (path, value): (&str, T), (other, limit): (&str, T)) {
+    pub(crate) fn require_at_most<T: Value>(&mut self, (path, value): (&str, T), (other, limit): (&str, T)) {
         self.require(value <= limit, &[path, other], &value, &format!("expected {other} ({}) at most", limit.show()));
     }
 
     /// Adds a problem for each invalid item of a list.
-    pub fn require_each(&mut self, path: &str, list: &[String], is_valid: fn(&str) -> bool, what: &str) {
+    pub(crate) fn require_each(&mut self, path: &str, list: &[String], is_valid: fn(&str) -> bool, what: &str) {
         list.iter().filter(|item| !is_valid(item)).for_each(|item| self.add(path, Some(&item.show_refused()), what));
     }
 
     /// Reports that `missing` must be set because `given` is set, unless one of the two already has a problem.
-    pub fn add_missing(&mut self, missing: &str, given: &str) {
+    pub(crate) fn add_missing(&mut self, missing: &str, given: &str) {
         if self.is_valid(missing) && self.is_valid(given) {
             self.add(missing, None, &format!("missing, since {given} is given"));
         }
     }
 
     /// Adds a problem of a whole table, or of the whole file if `table` is empty.
-    pub fn add_line(&mut self, table: &str, line: String) {
+    pub(crate) fn add_line(&mut self, table: &str, line: String) {
         self.found.push(Problem { table: table.to_owned(), path: String::new(), line });
     }
 
     /// Whether the setting and everything below it is free of problems. Only then can it be compared with others.
-    pub fn is_valid(&self, path: &str) -> bool {
+    pub(crate) fn is_valid(&self, path: &str) -> bool {
         let mut below = self.found.iter().filter_map(|problem| problem.path.strip_prefix(path));
         !below.any(|rest| rest.is_empty() || rest.starts_with('.'))
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.found.is_empty()
     }
 
     /// Keeps the problems of these tables.
-    pub fn only_in(mut self, tables: &[&str]) -> Self {
+    pub(crate) fn only_in(mut self, tables: &[&str]) -> Self {
         self.found.retain(|problem| tables.contains(&problem.table.as_str()));
         self
     }
 
-    pub fn into_errors(self, file: Option<PathBuf>) -> SettingsErrors {
+    pub(crate) fn into_errors(self, file: Option<PathBuf>) -> SettingsErrors {
         SettingsErrors { file, lines: self.found.into_iter().map(|problem| problem.line).collect() }
     }
 }
 
 /// The known name that is most similar, if one is similar enough.
-pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+pub(crate) fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     known
         .into_iter()
         .map(|candidate| (strsim::damerau_levenshtein(name, candidate), candidate))
@@ -200,7 +200,7 @@ pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
 }
 
 /// Whether two names map to the same environment variable.
-pub fn same_name(a: &str, b: &str) -> bool {
+pub(crate) fn same_name(a: &str, b: &str) -> bool {
     a.to_lowercase().replace('-', "_") == b.to_lowercase().replace('-', "_")
 }
 

@@ -7,7 +7,7 @@ use secrecy::SecretString;
 use super::value::Value;
 
 /// A struct of settings.
-pub trait Section: Sized {
+pub(crate) trait Section: Sized {
     /// Passes each setting to the visitor and builds the struct from the results, so that the compiler finds a
     /// forgotten field.
     fn visit(self, v: &mut impl Visitor) -> Self;
@@ -34,13 +34,13 @@ macro_rules! section {
     (@default $default:expr) => { $default };
     (
         $(#[$attribute:meta])*
-        pub struct $name:ident {$(
+        $vis:vis struct $name:ident {$(
             $(#[$doc:meta])*
             $field:ident: $type:ty $(= $default:expr)? => $method:ident $(($argument:expr))?,
         )*}
     ) => {
         $(#[$attribute])*
-        pub struct $name {$(
+        $vis struct $name {$(
             $(#[$doc])*
             pub $field: $type,
         )*}
@@ -64,7 +64,7 @@ macro_rules! section {
 pub(in crate::config) use section;
 
 /// The constraint on a value, in addition to its type.
-pub enum ValueRule<T> {
+pub(crate) enum ValueRule<T> {
     Any,
     Within(RangeInclusive<T>),
     /// It has no default and must be given.
@@ -73,7 +73,7 @@ pub enum ValueRule<T> {
 
 impl<T: Value> ValueRule<T> {
     /// What a problem message says about valid values.
-    pub fn expectation(&self) -> String {
+    pub(crate) fn expectation(&self) -> String {
         let Self::Within(bounds) = self else { return format!("expected {}", T::expected().trim_end_matches(',')) };
         let (start, end) = (bounds.start().show(), bounds.end().show());
         format!("expected {} from {} to {}", T::expected(), start.trim_matches('"'), end.trim_matches('"'))
@@ -81,7 +81,7 @@ impl<T: Value> ValueRule<T> {
 }
 
 /// Reads, prints or lists settings.
-pub trait Visitor {
+pub(crate) trait Visitor {
     /// One setting, with its current value.
     fn setting<T: Value>(&mut self, key: &str, value: Option<T>, rule: ValueRule<T>) -> Option<T>;
 
@@ -142,7 +142,7 @@ pub trait Visitor {
 }
 
 /// Shows a section in `Debug` as it is printed, without secrets.
-pub fn debug(name: &str, section: impl Section, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+pub(crate) fn debug(name: &str, section: impl Section, f: &mut fmt::Formatter<'_>) -> fmt::Result {
     let mut shown = f.debug_struct(name);
     for entry in entries(section) {
         shown.field(&entry.key, &entry.value);
@@ -154,7 +154,7 @@ const MASK: &str = "\"********\"";
 
 /// A setting and its current value.
 #[derive(Debug, PartialEq, Eq)]
-pub struct SettingEntry {
+pub(crate) struct SettingEntry {
     /// The path of its table: `providers.backup.breaker`, or `routes[0]` in a list.
     pub table: String,
     /// The table's header in the file.
@@ -165,14 +165,14 @@ pub struct SettingEntry {
 }
 
 /// All settings of the section, in order.
-pub fn entries(section: impl Section) -> Vec<SettingEntry> {
+pub(crate) fn entries(section: impl Section) -> Vec<SettingEntry> {
     let mut printer = SettingsPrinter { table: String::new(), heading: String::new(), entries: Vec::new() };
     section.visit(&mut printer);
     printer.entries
 }
 
 /// Prints the section as TOML. A table's own settings come before its subtables, so that each table has one header.
-pub fn print(section: impl Section) -> String {
+pub(crate) fn print(section: impl Section) -> String {
     let mut tables: Vec<(String, String, String)> = Vec::new();
     for SettingEntry { table, heading, key, value } in entries(section) {
         let line = match value {

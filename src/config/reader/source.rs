@@ -36,11 +36,11 @@ const SEPARATOR: &str = "__";
 
 /// The environment variables that are valid Unicode.
 #[derive(Clone)]
-pub struct Environment(BTreeMap<String, String>);
+pub(crate) struct Environment(BTreeMap<String, String>);
 
 impl Environment {
     /// Keeps the variables with the prefix. An empty variable counts as not set.
-    pub fn new<K, V>(variables: impl IntoIterator<Item = (K, V)>, problems: &mut Problems) -> Self
+    pub(crate) fn new<K, V>(variables: impl IntoIterator<Item = (K, V)>, problems: &mut Problems) -> Self
     where
         K: Into<OsString>,
         V: Into<OsString>,
@@ -61,7 +61,7 @@ impl Environment {
 
     /// Finds the settings file. The order is `explicit`, then the file that `POSTRIDER_CONFIG` names, then
     /// `postrider.toml` in `directory` if it exists.
-    pub fn locate(&self, explicit: Option<&Path>, directory: &Path) -> Option<PathBuf> {
+    pub(crate) fn locate(&self, explicit: Option<&Path>, directory: &Path) -> Option<PathBuf> {
         if let Some(file) = explicit {
             return Some(file.to_owned());
         }
@@ -77,7 +77,7 @@ impl Environment {
 
     /// Overrides the tree with the variables. Names of providers, chains and clients match those in the file regardless
     /// of case, and with `-` equal to `_`, since variable names cannot express either.
-    pub fn overlay(&self, tree: &mut Table, problems: &mut Problems) {
+    pub(crate) fn overlay(&self, tree: &mut Table, problems: &mut Problems) {
         if self.0.contains_key(ROUTES_VARIABLE) {
             let what = "routes cannot be set by a variable, expected each under [[routes]] in the file";
             problems.add_line("routes", format!("{ROUTES_VARIABLE}: {what}"));
@@ -98,13 +98,13 @@ impl Environment {
     }
 
     /// Whether the tree or a variable has settings of this table.
-    pub fn has_table(&self, tree: &Table, table: &str) -> bool {
+    pub(crate) fn has_table(&self, tree: &Table, table: &str) -> bool {
         let prefix = format!("{PREFIX}{}{SEPARATOR}", table.to_uppercase());
         tree.contains_key(table) || self.0.keys().any(|name| name.to_uppercase().starts_with(&prefix))
     }
 
     /// Adds a problem for each variable that would name a known setting if it had two underscores between levels.
-    pub fn find_single_underscores<'a>(
+    pub(crate) fn find_single_underscores<'a>(
         &self,
         known: impl IntoIterator<Item = &'a SettingEntry>,
         problems: &mut Problems,
@@ -122,7 +122,7 @@ impl Environment {
 }
 
 /// Warns of variables that name one of these settings without its table, or only a table. They have no effect.
-pub fn warnings(settings: &[SettingEntry]) -> Vec<String> {
+pub(crate) fn warnings(settings: &[SettingEntry]) -> Vec<String> {
     let mut warnings = Vec::new();
     let mut tables: BTreeSet<&str> = BTreeSet::from(NAMED_TABLES);
     for setting in settings.iter().filter(|setting| !setting.table.contains('.')) {
@@ -169,7 +169,7 @@ fn insert(table: &mut Table, path: &[String], parent: &str, variable: &str, valu
 }
 
 /// Parses the file. Syntax errors become problems that do not quote the file, since it may hold secrets.
-pub fn read_file(path: &Path, problems: &mut Problems) -> Table {
+pub(crate) fn read_file(path: &Path, problems: &mut Problems) -> Table {
     let text = match read_caching_pipes(path) {
         Ok(text) => text,
         Err(error) => {
@@ -187,7 +187,7 @@ pub fn read_file(path: &Path, problems: &mut Problems) -> Table {
 }
 
 /// Reads a secret from a file, without the final line break; `None` if the file is empty.
-pub fn read_secret(file: &Path) -> io::Result<Option<SecretString>> {
+pub(crate) fn read_secret(file: &Path) -> io::Result<Option<SecretString>> {
     let text = read_caching_pipes(file)?;
     Ok(Some(text.trim_end_matches(['\r', '\n'])).filter(|secret| !secret.is_empty()).map(SecretString::from))
 }

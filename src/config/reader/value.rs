@@ -11,19 +11,19 @@ use std::{
 use crate::plural;
 
 // Units for the bounds of settings.
-pub const SECOND: Duration = Duration::from_secs(1);
-pub const MINUTE: Duration = Duration::from_mins(1);
-pub const HOUR: Duration = Duration::from_hours(1);
-pub const DAY: Duration = Duration::from_hours(24);
-pub const YEAR: Duration = Duration::from_hours(366 * 24);
-pub const GIB: usize = 1024 * 1024 * 1024;
+pub(crate) const SECOND: Duration = Duration::from_secs(1);
+pub(crate) const MINUTE: Duration = Duration::from_mins(1);
+pub(crate) const HOUR: Duration = Duration::from_hours(1);
+pub(crate) const DAY: Duration = Duration::from_hours(24);
+pub(crate) const YEAR: Duration = Duration::from_hours(366 * 24);
+pub(crate) const GIB: usize = 1024 * 1024 * 1024;
 
-pub fn millis(count: u64) -> Duration {
+pub(crate) fn millis(count: u64) -> Duration {
     Duration::from_millis(count)
 }
 
 /// A type that a setting can have.
-pub trait Value: Clone + PartialOrd {
+pub(crate) trait Value: Clone + PartialOrd {
     /// A description of valid values.
     fn expected() -> String;
 
@@ -63,7 +63,7 @@ impl RawValue {
     }
 
     /// The value as in the file, shortened, and without possible secrets in a URL.
-    pub fn show(&self) -> String {
+    pub(crate) fn show(&self) -> String {
         match self {
             RawValue::Text(text) | RawValue::Word(text) => quote(text),
             RawValue::Integer(number) => number.to_string(),
@@ -267,7 +267,7 @@ impl Value for Vec<String> {
 }
 
 /// A type with a few named values.
-pub trait EnumValue: Copy + PartialOrd + 'static {
+pub(crate) trait EnumValue: Copy + PartialOrd + 'static {
     /// Every value and its name.
     const WORDS: &'static [(Self, &'static str)];
 
@@ -278,7 +278,7 @@ pub trait EnumValue: Copy + PartialOrd + 'static {
 }
 
 /// The words as alternatives: `"a", "b" or "c"`.
-pub fn one_of<'a>(words: impl Iterator<Item = &'a str>) -> String {
+pub(crate) fn one_of<'a>(words: impl Iterator<Item = &'a str>) -> String {
     let words: Vec<String> = words.map(|word| format!("\"{word}\"")).collect();
     match words.split_last() {
         Some((last, others)) if !others.is_empty() => format!("{} or {last}", others.join(", ")),
@@ -319,7 +319,7 @@ impl<T: EnumValue + Ord> Value for BTreeSet<T> {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ValueOrigin {
+pub(crate) enum ValueOrigin {
     /// A line of the file, counted from 1.
     Line(usize),
     /// An environment variable.
@@ -336,17 +336,17 @@ impl fmt::Display for ValueOrigin {
 }
 
 /// Settings by name. They may be secret, so these types have no `Debug`.
-pub type Table = BTreeMap<String, Node>;
+pub(crate) type Table = BTreeMap<String, Node>;
 
 #[derive(Clone)]
-pub struct Node {
+pub(crate) struct Node {
     pub origin: ValueOrigin,
     pub value: RawValue,
 }
 
 /// A value whose expected type is not known yet.
 #[derive(Clone)]
-pub enum RawValue {
+pub(crate) enum RawValue {
     Text(String),
     Integer(i64),
     Float(f64),

@@ -27,7 +27,7 @@ const PASSWORDS: [&str; 4] = ["password", "token", "oauth.client_secret", "oauth
 
 /// Hashes of the account and the credentials of a provider. Limits and timeouts are not part of them.
 #[derive(Clone, PartialEq, Eq)]
-pub struct AccountFingerprint {
+pub(crate) struct AccountFingerprint {
     /// The hash of the settings that identify the account. It is safe to store.
     pub identity: [u8; 32],
     /// The hash of the passwords. It never leaves the process.
@@ -36,7 +36,7 @@ pub struct AccountFingerprint {
 
 impl AccountFingerprint {
     /// The fingerprint of the account that these settings use.
-    pub fn of(provider: &Provider) -> Self {
+    pub(crate) fn of(provider: &Provider) -> Self {
         let settings = Fingerprint::of_section(provider.clone());
         Self { identity: settings.hash_of(&IDENTITY), passwords: settings.hash_of(&PASSWORDS) }
     }

@@ -15,11 +15,11 @@ use crate::{
 
 /// A hash of each setting, by its path. If a reloadable setting names a file, its hash covers the file's content too.
 #[derive(Clone, Default)]
-pub struct Fingerprint(BTreeMap<String, [u8; 32]>);
+pub(crate) struct Fingerprint(BTreeMap<String, [u8; 32]>);
 
 /// The paths of the settings that differ. A table that was added or removed is listed once, without its settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Changes {
+pub(crate) struct Changes {
     /// The paths that only the later settings have.
     pub added: Vec<String>,
     /// The paths whose values differ.
@@ -30,7 +30,7 @@ pub struct Changes {
 
 impl Fingerprint {
     /// Hashes the settings. This reads the files that they name.
-    pub fn of(settings: &Settings) -> Self {
+    pub(crate) fn of(settings: &Settings) -> Self {
         Self::of_section(settings.clone())
     }
 
@@ -47,7 +47,7 @@ impl Fingerprint {
     }
 
     /// What differs from `earlier`.
-    pub fn changes_since(&self, earlier: &Self) -> Changes {
+    pub(crate) fn changes_since(&self, earlier: &Self) -> Changes {
         let changed = self.0.iter().filter(|(path, hash)| earlier.0.get(*path).is_some_and(|before| before != *hash));
         Changes {
             added: self.missing_in(earlier),
@@ -65,12 +65,12 @@ impl Fingerprint {
 }
 
 impl Changes {
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.paths().next().is_none()
     }
 
     /// Whether anything differs in this table, such as `providers.backup`.
-    pub fn affect(&self, table: &str) -> bool {
+    pub(crate) fn affect(&self, table: &str) -> bool {
         self.paths().any(|path| is_within(path, table) || is_within(table, path))
     }
 

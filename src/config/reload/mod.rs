@@ -16,8 +16,8 @@ use super::{
     Role, Settings, SettingsErrors,
     reader::{Problems, Table, source, source::Environment},
 };
-pub use account::AccountFingerprint;
-pub use fingerprint::{Changes, Fingerprint};
+pub(crate) use account::AccountFingerprint;
+pub(crate) use fingerprint::{Changes, Fingerprint};
 pub use reloadable::Reloadable;
 
 /// Lists the settings and tables that a reload applies. All others need a restart.
@@ -54,14 +54,14 @@ reloaded!(
 
 /// A snapshot of the settings file and the environment. The files that they name are read again at each use.
 #[derive(Clone)]
-pub struct SettingsSource {
+pub(crate) struct SettingsSource {
     file: Option<PathBuf>,
     environment: Environment,
     tree: Table,
 }
 
 /// The result of reloading the settings.
-pub struct ReloadResult {
+pub(crate) struct ReloadResult {
     /// The settings to run with. Those that need a restart have the values that are in use.
     pub settings: Settings,
     /// The names of the settings that differ from those in use, and need a restart.
@@ -76,7 +76,7 @@ impl SettingsSource {
     /// # Errors
     ///
     /// The file cannot be read, or is not TOML.
-    pub fn read<K: Into<OsString>, V: Into<OsString>>(
+    pub(crate) fn read<K: Into<OsString>, V: Into<OsString>>(
         file: Option<&Path>,
         environment: impl IntoIterator<Item = (K, V)>,
     ) -> Result<Self, SettingsErrors> {
@@ -86,7 +86,7 @@ impl SettingsSource {
     }
 
     /// Reads the same file again.
-    pub fn read_again(&self) -> Result<Self, SettingsErrors> {
+    pub(crate) fn read_again(&self) -> Result<Self, SettingsErrors> {
         Self::from_file(self.file.clone(), self.environment.clone(), Problems::default())
     }
 
@@ -100,7 +100,7 @@ impl SettingsSource {
     }
 
     /// Loads the settings at startup, and returns them with the files that they name.
-    pub fn load(&self) -> Result<(Settings, BTreeSet<PathBuf>), SettingsErrors> {
+    pub(crate) fn load(&self) -> Result<(Settings, BTreeSet<PathBuf>), SettingsErrors> {
         let (settings, problems) = self.check()?;
         Ok((settings, problems.files().clone()))
     }
@@ -111,7 +111,7 @@ impl SettingsSource {
     ///
     /// Fails if the settings are invalid, by themselves or combined with the current values of those that need a
     /// restart. Also fails if they would turn authentication off.
-    pub fn reload(&self, in_use: &Settings) -> Result<ReloadResult, SettingsErrors> {
+    pub(crate) fn reload(&self, in_use: &Settings) -> Result<ReloadResult, SettingsErrors> {
         let (read, mut problems) = self.check()?;
         let mut settings = in_use.clone().with_reloaded(read.clone());
         // If the settings name another store, its keys must not be sent to the store in use.
@@ -144,7 +144,11 @@ impl SettingsSource {
     ///
     /// Also fails if the table that names the changed file has been edited in the settings file. The two changes belong
     /// together: a token meant for another URL must not be sent to the URL in use.
-    pub fn reload_files(&self, in_use: &Settings, applied: &Fingerprint) -> Result<ReloadResult, SettingsErrors> {
+    pub(crate) fn reload_files(
+        &self,
+        in_use: &Settings,
+        applied: &Fingerprint,
+    ) -> Result<ReloadResult, SettingsErrors> {
         let reloaded = self.reload(in_use)?;
         let changed = Fingerprint::of(&reloaded.settings).changes_since(applied).all();
         if changed.is_empty() {
@@ -161,7 +165,7 @@ impl SettingsSource {
     }
 
     /// The settings file, unless it is a pipe or missing.
-    pub fn regular_file(&self) -> Option<&Path> {
+    pub(crate) fn regular_file(&self) -> Option<&Path> {
         self.file.as_deref().filter(|file| file.is_file())
     }
 

@@ -22,7 +22,7 @@ use crate::{
     store::{Filter, ListQuery, SuppressionFilter},
 };
 
-pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["address", "page"])?;
     let address = input::address("address", context.parameters().get("address"))?;
     let entries = entries(context, &address).await?;
@@ -66,7 +66,7 @@ pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
 }
 
 /// Says whether an address is suppressed, and links to its page.
-pub async fn summary(context: &PageContext, address: &EmailAddress) -> Result<Markup, PageError> {
+pub(crate) async fn summary(context: &PageContext, address: &EmailAddress) -> Result<Markup, PageError> {
     let entries = entries(context, address).await?;
     let severity = if entries.is_empty() { Severity::Neutral } else { Severity::Bad };
     Ok(html! {

@@ -5,12 +5,12 @@ use maud::{Markup, html};
 use crate::{console::parameters::link, message::EmailAddress, store::ERASED_ADDRESS};
 
 /// The relative URL of the page of an address.
-pub fn url(address: &str) -> String {
+pub(crate) fn url(address: &str) -> String {
     link("address", &[("address", address)])
 }
 
 /// An address as a link to its page. An erased or invalid address has no page.
-pub fn link_to(address: &str) -> Markup {
+pub(crate) fn link_to(address: &str) -> Markup {
     let has_page = address != ERASED_ADDRESS && EmailAddress::parse(address).is_ok();
     html! { @if has_page { a.address href=(url(address)) { (address) } } @else { (address) } }
 }

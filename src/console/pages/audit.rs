@@ -20,7 +20,7 @@ const MAX_LINKS: usize = 3;
 
 const LABELS: [(&str, &str); 3] = [("client", "Who"), ("action", "Action"), ("message", "Message ID")];
 
-pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     Ok(match results(context).await {
         Ok(results) => {
             let fields = Fields { values: context.parameters(), invalid: None };

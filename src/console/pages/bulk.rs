@@ -29,7 +29,7 @@ use crate::{
 const COUNT_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum BulkAction {
+pub(crate) enum BulkAction {
     Retry,
     Cancel,
 }
@@ -61,7 +61,7 @@ enum Mode {
     Change { limit: Option<u64> },
 }
 
-pub async fn confirm(context: &PageContext, action: BulkAction) -> Result<PageReply, PageError> {
+pub(crate) async fn confirm(context: &PageContext, action: BulkAction) -> Result<PageReply, PageError> {
     let plan = Plan::read(context, action).await?;
     let counts = plan.count(context).await?;
     let notice = if action == BulkAction::Retry && counts.messages > 0 {
@@ -72,7 +72,7 @@ pub async fn confirm(context: &PageContext, action: BulkAction) -> Result<PageRe
     Ok(plan.confirmation_page(context, counts, None, notice).into())
 }
 
-pub async fn run(context: &PageContext, action: BulkAction) -> Result<PageReply, PageError> {
+pub(crate) async fn run(context: &PageContext, action: BulkAction) -> Result<PageReply, PageError> {
     let plan = Plan::read(context, action).await?;
     let parameters = context.parameters();
     let confirmed_count: u64 =

@@ -60,11 +60,11 @@ struct Progress {
 }
 
 /// The link to the confirmation page; empty without the scope `operate`.
-pub fn button(context: &PageContext, filter: &Parameters, text: &str) -> Markup {
+pub(crate) fn button(context: &PageContext, filter: &Parameters, text: &str) -> Markup {
     html! { @if context.may(Access::Operate) { a.button href=(filter.link(PAGE)) { (text) } } }
 }
 
-pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     let selection = Selection::read(context, context.parameters().clone(), context.now).await?;
     let _permit = context.console.count_permit.acquire().await.ok();
     let filter = selection.filter.clone();
@@ -75,7 +75,7 @@ pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
 }
 
 /// Runs one step of the resend, and shows the progress or the final result.
-pub async fn send(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn send(context: &PageContext) -> Result<PageReply, PageError> {
     let form = context.parameters();
     let counted_at = filter::time(form, "counted_at")?.unwrap_or(context.now);
     let selection = Selection::read(context, form.without(&FORM_FIELDS).without(&SKIP_FIELDS), counted_at).await?;

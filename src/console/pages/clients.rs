@@ -21,7 +21,7 @@ use crate::{
 const MAX_BUSIEST_CLIENTS: usize = 5;
 
 /// The counts of a period, ready to be shown.
-pub struct ClientsView {
+pub(crate) struct ClientsView {
     statistics: ClientStatistics,
     hours: u32,
     /// `false` if delivery events are not set up. The number of bounces is then unknown, not zero.
@@ -29,7 +29,7 @@ pub struct ClientsView {
 }
 
 /// Shows all clients, or the one in the parameter `client`.
-pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let hours = period::hours(context)?;
     let name = context.parameters().get("client");
     let events_are_set_up = context.operator().deliveries().await?.events_are_set_up;
@@ -46,13 +46,13 @@ pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
 }
 
 impl ClientsView {
-    pub async fn read(context: &PageContext, hours: u32, events_are_set_up: bool) -> Result<Self, PageError> {
+    pub(crate) async fn read(context: &PageContext, hours: u32, events_are_set_up: bool) -> Result<Self, PageError> {
         let statistics = context.store().statistics.clients(hours).await?;
         Ok(Self { statistics, hours, has_bounces: events_are_set_up })
     }
 
     /// The chart and the table of the busiest clients; nothing if there are none.
-    pub fn busiest(&self) -> Markup {
+    pub(crate) fn busiest(&self) -> Markup {
         let clients = &self.statistics.clients;
         let busiest = self.busiest_clients();
         html! {

@@ -24,13 +24,13 @@ const SHOWN_BYTES: usize = 256 * 1024;
 
 const SENSITIVE: &str = "the caller has marked this email as sensitive, so nobody is shown its body";
 
-pub fn message_id(context: &PageContext) -> Result<MessageId, PageError> {
+pub(crate) fn message_id(context: &PageContext) -> Result<MessageId, PageError> {
     context.parameters().message_ids("id")?.pop().ok_or_else(|| PageError::invalid("id", "is missing"))
 }
 
 /// The "Email" section of a message's page. An error is shown inside the section, since the rest of the page is still
 /// useful.
-pub fn section(context: &PageContext, id: &str, content: &Result<MessageContent, PageError>) -> Markup {
+pub(crate) fn section(context: &PageContext, id: &str, content: &Result<MessageContent, PageError>) -> Markup {
     let body = match content {
         Ok(MessageContent { message, .. }) if message.sensitive => html! {
             (fields(id, &message.email))
@@ -48,7 +48,7 @@ pub fn section(context: &PageContext, id: &str, content: &Result<MessageContent,
 }
 
 /// Serves the HTML document for the preview's iframe.
-pub async fn preview(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn preview(context: &PageContext) -> Result<PageReply, PageError> {
     let MessageContent { message, memory, .. } = read_body(context, message_id(context)?).await?;
     let Email { html, attachments, .. } = message.email;
     // The task owns the memory reservation, since it keeps running after the page has timed out.
@@ -58,7 +58,7 @@ pub async fn preview(context: &PageContext) -> Result<PageReply, PageError> {
 }
 
 /// Serves the email as an `.eml` file.
-pub async fn download(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn download(context: &PageContext) -> Result<PageReply, PageError> {
     let id = message_id(context)?;
     let MessageContent { mime, memory, .. } = read_body(context, id).await?;
     let disposition = format!("attachment; filename=\"{id}.eml\"");
@@ -67,7 +67,7 @@ pub async fn download(context: &PageContext) -> Result<PageReply, PageError> {
 }
 
 /// One attachment as a file. The parameter `index` counts from 0.
-pub async fn attachment(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn attachment(context: &PageContext) -> Result<PageReply, PageError> {
     let index =
         context.parameters().get("index").parse().map_err(|_| PageError::invalid("index", "is not a number"))?;
     let MessageContent { message, memory, .. } = read_body(context, message_id(context)?).await?;
@@ -82,7 +82,7 @@ async fn read_body(context: &PageContext, id: MessageId) -> Result<MessageConten
 }
 
 /// Reads the content of a message, and records the read in the audit log.
-pub async fn read(context: &PageContext, id: MessageId) -> Result<MessageContent, PageError> {
+pub(crate) async fn read(context: &PageContext, id: MessageId) -> Result<MessageContent, PageError> {
     let operator = context.require(Access::Inspect)?.operator();
     let (_, content) = operator.message_with_content(&context.session.actor(), id).await?;
     content.ok_or_else(|| {

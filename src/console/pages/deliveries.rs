@@ -14,14 +14,14 @@ use crate::{
 };
 
 /// The filter for messages whose recipients were all rejected by a provider or suppressed.
-pub fn wrong_address_filter() -> Parameters {
+pub(crate) fn wrong_address_filter() -> Parameters {
     Parameters::of(&[
         ("status", Status::FailedNotRetryable.as_str()),
         ("last_outcome", OutcomeClass::RecipientRejected.as_str()),
     ])
 }
 
-pub fn section(deliveries: &Deliveries, backlog: &Backlog) -> Markup {
+pub(crate) fn section(deliveries: &Deliveries, backlog: &Backlog) -> Markup {
     let statistics = &deliveries.statistics;
     html! {
         div.heading {

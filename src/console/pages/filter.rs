@@ -43,18 +43,18 @@ const FIELDS: [(&str, &str, Access); 14] = [
 const ID_FIELD: (&str, &str) = ("id", "Message ID");
 
 /// Stands for the three statuses of failed messages.
-pub const FAILED: &str = "FAILED";
+pub(crate) const FAILED: &str = "FAILED";
 
 /// Stands for the three statuses of messages that are still to be sent: waiting and scheduled ones.
-pub const QUEUED: &str = "QUEUED";
+pub(crate) const QUEUED: &str = "QUEUED";
 
 /// The name and label of each field, for errors.
-pub fn labels() -> impl Iterator<Item = (&'static str, &'static str)> {
+pub(crate) fn labels() -> impl Iterator<Item = (&'static str, &'static str)> {
     FIELDS.into_iter().map(|(name, label, _)| (name, label)).chain([ID_FIELD])
 }
 
 /// Parses the filter and the search text of a list.
-pub async fn read_query(context: &PageContext, parameters: &Parameters) -> Result<ListQuery, PageError> {
+pub(crate) async fn read_query(context: &PageContext, parameters: &Parameters) -> Result<ListQuery, PageError> {
     let filter = read(context, parameters).await?;
     let search = parameters.all("search").next().map(SearchText::read).transpose();
     let search = search.map_err(|cause| PageError::invalid("search", cause))?;
@@ -62,7 +62,7 @@ pub async fn read_query(context: &PageContext, parameters: &Parameters) -> Resul
 }
 
 /// Parses the filter of a bulk action. A search is refused, because ignoring it would select too many messages.
-pub async fn read_for_action(context: &PageContext, parameters: &Parameters) -> Result<Filter, PageError> {
+pub(crate) async fn read_for_action(context: &PageContext, parameters: &Parameters) -> Result<Filter, PageError> {
     let filter = if parameters.has("search") {
         Err(PageError::invalid("search", "cannot be used to retry or cancel. Select messages in the list"))
     } else {
@@ -152,7 +152,7 @@ fn is_named(status: Status, names: &[&str]) -> bool {
 }
 
 /// The time in a parameter, in UTC.
-pub fn time(parameters: &Parameters, name: &str) -> Result<Option<OffsetDateTime>, PageError> {
+pub(crate) fn time(parameters: &Parameters, name: &str) -> Result<Option<OffsetDateTime>, PageError> {
     let Some(text) = parameters.all(name).next() else { return Ok(None) };
     let time =
         parse_time(text).ok_or_else(|| PageError::invalid(name, "is not a time such as 2026-12-24T18:30 (UTC)"))?;
@@ -170,13 +170,13 @@ fn parse_time(text: &str) -> Option<OffsetDateTime> {
 }
 
 /// Formats a time for an input of type `datetime-local`.
-pub fn write_time(time: OffsetDateTime) -> String {
+pub(crate) fn write_time(time: OffsetDateTime) -> String {
     rfc3339::milliseconds(time).unwrap_or_default().replace('Z', "")
 }
 
 /// The collapsible filter form, whose summary shows the filters that are set. It carries the search text in a hidden
 /// field, since the search box is part of the layout.
-pub fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
+pub(crate) fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
     let hidden = fields.values.pairs().filter(|(name, _)| ["search", "lane"].contains(name));
     let cleared = link("messages", &[("search", fields.values.get("search"))]);
     html! {
@@ -237,7 +237,7 @@ fn value_text(parameters: &Parameters, name: &str) -> Markup {
 }
 
 /// A valid filter as a description list.
-pub fn describe(parameters: &Parameters, lane: Option<&Lane>) -> Markup {
+pub(crate) fn describe(parameters: &Parameters, lane: Option<&Lane>) -> Markup {
     html! {
         dl {
             (format::dl_item("Lane", &format::capitalized(&lane.map(Lane::to_string).unwrap_or_default())))

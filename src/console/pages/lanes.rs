@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// All lanes: first the paused ones, then by client, chain and priority.
-pub async fn list(context: &PageContext) -> Result<Vec<Lane>, PageError> {
+pub(crate) async fn list(context: &PageContext) -> Result<Vec<Lane>, PageError> {
     let mut lanes: Vec<Lane> = context.outbox().list_lanes().await?.into_iter().map(|due| due.lane).collect();
     lanes.sort_by_cached_key(|lane| (Reverse(lane.paused), lane.client.to_string(), lane.chain.clone(), lane.priority));
     Ok(lanes)
@@ -37,7 +37,7 @@ fn mode_button(context: &PageContext, lane: &Lane) -> Markup {
 }
 
 /// The resume button for the lane of a problem; empty without the scope `operate`.
-pub fn resume_button(context: &PageContext, lane: &ProblemSubject) -> Markup {
+pub(crate) fn resume_button(context: &PageContext, lane: &ProblemSubject) -> Markup {
     let [client, chain, priority] =
         [&lane.client, &lane.chain, &lane.priority].map(|name| name.as_deref().unwrap_or_default());
     let pairs = [("client", client), ("chain", chain), ("priority", priority), ("mode", verb(LaneMode::Open))];
@@ -50,7 +50,7 @@ fn messages_link(lane: &Lane, status: &str) -> String {
 }
 
 /// Says how old the cached counts are, if they are older than a second.
-pub fn count_time(context: &PageContext, backlog: &Backlog) -> Markup {
+pub(crate) fn count_time(context: &PageContext, backlog: &Backlog) -> Markup {
     html! {
         @if backlog.counted_at < context.now - time::Duration::SECOND {
             small { "Waiting and failed messages were counted " (format::age(backlog.counted_at, context.now)) " ago." }
@@ -58,7 +58,7 @@ pub fn count_time(context: &PageContext, backlog: &Backlog) -> Markup {
     }
 }
 
-pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let lanes = list(context).await?;
     let backlog = context.operator().backlog.get().await?;
     let body = html! {
@@ -136,7 +136,7 @@ fn is_named(lane: &Lane, mode: LaneMode, parameters: &Parameters) -> bool {
     expected.pairs().all(|(name, value)| parameters.get(name) == value)
 }
 
-pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     let (lane, mode) = read(context).await?;
     let backlog = context.operator().backlog.get().await?;
     let action = format!("{} the lane", format::capitalized(verb(mode)));
@@ -159,7 +159,7 @@ pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     Ok(Page::dialog(&format!("{action}?"), body).into())
 }
 
-pub async fn set_mode(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn set_mode(context: &PageContext) -> Result<PageReply, PageError> {
     let (lane, mode) = read(context).await?;
     let name = LaneName { chain: lane.chain.clone(), priority: lane.priority, client: lane.client.clone() };
     context.operator().set_lane_mode(&context.session.actor(), name, mode).await?;

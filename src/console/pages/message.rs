@@ -20,7 +20,7 @@ use crate::{
     store::{Acceptance, ERASED_ADDRESS, HistoryEntry, HistoryKind, MessageStatus},
 };
 
-pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let message = context.operator().message(content::message_id(context)?).await?;
     let acceptance = context.operator().acceptance(&message).await?;
     let id = message.id.to_string();

@@ -20,7 +20,7 @@ use crate::{
 const SEARCH_TIME: Duration = Duration::from_millis(1_200);
 
 /// The messages of one page.
-pub struct MessageList {
+pub(crate) struct MessageList {
     messages: Vec<Summary>,
     next: Option<PageCursor>,
     search: Option<SearchText>,
@@ -30,7 +30,7 @@ pub struct MessageList {
 
 impl MessageList {
     /// Finds the messages of the page that the parameter `page` names.
-    pub async fn find(context: &PageContext, query: &ListQuery) -> Result<Self, PageError> {
+    pub(crate) async fn find(context: &PageContext, query: &ListQuery) -> Result<Self, PageError> {
         let started_at = Instant::now();
         let mut has_exact_matches = false;
         let mut list = Self {
@@ -61,21 +61,21 @@ impl MessageList {
         self.next.is_some() && self.messages.len() < PAGE_SIZE
     }
 
-    pub fn has_unfinished(&self) -> bool {
+    pub(crate) fn has_unfinished(&self) -> bool {
         self.messages.iter().any(is_unfinished)
     }
 
     /// Whether this page has a sent message that is not reported as delivered, or further pages could have one.
-    pub fn may_have_undelivered(&self) -> bool {
+    pub(crate) fn may_have_undelivered(&self) -> bool {
         self.has_next_page() || self.messages.iter().any(is_undelivered)
     }
 
-    pub fn has_next_page(&self) -> bool {
+    pub(crate) fn has_next_page(&self) -> bool {
         self.next.is_some()
     }
 
     /// The table, and the links to other pages. With `Rows::Selectable`, it belongs in a form.
-    pub fn render(&self, context: &PageContext, rows: Rows) -> Markup {
+    pub(crate) fn render(&self, context: &PageContext, rows: Rows) -> Markup {
         let page = context.input.page.as_str();
         let parameters = context.parameters();
         let next = self.next.map(PageCursor::token);
@@ -136,13 +136,13 @@ impl MessageList {
 
 /// Whether the rows of unfinished messages have a checkbox.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Rows {
+pub(crate) enum Rows {
     Plain,
     Selectable,
 }
 
 /// The position in the parameter `page`.
-pub fn cursor(context: &PageContext) -> Result<Option<PageCursor>, PageError> {
+pub(crate) fn cursor(context: &PageContext) -> Result<Option<PageCursor>, PageError> {
     let Some(token) = context.parameters().all("page").next() else { return Ok(None) };
     let cursor = PageCursor::parse(token).ok_or_else(|| PageError::invalid("page", "is not a page of this list"))?;
     Ok(Some(cursor))

@@ -31,7 +31,7 @@ const STATES: [(&str, &str, &str); 6] = [
     ("Complained", "", "COMPLAINED"),
 ];
 
-pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     if let Some(id) = named_message(context).await? {
         return Ok(PageReply::redirect(&link("message", &[("id", &id.to_string())])));
     }

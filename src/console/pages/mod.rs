@@ -1,28 +1,28 @@
 //! The pages. Each file has one page, or one part of a page, with the actions that belong to it.
 
-pub mod address;
+pub(crate) mod address;
 mod address_link;
-pub mod audit;
-pub mod bulk;
-pub mod bulk_resend;
-pub mod clients;
-pub mod content;
+pub(crate) mod audit;
+pub(crate) mod bulk;
+pub(crate) mod bulk_resend;
+pub(crate) mod clients;
+pub(crate) mod content;
 mod deliveries;
 mod filter;
-pub mod lanes;
-pub mod message;
+pub(crate) mod lanes;
+pub(crate) mod message;
 mod message_list;
-pub mod messages;
-pub mod overview;
+pub(crate) mod messages;
+pub(crate) mod overview;
 mod period;
 mod problems;
-pub mod provider_checks;
-pub mod providers;
-pub mod resend;
-pub mod sign_in;
-pub mod suppressed;
-pub mod suppressions;
-pub mod webhooks;
+pub(crate) mod provider_checks;
+pub(crate) mod providers;
+pub(crate) mod resend;
+pub(crate) mod sign_in;
+pub(crate) mod suppressed;
+pub(crate) mod suppressions;
+pub(crate) mod webhooks;
 
 /// The rows on one page of a list.
 const PAGE_SIZE: usize = 50;

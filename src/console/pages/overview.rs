@@ -20,7 +20,7 @@ use crate::{
 /// The statuses that have a tile even without messages.
 const ALWAYS_SHOWN: [Status; 2] = [Status::NotYetSent, Status::SuccessSent];
 
-pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let hours = period::hours(context)?;
     let backlog = context.operator().backlog.get().await?;
     let providers = context.operator().provider_views().await?;

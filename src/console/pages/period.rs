@@ -8,13 +8,13 @@ use crate::console::{error::PageError, format, parameters::Parameters, request::
 const PERIODS: [(&str, u32); 3] = [("1", 1), ("6", 6), ("24", 24)];
 
 /// The period that the request has chosen.
-pub fn hours(context: &PageContext) -> Result<u32, PageError> {
+pub(crate) fn hours(context: &PageContext) -> Result<u32, PageError> {
     let (_, hours) = context.parameters().choice("hours", &PERIODS, |(value, _)| value)?.unwrap_or(PERIODS[0]);
     Ok(hours)
 }
 
 /// A heading with a link for each period. The links keep `parameters`.
-pub fn heading(context: &PageContext, title: Markup, hours: u32, parameters: &Parameters) -> Markup {
+pub(crate) fn heading(context: &PageContext, title: Markup, hours: u32, parameters: &Parameters) -> Markup {
     html! {
         div #activity .heading {
             (title)

@@ -20,7 +20,7 @@ use crate::{
 /// How many problems of one kind are shown. The rest are counted.
 const MAX_PER_KIND: usize = 5;
 
-pub fn list(context: &PageContext, providers: &[ProviderView], problems: &[Problem]) -> Markup {
+pub(crate) fn list(context: &PageContext, providers: &[ProviderView], problems: &[Problem]) -> Markup {
     let untested = providers.iter().filter(|view| view.state == Availability::Untested);
     let untested = untested.map(|view| view.provider.name.as_str()).collect::<Vec<_>>().join(", ");
     let mut problems: Vec<&Problem> = problems.iter().collect();

@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// A problem as sentences, with the provider's reply for those who may see it.
-pub fn problem_text(context: &PageContext, problem: &ProviderProblem) -> String {
+pub(crate) fn problem_text(context: &PageContext, problem: &ProviderProblem) -> String {
     let summary = format::capitalized(&problem.summary);
     match context.hide_from_monitor(problem.reply.trim_end_matches('.')) {
         "" => format!("{summary}."),
@@ -29,7 +29,7 @@ pub fn problem_text(context: &PageContext, problem: &ProviderProblem) -> String 
 }
 
 /// The entries of a provider's card that say when it last worked, accepted an email, posted an event and was checked.
-pub fn times(context: &PageContext, provider: &ProviderSummary) -> Markup {
+pub(crate) fn times(context: &PageContext, provider: &ProviderSummary) -> Markup {
     let settings = context.settings.providers.get(&provider.name);
     let lacks_events = settings.is_some_and(|settings| settings.events.is_none());
     let no_event = if lacks_events { "Events are not set up" } else { "None recorded" };
@@ -52,7 +52,7 @@ fn time_or(context: &PageContext, time: Option<OffsetDateTime>, fallback: &str) 
     }
 }
 
-pub fn failed_attempts(context: &PageContext, attempts: &[FailedAttempt]) -> Markup {
+pub(crate) fn failed_attempts(context: &PageContext, attempts: &[FailedAttempt]) -> Markup {
     html! {
         @if !attempts.is_empty() {
             h3 { "Last failed attempts" }
@@ -71,7 +71,7 @@ pub fn failed_attempts(context: &PageContext, attempts: &[FailedAttempt]) -> Mar
     }
 }
 
-pub fn second_provider(chain: &ChainCondition) -> Markup {
+pub(crate) fn second_provider(chain: &ChainCondition) -> Markup {
     match &chain.working[..] {
         [] => Severity::Warning.badge("No provider is known to work"),
         [_] => Severity::Warning.badge("No working second provider"),
@@ -79,7 +79,7 @@ pub fn second_provider(chain: &ChainCondition) -> Markup {
     }
 }
 
-pub fn test_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page {
+pub(crate) fn test_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page {
     let name = context.parameters().get("provider");
     let fields = Fields { values: context.parameters(), invalid };
     let controls = html! {
@@ -99,7 +99,7 @@ pub fn test_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page 
     Page::dialog(&title, forms::post(&context.session, "test-provider", &hidden, controls))
 }
 
-pub async fn test(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn test(context: &PageContext) -> Result<PageReply, PageError> {
     let [provider, from, to] = ["provider", "from", "to"].map(|name| context.parameters().get(name));
     match context.operator().test_providers(&context.session.actor(), provider, from, to).await {
         Ok(tests) => {

@@ -20,7 +20,7 @@ use crate::{
     store::{FailedAttempt, ProviderTotals},
 };
 
-pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let hours = period::hours(context)?;
     let providers = context.operator().provider_views().await?;
     let statistics = context.store().statistics.read(1).await?;
@@ -211,7 +211,7 @@ fn read_mode(context: &PageContext) -> Result<(&str, ProviderMode), PageError> {
 }
 
 /// Shows which providers would be left in each chain.
-pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     let (name, mode) = read_mode(context)?;
     let views = context.operator().provider_views().await?;
     if !views.iter().any(|view| view.provider.name == name) {
@@ -245,7 +245,7 @@ pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     Ok(Page::dialog(&format!("{action}?"), body).into())
 }
 
-pub async fn set_mode(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn set_mode(context: &PageContext) -> Result<PageReply, PageError> {
     let (name, mode) = read_mode(context)?;
     // These buttons set the mode `on` to end a cooldown. On a stale page, that must not undo another operator's `off`
     // or `drain`.

@@ -49,12 +49,12 @@ enum Problem {
     Refused(ResendRefusal),
 }
 
-pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["id"])?;
     Ok(page(context, None).await?.into())
 }
 
-pub async fn send(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn send(context: &PageContext) -> Result<PageReply, PageError> {
     let parameters = context.parameters();
     parameters.allow_only(&["token", "id", "key", "recipient", "to", "not_through", "remove"])?;
     if !parameters.has("key") {

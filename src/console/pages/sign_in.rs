@@ -15,7 +15,7 @@ use crate::console::{
 };
 
 /// Redirects a user without a session to the sign-in form, which returns to the requested page afterwards.
-pub fn redirect(input: &ParsedRequest) -> PageReply {
+pub(crate) fn redirect(input: &ParsedRequest) -> PageReply {
     match (&input.method, input.page.as_str()) {
         (_, "sign-out") => PageReply::redirect("sign-in"),
         (&Method::POST, _) => {
@@ -28,7 +28,7 @@ pub fn redirect(input: &ParsedRequest) -> PageReply {
 }
 
 /// Shows the form, or checks the key. The user of a proxy needs no form.
-pub async fn answer(console: &Console, input: &ParsedRequest) -> Result<PageReply, PageError> {
+pub(crate) async fn answer(console: &Console, input: &ParsedRequest) -> Result<PageReply, PageError> {
     let next = PageReply::redirect(&safe_return_url(input.parameters.get("next")));
     let has_key_in_link = console.settings.get().console.allows_key_in_link && input.parameters.has("key");
     if input.method == Method::POST {
@@ -46,7 +46,7 @@ pub async fn answer(console: &Console, input: &ParsedRequest) -> Result<PageRepl
 }
 
 /// Ends the session. The cookie is removed even if the database cannot record that.
-pub async fn sign_out(console: &Console, input: &ParsedRequest) -> Result<PageReply, PageError> {
+pub(crate) async fn sign_out(console: &Console, input: &ParsedRequest) -> Result<PageReply, PageError> {
     let Some(session) = console.sessions.verify(&input.headers) else { return Ok(PageReply::redirect("sign-in")) };
     input.check_form_token(&session.form_token())?;
     let (severity, text) = match console.sessions.end(&session).await {

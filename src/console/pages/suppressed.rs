@@ -25,7 +25,7 @@ use crate::{
 const PAGE: &str = "remove-and-retry";
 
 /// The notice on the page of a message that has failed for a suppressed recipient.
-pub async fn notice(context: &PageContext, message: &MessageStatus) -> Result<Markup, PageError> {
+pub(crate) async fn notice(context: &PageContext, message: &MessageStatus) -> Result<Markup, PageError> {
     let applies = message.status.is_failed() && status::recipients(message).iter().any(Recipient::is_suppressed);
     if !applies || !context.may(Access::Inspect) {
         return Ok(Markup::default());
@@ -39,7 +39,7 @@ pub async fn notice(context: &PageContext, message: &MessageStatus) -> Result<Ma
 }
 
 /// The warning about suppressed recipients before a retry. Empty unless exactly one message is selected by ID.
-pub async fn retry_warning(context: &PageContext, selection: &Selection) -> Result<Markup, PageError> {
+pub(crate) async fn retry_warning(context: &PageContext, selection: &Selection) -> Result<Markup, PageError> {
     let Selection::Ids(ids) = selection else { return Ok(Markup::default()) };
     let [id] = ids[..] else { return Ok(Markup::default()) };
     let message = match context.operator().message(id).await {
@@ -83,13 +83,13 @@ fn entries(suppressed: &SuppressedOnRetry) -> Markup {
     }
 }
 
-pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["id"])?;
     let (message, suppressed) = find(context).await?;
     Ok(confirmation_page(context, message.id, &suppressed, Markup::default()).into())
 }
 
-pub async fn remove_and_retry(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn remove_and_retry(context: &PageContext) -> Result<PageReply, PageError> {
     let parameters = context.parameters();
     parameters.allow_only(&["token", "id", "count", "at_providers"])?;
     let (message, suppressed) = find(context).await?;

@@ -23,7 +23,7 @@ use crate::{
 const LABELS: [(&str, &str); 5] =
     [("address", "Address"), ("domain", "Domain"), ("client", "Client"), ("reason", "Reason"), ("detail", "Note")];
 
-pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let (status, invalid, results) = match search(context).await {
         Ok(found) => (StatusCode::OK, None, table(context, found)),
         Err(error) => (StatusCode::BAD_REQUEST, Some(error.into_field()?.labeled(LABELS)), Markup::default()),
@@ -84,7 +84,7 @@ fn table(context: &PageContext, found: ListPage<SuppressionEntry>) -> Markup {
 }
 
 /// The table of one address's entries, for the page of that address. A removal redirects back to that page.
-pub fn table_of_address(context: &PageContext, entries: &[SuppressionEntry]) -> Markup {
+pub(crate) fn table_of_address(context: &PageContext, entries: &[SuppressionEntry]) -> Markup {
     html! {
         table.rows {
             thead { tr { (headings()) } }
@@ -127,7 +127,7 @@ fn reason(entry: &SuppressionEntry) -> String {
     format::label(entry.reason.as_str())
 }
 
-pub fn add_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page {
+pub(crate) fn add_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page {
     let fields = Fields { values: context.parameters(), invalid };
     let controls = html! {
         div.stack {
@@ -145,7 +145,7 @@ pub fn add_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page {
     )
 }
 
-pub async fn add(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn add(context: &PageContext) -> Result<PageReply, PageError> {
     let list = link("suppressions", &[("address", context.parameters().get("address"))]);
     Ok(match add_entry(context).await {
         Ok(true) => PageReply::notice(&list, Severity::Good, "The address is suppressed."),
@@ -173,7 +173,7 @@ async fn add_entry(context: &PageContext) -> Result<bool, PageError> {
 }
 
 /// Shows the entries that would be removed: that of one client or, without a client, all of the address.
-pub async fn confirm_removal(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn confirm_removal(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["address", "client", "back"])?;
     let address = context.parameters().get("address");
     let only_client = context.parameters().get("client");
@@ -216,7 +216,7 @@ pub(super) fn removal_warnings(removed: &RemovedAddress) -> String {
     warnings
 }
 
-pub async fn remove(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn remove(context: &PageContext) -> Result<PageReply, PageError> {
     let parameters = context.parameters();
     parameters.allow_only(&["token", "address", "client", "at_providers", "back"])?;
     let request = AddressRemoval {

@@ -21,7 +21,7 @@ use crate::{
 
 const TITLE: &str = "Failed webhooks";
 
-pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     Ok(match results(context).await {
         Ok(results) => Page::live(TITLE, html! { (form(context, None)) (results) }).into(),
         Err(error) => {
@@ -117,7 +117,7 @@ fn read_client(context: &PageContext) -> Result<ClientId, PageError> {
 }
 
 /// Asks before all failed webhooks of a client are retried.
-pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["client"])?;
     let client = read_client(context)?;
     let Some(failed) = context.store().webhooks.count_failed(Some(&client)).await? else {
@@ -136,7 +136,7 @@ pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     Ok(Page::dialog(&format!("{action}?"), body).into())
 }
 
-pub async fn retry(context: &PageContext) -> Result<PageReply, PageError> {
+pub(crate) async fn retry(context: &PageContext) -> Result<PageReply, PageError> {
     let parameters = context.parameters();
     parameters.allow_only(&["token", "client", "event"])?;
     let client = read_client(context)?;

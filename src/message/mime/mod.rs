@@ -52,7 +52,7 @@ pub struct MimeCache(Arc<OnceLock<Result<Bytes, MimeError>>>);
 impl MimeCache {
     /// Returns the original of an email submitted by SMTP, and otherwise the result of [`render`]. Every call on one
     /// cache must pass the same message, converted or not.
-    pub fn get_or_render(&self, message: &Message) -> Result<Bytes, MimeError> {
+    pub(crate) fn get_or_render(&self, message: &Message) -> Result<Bytes, MimeError> {
         if let Some(original) = message.email.original() {
             return Ok(original.mime.clone());
         }
@@ -70,7 +70,7 @@ pub fn render(message: &Message) -> Result<Vec<u8>, MimeError> {
 }
 
 /// Like [`render`], for a provider that takes the envelope from the headers: To, Cc and Bcc list only `recipients`.
-pub fn render_for(message: &Message, recipients: &[RecipientIndex]) -> Result<Vec<u8>, MimeError> {
+pub(crate) fn render_for(message: &Message, recipients: &[RecipientIndex]) -> Result<Vec<u8>, MimeError> {
     let email = &message.email;
     // One flag for each recipient, in the order of the three lists.
     let mut is_offered = email.recipients().map(|(index, _)| recipients.contains(&index));
@@ -115,7 +115,7 @@ fn render_with_recipients(message: &Message, [to, cc, bcc]: [&[Mailbox]; 3]) -> 
 
 /// The value of the header Message-ID: the client's for a converted email, else the message's id at the sender's
 /// domain. It is the same whichever provider sends the message, so that a recipient's server can recognize duplicates.
-pub fn message_id_header(message: &Message) -> String {
+pub(crate) fn message_id_header(message: &Message) -> String {
     // Gateways rely on the form `<left@right>`, so a client's Message-ID of any other form is not used.
     if let Some(converted) = message.email.converted()
         && let Some(id) = &converted.message_id
@@ -129,7 +129,7 @@ pub fn message_id_header(message: &Message) -> String {
 }
 
 /// The time in the header Date, for providers that write the header themselves.
-pub fn sent_at(message: &Message) -> OffsetDateTime {
+pub(crate) fn sent_at(message: &Message) -> OffsetDateTime {
     client_date(message).unwrap_or(message.accepted_at)
 }
 
@@ -149,13 +149,13 @@ fn estimated_size(email: &Email) -> usize {
 
 /// A text as a header value on one line: unchanged if it is ASCII, otherwise in encoded words (RFC 2047). For providers
 /// that write the header themselves.
-pub fn in_ascii(text: &str) -> String {
+pub(crate) fn in_ascii(text: &str) -> String {
     headers::unfolded("", text)
 }
 
 /// The value of a caller's header on one line: unchanged if it is ASCII, otherwise with encoded words (RFC 2047) where
 /// the header allows them. For providers that write the header themselves.
-pub fn header_value(header: &EmailHeader) -> String {
+pub(crate) fn header_value(header: &EmailHeader) -> String {
     headers::unfolded(&header.name, &header.value)
 }
 

@@ -176,7 +176,7 @@ impl Operator {
 
 impl BulkResendPage {
     /// Adds the result of the page that follows.
-    pub fn append(&mut self, later: Self) {
+    pub(crate) fn append(&mut self, later: Self) {
         let ResendCounts { sent, already_sent, delivered, expired, sensitive, other } = later.counts;
         self.counts.sent += sent;
         self.counts.already_sent += already_sent;
@@ -226,7 +226,7 @@ impl BulkResendPage {
 
 impl ResendCounts {
     /// How many messages got no copy.
-    pub fn skipped(&self) -> u64 {
+    pub(crate) fn skipped(&self) -> u64 {
         self.already_sent + self.delivered + self.expired + self.sensitive + self.other
     }
 }

@@ -275,7 +275,7 @@ impl Candidate<'_> {
     }
 
     /// The requested recipients, each with its index and delivery state.
-    pub fn requested_recipients(&self) -> Vec<(RecipientIndex, Recipient<'_>)> {
+    pub(crate) fn requested_recipients(&self) -> Vec<(RecipientIndex, Recipient<'_>)> {
         let all = (0..).map(RecipientIndex).zip(status::recipients(self.first));
         all.filter(|(index, _)| self.recipients.contains(index)).collect()
     }

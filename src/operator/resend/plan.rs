@@ -27,7 +27,7 @@ pub(crate) struct ResendPlan {
 
 impl ResendPlan {
     /// The plan for all recipients of the message, or for `to` alone.
-    pub fn new(first: &MessageStatus, to: Option<&EmailAddress>) -> Self {
+    pub(crate) fn new(first: &MessageStatus, to: Option<&EmailAddress>) -> Self {
         let gets_copy = |address: &EmailAddress| to.is_none_or(|to| is_same_address(to, address));
         let is_to_another_address = to.is_some() && !first.recipients.iter().any(gets_copy);
         let (reached, missed): (Vec<_>, Vec<_>) = status::recipients(first).into_iter().partition(was_reached);

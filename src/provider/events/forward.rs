@@ -20,7 +20,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A client for the events endpoint of an SMTP provider.
-pub struct BounceForwarder {
+pub(crate) struct BounceForwarder {
     client: Client,
     url: Url,
     secret: WebhookSecret,
@@ -29,21 +29,21 @@ pub struct BounceForwarder {
 /// Why a bounce could not be posted to the service.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub struct ForwardError(String);
+pub(crate) struct ForwardError(String);
 
 impl BounceForwarder {
     /// How many bytes of an email the service reads.
-    pub const LONGEST_EMAIL: usize = LONGEST_EMAIL;
+    pub(crate) const LONGEST_EMAIL: usize = LONGEST_EMAIL;
 
     /// Reads the trusted certificates; opens no connection.
-    pub fn new(url: Url, secret: WebhookSecret, ca_file: Option<&Path>) -> Result<Self, SettingsError> {
+    pub(crate) fn new(url: Url, secret: WebhookSecret, ca_file: Option<&Path>) -> Result<Self, SettingsError> {
         let client =
             Client::new(&ClientOptions { connect_timeout: CONNECT_TIMEOUT, timeout: TIMEOUT, ca_file, proxy: None })?;
         Ok(Self { client, url, secret })
     }
 
     /// Posts the email, and returns how many of its events the service accepted.
-    pub async fn forward(&self, email: Vec<u8>) -> Result<u64, ForwardError> {
+    pub(crate) async fn forward(&self, email: Vec<u8>) -> Result<u64, ForwardError> {
         let headers = self.headers(&email);
         let request = Request::post(self.url.clone(), headers, RequestBody::new(vec![Piece::Plain(email.into())]));
         let response = self.client.exchange(request, Instant::now() + TIMEOUT).await.map_err(|failure| {

@@ -19,9 +19,9 @@ use serde::Deserialize;
 use time::OffsetDateTime;
 
 use crate::delivery::ProviderName;
-pub use batch::EventBatch;
+pub(crate) use batch::EventBatch;
 pub(crate) use bounce_reason::{bounce_of_reply, is_unknown_address, names_another_cause};
-pub use forward::{BounceForwarder, ForwardError};
+pub(crate) use forward::BounceForwarder;
 
 /// Reads the requests of one provider account.
 pub trait EventSource: Send + Sync {

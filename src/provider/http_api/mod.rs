@@ -18,7 +18,7 @@ use reqwest::{
 };
 use tokio::time::{Instant, timeout_at};
 
-pub use self::removal::Removal;
+pub(crate) use self::removal::Removal;
 pub(super) use self::{
     classify::Classification,
     removal::RemovalRequests,

@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// What was requested, for the classification of the response.
-pub struct RequestContext<'a> {
+pub(crate) struct RequestContext<'a> {
     /// The recipients in the envelope, with their addresses.
     pub(in crate::provider) recipients: Vec<(RecipientIndex, &'a str)>,
     pub(in crate::provider) unknown_outcome: UnknownOutcome,

@@ -16,7 +16,7 @@ pub const MAX_REPORTS: usize = 2_000;
 pub const MAX_EMAILS: usize = 100;
 
 /// Emails older than this are ignored as evidence.
-pub const EVIDENCE_LASTS: Duration = Duration::from_hours(24);
+pub(crate) const EVIDENCE_LASTS: Duration = Duration::from_hours(24);
 
 /// The longest time between two decisions.
 const MAX_DECISION_INTERVAL: Duration = Duration::from_secs(10);

@@ -16,10 +16,11 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use crate::delivery::EventCause;
-pub use decide::{Decision, DemotionEnd, decide};
+pub(crate) use decide::Decision;
+pub use decide::decide;
+pub(crate) use input::{AddressResult, EVIDENCE_LASTS, RememberedEnd, ResultWindow};
 pub use input::{
-    AddressResult, DecisionInput, DecisionState, DemotionSettings, EVIDENCE_LASTS, EmailFacts, MAX_EMAILS, MAX_REPORTS,
-    RememberedEnd, ReportedEvent, ResultWindow, SentEmail,
+    DecisionInput, DecisionState, DemotionSettings, EmailFacts, MAX_EMAILS, MAX_REPORTS, ReportedEvent, SentEmail,
 };
 
 /// The emails that a demotion applies to. The default is all emails.

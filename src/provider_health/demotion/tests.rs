@@ -2,7 +2,7 @@
 
 use time::macros::datetime;
 
-use super::*;
+use super::{decide::DemotionEnd, *};
 use crate::delivery::DeliveryEventKind::{self, Bounced, Delayed, Delivered};
 
 const SECOND: Duration = Duration::from_secs(1);

@@ -45,7 +45,7 @@ pub(super) struct ReplicationConnection {
 
 impl ReplicationConnection {
     /// Connects and logs in. The server closes the connection after a silence of `timeout`.
-    pub async fn open(options: &PgConnectOptions, timeout: Duration) -> sqlx::Result<Self> {
+    pub(crate) async fn open(options: &PgConnectOptions, timeout: Duration) -> sqlx::Result<Self> {
         // sqlx exposes the password and the certificates only through a URL. It does not escape user and host there, so
         // placeholders replace them.
         let url = options.clone().username("user").host("host").to_url_lossy();
@@ -69,14 +69,14 @@ impl ReplicationConnection {
         Ok(connection)
     }
 
-    pub async fn send(&mut self, encode: impl FnOnce(&mut BytesMut) -> io::Result<()>) -> sqlx::Result<()> {
+    pub(crate) async fn send(&mut self, encode: impl FnOnce(&mut BytesMut) -> io::Result<()>) -> sqlx::Result<()> {
         let mut out = BytesMut::new();
         encode(&mut out)?;
         Ok(write_all(&mut self.socket, &out).await?)
     }
 
     /// Waits for the next frame. This is cancel safe.
-    pub async fn receive(&mut self) -> sqlx::Result<Frame> {
+    pub(crate) async fn receive(&mut self) -> sqlx::Result<Frame> {
         loop {
             if let Some(frame) = self.frames.take()? {
                 return Ok(frame);

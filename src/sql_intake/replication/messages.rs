@@ -48,11 +48,11 @@ pub(super) struct Frame {
 
 impl Frame {
     /// The SQLSTATE, if this is an error.
-    pub fn error_code(&self) -> Option<Cow<'_, str>> {
+    pub(crate) fn error_code(&self) -> Option<Cow<'_, str>> {
         self.error_field(b'C')
     }
 
-    pub fn into_result(self) -> sqlx::Result<Self> {
+    pub(crate) fn into_result(self) -> sqlx::Result<Self> {
         match self.error_field(b'M') {
             Some(message) => Err(io::Error::other(message).into()),
             None => Ok(self),
@@ -60,7 +60,7 @@ impl Frame {
     }
 
     /// Decodes a frame of the replication stream.
-    pub fn into_event(self) -> sqlx::Result<LogEvent> {
+    pub(crate) fn into_event(self) -> sqlx::Result<LogEvent> {
         if self.error_code().is_some_and(|code| !is_temporary(&code)) {
             return Ok(LogEvent::Undecodable(self.error_field(b'M').unwrap_or_default().into_owned()));
         }
@@ -95,13 +95,13 @@ pub(super) struct Frames {
 }
 
 impl Frames {
-    pub fn add(&mut self, bytes: &[u8]) {
+    pub(crate) fn add(&mut self, bytes: &[u8]) {
         self.received.extend_from_slice(bytes);
     }
 
     /// Returns the next complete frame. Each skipped part of an oversized frame becomes an empty frame with the tag 0,
     /// so that the caller sees progress.
-    pub fn take(&mut self) -> sqlx::Result<Option<Frame>> {
+    pub(crate) fn take(&mut self) -> sqlx::Result<Option<Frame>> {
         if self.skip_bytes == 0 {
             let Some(&[tag, ref length @ ..]) = self.received.first_chunk::<HEADER_BYTES>() else { return Ok(None) };
             match u32::from_be_bytes(*length) as usize + 1 {

@@ -37,7 +37,7 @@ pub(super) struct LogStream {
 impl LogStream {
     /// Reads the slot from its confirmed position; `None` if another process reads it. The server releases the slot if it
     /// gets no heartbeat for `timeout`.
-    pub async fn start(options: &PgConnectOptions, slot: &str, timeout: Duration) -> sqlx::Result<Option<Self>> {
+    pub(crate) async fn start(options: &PgConnectOptions, slot: &str, timeout: Duration) -> sqlx::Result<Option<Self>> {
         let command = format!(
             "START_REPLICATION SLOT {slot} LOGICAL 0/0 \
             (proto_version '1', publication_names 'postrider_intake', messages 'true')"
@@ -60,7 +60,7 @@ impl LogStream {
     }
 
     /// Waits for the next event. This is cancel safe.
-    pub async fn next(&mut self) -> sqlx::Result<LogEvent> {
+    pub(crate) async fn next(&mut self) -> sqlx::Result<LogEvent> {
         let event = self.connection.receive().await?.into_event()?;
         if let LogEvent::Keepalive { lsn, wants_reply } = event {
             self.received_lsn = lsn;
@@ -72,7 +72,7 @@ impl LogStream {
     }
 
     /// When the next heartbeat is due.
-    pub fn heartbeat_at(&self) -> Instant {
+    pub(crate) fn heartbeat_at(&self) -> Instant {
         self.heartbeat_at
     }
 
@@ -80,7 +80,7 @@ impl LogStream {
     ///
     /// A heartbeat has no flush position. With one, a server that shuts down would wait until all is confirmed, which
     /// never happens if the outbox is on that server.
-    pub async fn heartbeat_if_due(&mut self) -> sqlx::Result<()> {
+    pub(crate) async fn heartbeat_if_due(&mut self) -> sqlx::Result<()> {
         if Instant::now() < self.heartbeat_at {
             return Ok(());
         }
@@ -88,7 +88,7 @@ impl LogStream {
     }
 
     /// Lets the slot advance to that position, by a standby status update.
-    pub async fn confirm(&mut self, flushed_lsn: i64) -> sqlx::Result<()> {
+    pub(crate) async fn confirm(&mut self, flushed_lsn: i64) -> sqlx::Result<()> {
         let now_us = (OffsetDateTime::now_utc() - POSTGRES_EPOCH).whole_microseconds() as i64;
         let mut update = vec![b'r'];
         for field in [self.received_lsn, flushed_lsn, flushed_lsn, now_us] {

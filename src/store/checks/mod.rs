@@ -57,7 +57,7 @@ pub struct RefusedLogins {
 }
 
 /// An attempt in which a provider accepted no recipient. No `Debug`, since the reply may hold an address.
-pub struct FailedAttempt {
+pub(crate) struct FailedAttempt {
     pub message_id: Uuid,
     /// When the attempt began.
     pub at: OffsetDateTime,
@@ -81,7 +81,11 @@ impl CheckStore {
 
     /// Takes the right to check a provider. Returns `false` if another process has done so since `record` was read. One
     /// statement.
-    pub async fn claim_check(&self, provider: &ProviderName, record: &ProviderRecord) -> Result<bool, StoreError> {
+    pub(crate) async fn claim_check(
+        &self,
+        provider: &ProviderName,
+        record: &ProviderRecord,
+    ) -> Result<bool, StoreError> {
         let statement = sqlx::query!(
             r#"
             insert into provider_check as known (provider, check_claimed_at)
@@ -99,7 +103,11 @@ impl CheckStore {
     }
 
     /// Like `claim_check`, but for the regular test email.
-    pub async fn claim_email(&self, provider: &ProviderName, record: &ProviderRecord) -> Result<bool, StoreError> {
+    pub(crate) async fn claim_email(
+        &self,
+        provider: &ProviderName,
+        record: &ProviderRecord,
+    ) -> Result<bool, StoreError> {
         let statement = sqlx::query!(
             r#"
             insert into provider_check as known (provider, email_claimed_at)
@@ -116,7 +124,7 @@ impl CheckStore {
 
     /// Saves the result of a check. `is_first` means that this process has not checked these settings before. One
     /// statement.
-    pub async fn save_check(
+    pub(crate) async fn save_check(
         &self,
         provider: &ProviderName,
         check: &Check,
@@ -146,7 +154,7 @@ impl CheckStore {
 
     /// Adds refused logins to the latest series, or starts another series if no login was refused for
     /// `max_gap_in_series`. One statement.
-    pub async fn add_refused_logins(
+    pub(crate) async fn add_refused_logins(
         &self,
         provider: &ProviderName,
         count: u16,
@@ -177,7 +185,7 @@ impl CheckStore {
 
     /// Saves the account that a process has used since `since`, in place of `previous`. If it differs from `previous` or
     /// from the stored account, earlier successes and failures stop counting. One statement.
-    pub async fn save_account(
+    pub(crate) async fn save_account(
         &self,
         provider: &ProviderName,
         account: &AccountFingerprint,
@@ -205,7 +213,7 @@ impl CheckStore {
     }
 
     /// Saves which chains have a provider. One statement.
-    pub async fn save_chains(&self, provider: &ProviderName, chains: &[String]) -> Result<(), StoreError> {
+    pub(crate) async fn save_chains(&self, provider: &ProviderName, chains: &[String]) -> Result<(), StoreError> {
         let statement = sqlx::query!(
             r#"
             insert into provider_check (provider, chains)
@@ -221,7 +229,7 @@ impl CheckStore {
     }
 
     /// Marks the earlier failures of a provider as cleared. One statement.
-    pub async fn clear_failures(&self, provider: &ProviderName) -> Result<(), StoreError> {
+    pub(crate) async fn clear_failures(&self, provider: &ProviderName) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
                 r#"
@@ -240,7 +248,7 @@ impl CheckStore {
 
     /// The last failed attempts of a provider, newest first. Rejections of a recipient are left out. At most two
     /// statements, which read the history of a few messages.
-    pub async fn failed_attempts(&self, provider: &str) -> Result<Vec<FailedAttempt>, StoreError> {
+    pub(crate) async fn failed_attempts(&self, provider: &str) -> Result<Vec<FailedAttempt>, StoreError> {
         let general = &self.database.general;
         let statement = || {
             sqlx::query_scalar!("select failed_messages from provider_traffic where provider = $1", provider)

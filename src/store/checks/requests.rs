@@ -47,7 +47,7 @@ struct StoredNotice {
 
 impl CheckStore {
     /// Adds a request, and returns its ID. One statement.
-    pub async fn add_request(&self, provider: &str, request: &ProviderRequest) -> Result<Uuid, StoreError> {
+    pub(crate) async fn add_request(&self, provider: &str, request: &ProviderRequest) -> Result<Uuid, StoreError> {
         let id = Uuid::now_v7();
         let (email, notice) = match request {
             ProviderRequest::Test(email) => (email.as_ref(), None),
@@ -69,7 +69,10 @@ impl CheckStore {
     }
 
     /// Takes the requests for a provider that no other process has taken. One statement.
-    pub async fn claim_requests(&self, provider: &ProviderName) -> Result<Vec<(Uuid, ProviderRequest)>, StoreError> {
+    pub(crate) async fn claim_requests(
+        &self,
+        provider: &ProviderName,
+    ) -> Result<Vec<(Uuid, ProviderRequest)>, StoreError> {
         let statement = sqlx::query!(
             r#"
             update provider_test_request
@@ -98,7 +101,7 @@ impl CheckStore {
     }
 
     /// Answers a request. One statement.
-    pub async fn answer_request(&self, id: Uuid, steps: Vec<CheckStep>) -> Result<(), StoreError> {
+    pub(crate) async fn answer_request(&self, id: Uuid, steps: Vec<CheckStep>) -> Result<(), StoreError> {
         let steps: Vec<StoredStep> = steps.into_iter().map(StoredStep::from).collect();
         let steps = serde_json::to_value(steps).map_err(unreadable)?;
         let statement = sqlx::query!("update provider_test_request set steps = $2 where id = $1", id, steps);
@@ -107,7 +110,7 @@ impl CheckStore {
     }
 
     /// Returns the answer to a request, or `None` if there is none yet. One statement.
-    pub async fn request_answer(&self, id: Uuid) -> Result<Option<Vec<CheckStep>>, StoreError> {
+    pub(crate) async fn request_answer(&self, id: Uuid) -> Result<Option<Vec<CheckStep>>, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select steps from provider_test_request where id = $1", id)
                 .fetch_optional(&self.database.general)
@@ -121,7 +124,7 @@ impl CheckStore {
     }
 
     /// Deletes the requests that stopped processes have left, since they hold addresses. One statement.
-    pub async fn remove_abandoned_requests(&self) -> Result<(), StoreError> {
+    pub(crate) async fn remove_abandoned_requests(&self) -> Result<(), StoreError> {
         let statement = sqlx::query!(
             "delete from provider_test_request where requested_at <= now() - $1::interval",
             interval(ABANDONED_AFTER)
@@ -131,7 +134,7 @@ impl CheckStore {
     }
 
     /// Deletes a request, answered or not. One statement.
-    pub async fn remove_request(&self, id: Uuid) -> Result<(), StoreError> {
+    pub(crate) async fn remove_request(&self, id: Uuid) -> Result<(), StoreError> {
         sqlx::query!("delete from provider_test_request where id = $1", id).execute(&self.database.general).await?;
         Ok(())
     }

@@ -114,7 +114,7 @@ impl CheckStore {
     }
 
     /// Removes an address from the test emails that have it, with the provider's replies. One statement.
-    pub async fn erase_test_emails(&self, address: &EmailAddress) -> Result<(), StoreError> {
+    pub(crate) async fn erase_test_emails(&self, address: &EmailAddress) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
                 r#"

@@ -44,7 +44,7 @@ pub struct Member {
 
 /// Why a process keeps its previous settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ReloadFailure {
+pub(crate) struct ReloadFailure {
     /// The problems of the settings. No secret is in them.
     pub error: String,
     /// When the reload failed.
@@ -90,7 +90,7 @@ impl Member {
     }
 
     /// The same process with other chains.
-    pub fn with_chains(self, chains: impl IntoIterator<Item = String>) -> Self {
+    pub(crate) fn with_chains(self, chains: impl IntoIterator<Item = String>) -> Self {
         Self { chains: chains.into_iter().collect(), ..self }
     }
 
@@ -100,12 +100,12 @@ impl Member {
     }
 
     /// Sets the error of the last reload, or clears it with `None`.
-    pub fn with_reload_failure(self, reload_failure: Option<ReloadFailure>) -> Self {
+    pub(crate) fn with_reload_failure(self, reload_failure: Option<ReloadFailure>) -> Self {
         Self { reload_failure, ..self }
     }
 
     /// Why it keeps its previous settings, if it does.
-    pub fn reload_failure(&self) -> Option<&ReloadFailure> {
+    pub(crate) fn reload_failure(&self) -> Option<&ReloadFailure> {
         self.reload_failure.as_ref()
     }
 

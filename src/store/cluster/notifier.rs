@@ -108,7 +108,7 @@ impl Notifier {
     }
 
     /// Tells only this process's dispatcher that a message is due in that lane.
-    pub fn add_due(&self, lane: LaneId, due_at: OffsetDateTime) {
+    pub(crate) fn add_due(&self, lane: LaneId, due_at: OffsetDateTime) {
         let now = self.shared.clock.now();
         // A notification from another process carries no time if the message is due immediately.
         let due_at = if due_at == OffsetDateTime::UNIX_EPOCH { now } else { due_at };
@@ -137,31 +137,31 @@ impl Notifier {
     }
 
     /// Makes other processes refresh their membership, after this one started or before it stops.
-    pub fn membership_changed(&self) {
+    pub(crate) fn membership_changed(&self) {
         self.shared.for_others.lock().events.membership = true;
         self.shared.peer_message_ready.notify_one();
     }
 
     /// Makes other processes read the provider states.
-    pub fn provider_health_changed(&self) {
+    pub(crate) fn provider_health_changed(&self) {
         self.shared.for_others.lock().events.providers = true;
         self.shared.peer_message_ready.notify_one();
     }
 
     /// Makes every process read the provider states, after a provider's mode or its demotions have changed.
-    pub fn provider_modes_changed(&self) {
+    pub(crate) fn provider_modes_changed(&self) {
         self.receive(PeerEvents { providers: true, ..PeerEvents::default() });
         self.provider_health_changed();
     }
 
     /// Makes other processes look for requests to test a provider.
-    pub fn provider_test_requested(&self) {
+    pub(crate) fn provider_test_requested(&self) {
         self.shared.for_others.lock().test_request = true;
         self.shared.peer_message_ready.notify_one();
     }
 
     /// Waits until another process may have requested a test of a provider.
-    pub async fn next_test_request(&self) {
+    pub(crate) async fn next_test_request(&self) {
         self.shared.test_request.notified().await;
     }
 
@@ -193,7 +193,7 @@ impl Notifier {
     }
 
     /// When the first due message was reported that the dispatcher has not read yet.
-    pub fn unread_since(&self) -> Option<Instant> {
+    pub(crate) fn unread_since(&self) -> Option<Instant> {
         self.shared.due_work.lock().since
     }
 
@@ -213,17 +213,17 @@ impl Notifier {
     }
 
     /// Sets how many other processes send from this outbox.
-    pub fn set_others(&self, others: usize) {
+    pub(crate) fn set_others(&self, others: usize) {
         self.shared.others.store(others, Ordering::Relaxed);
     }
 
     /// Waits until there is a notification for other processes. It may already have been sent when this returns.
-    pub async fn peer_message_ready(&self) {
+    pub(crate) async fn peer_message_ready(&self) {
         self.shared.peer_message_ready.notified().await;
     }
 
     /// Discards the pending notifications. Use it when there is no other process.
-    pub fn discard_peer_message(&self) {
+    pub(crate) fn discard_peer_message(&self) {
         self.take_for_others();
     }
 

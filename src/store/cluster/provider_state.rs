@@ -76,7 +76,7 @@ impl Cluster {
     }
 
     /// Returns the modes of all providers by name, including those that no running process uses. One statement.
-    pub async fn provider_modes(&self) -> Result<BTreeMap<String, ProviderMode>, StoreError> {
+    pub(crate) async fn provider_modes(&self) -> Result<BTreeMap<String, ProviderMode>, StoreError> {
         let statement = || sqlx::query!("select provider, mode from provider_state").fetch_all(&self.database.general);
         let rows = self.database.general.with_retries("provider_state", statement).await?;
         Ok(rows.into_iter().filter_map(|row| Some((row.provider, ProviderMode::parse(&row.mode)?))).collect())

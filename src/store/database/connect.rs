@@ -247,7 +247,7 @@ impl Database {
     }
 
     /// Exports the number of connections as metrics.
-    pub fn observe_connections(&self) {
+    pub(crate) fn observe_connections(&self) {
         let (frequent, general) = (self.frequent.clone(), self.general.clone());
         telemetry::observe_connections(move || [("hot", frequent.connections()), ("rest", general.connections())]);
     }

@@ -214,7 +214,7 @@ impl Runner {
 
 impl Database {
     /// A pool for the same schema, with the default settings of Postgres. For the benchmark.
-    pub fn plain_pool(&self, settings: &config::Database, connections: u32) -> PgPool {
+    pub(crate) fn plain_pool(&self, settings: &config::Database, connections: u32) -> PgPool {
         let servers = &self.general.servers;
         let options = [("search_path", quoted(&settings.schema)), ("client_min_messages", "warning".to_owned())];
         PgPoolOptions::new()

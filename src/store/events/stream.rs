@@ -39,7 +39,7 @@ pub struct StreamPosition {
 
 impl StreamPosition {
     /// Whether `other` is ahead of this position in delivery events or in status events.
-    pub fn is_behind(self, other: Self) -> bool {
+    pub(crate) fn is_behind(self, other: Self) -> bool {
         self.delivery < other.delivery || self.status < other.status
     }
 
@@ -63,7 +63,7 @@ pub struct StreamBounds {
 
 impl StreamBounds {
     /// Whether events after that position may be missing: they were removed, or the subscription has lapsed since.
-    pub fn has_gap_after(&self, position: StreamPosition) -> bool {
+    pub(crate) fn has_gap_after(&self, position: StreamPosition) -> bool {
         position.is_behind(self.removed) || position.subscription != self.removed.subscription
     }
 }

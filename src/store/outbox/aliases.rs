@@ -87,7 +87,7 @@ impl Outbox {
     }
 
     /// Returns the id of the original message if `id` is an alias. One statement.
-    pub async fn original_of(&self, id: MessageId) -> Result<Option<MessageId>, StoreError> {
+    pub(crate) async fn original_of(&self, id: MessageId) -> Result<Option<MessageId>, StoreError> {
         Ok(self.originals_of(&[id]).await?.remove(&id))
     }
 

@@ -49,7 +49,12 @@ pub(crate) struct CopyLinks(HashMap<Uuid, Vec<CopyLink>>);
 
 impl CopyLinks {
     /// Finds a copy of `first` that prevents another copy of this kind for these recipients.
-    pub fn conflict(&self, first: MessageId, kind: CopyKind, recipients: &[RecipientIndex]) -> Option<&CopyLink> {
+    pub(crate) fn conflict(
+        &self,
+        first: MessageId,
+        kind: CopyKind,
+        recipients: &[RecipientIndex],
+    ) -> Option<&CopyLink> {
         self.0.get(&first.as_uuid())?.iter().find(|link| link.conflicts_with(kind) && link.is_for_any(recipients))
     }
 }

@@ -32,7 +32,8 @@ pub(crate) use accept_copies::CopyResult;
 pub(super) use content::NEWEST_VERSION;
 pub(crate) use content::{MessageRead, RowContent, encode_message as encode_content, with_call_limit};
 pub(crate) use copy_links::{CopyKind, CopyLinks, NewCopy};
-pub use dispatch::block_reasons::{ContentFault, UnblockedLane};
+pub use dispatch::block_reasons::ContentFault;
+pub(crate) use dispatch::block_reasons::UnblockedLane;
 pub(super) use dispatch::history::{VerdictColumns, read_provider};
 pub use dispatch::{AcceptResult, IdempotencyKey, Lane, LaneId};
 pub use dispatch::{ClaimRequest, ClaimResult, ClaimedMessage, LaneClaim, LaneResult, Remaining};
@@ -44,15 +45,18 @@ pub(crate) use manage::acceptance::Acceptance;
 #[cfg(test)]
 pub(crate) use manage::backlog::OldestWaiting;
 pub(crate) use manage::backlog::{Backlog, BacklogCache, CallsInProgress, FailedGroup, LaneBacklog, WrongAddresses};
-pub use manage::erase::{ERASED_ADDRESS, ErasureMode, ErasureResult};
-pub use manage::list::{DeliveryFilter, Filter, LastProvider, ListQuery, Page, PageCursor, Phase, SearchText, Summary};
+pub(crate) use manage::erase::ERASED_ADDRESS;
+pub use manage::erase::ErasureMode;
+pub use manage::list::{DeliveryFilter, Filter, LastProvider, ListQuery};
+pub(crate) use manage::list::{Page, PageCursor, Phase, SearchText, Summary};
 pub use manage::requeue::RetryOptions;
 pub use manage::{StatusSnapshot, StatusVersion};
 pub use partitions::PartitionStatus;
 pub(crate) use refuse::{RefusedRequest, SearchFields};
+pub(crate) use retention::RetentionBacklog;
 pub use retention::purge::ContentPurge;
-pub use retention::{RetentionBacklog, RetentionJob, RetentionResult};
-pub use tally::QuotaReservation;
+pub use retention::{RetentionJob, RetentionResult};
+pub(crate) use tally::QuotaReservation;
 
 /// The queue of messages. Clones share their state.
 #[derive(Clone)]
@@ -92,7 +96,7 @@ impl Outbox {
 
     /// Prevents an outage from causing messages to be given up. An overdue message that was never tried is still claimed
     /// as soon as its chain is available, and may then wait for `longest_wait` once more.
-    pub fn with_longest_wait(self, longest_wait: Duration) -> Self {
+    pub(crate) fn with_longest_wait(self, longest_wait: Duration) -> Self {
         Self { longest_wait: Some(longest_wait), ..self }
     }
 

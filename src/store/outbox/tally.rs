@@ -167,7 +167,7 @@ impl Outbox {
 
 /// A part of a client's quota that this process may use without asking again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct QuotaReservation {
+pub(crate) struct QuotaReservation {
     /// The day in UTC.
     pub day: Date,
     /// How many messages are reserved; zero if the day's quota is used up.
@@ -177,7 +177,7 @@ pub struct QuotaReservation {
 impl Outbox {
     /// Reserves a part of today's quota for a client that may send `per_day` messages a day. One statement. The unused
     /// part must be given back. If a process dies, its part is lost, which is at most 1/64 of the quota that remained.
-    pub async fn reserve_quota(&self, client: &ClientId, per_day: u64) -> Result<QuotaReservation, StoreError> {
+    pub(crate) async fn reserve_quota(&self, client: &ClientId, per_day: u64) -> Result<QuotaReservation, StoreError> {
         let per_day = i64::try_from(per_day).unwrap_or(i64::MAX);
         // A retry after a lost reply reserves a second part. That errs on the side of refusing too many messages.
         let statement = || {
@@ -209,7 +209,7 @@ impl Outbox {
 
     /// Gives back the unused part of a reservation. One statement, which is not retried after a lost reply: if the part
     /// were given back twice, the client could exceed its quota.
-    pub async fn release_quota(&self, client: &ClientId, unused: QuotaReservation) -> Result<(), StoreError> {
+    pub(crate) async fn release_quota(&self, client: &ClientId, unused: QuotaReservation) -> Result<(), StoreError> {
         let messages = i64::try_from(unused.messages).unwrap_or(i64::MAX);
         sqlx::query!(
             "update client_quota set taken = greatest(taken - $3, 0) where client = $1 and day = $2",

@@ -46,12 +46,12 @@ impl Outbox {
     }
 
     /// How long ago emails were last stored here, if they ever were.
-    pub fn time_since_last_accept(&self) -> Option<Duration> {
+    pub(crate) fn time_since_last_accept(&self) -> Option<Duration> {
         self.write_health.0.stored_at.lock().map(|at| at.elapsed())
     }
 
     /// Waits until storing emails fails. Returns immediately if it has failed since the last call.
-    pub async fn next_write_failure(&self) {
+    pub(crate) async fn next_write_failure(&self) {
         self.write_health.0.failed.notified().await;
     }
 }

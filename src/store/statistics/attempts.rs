@@ -23,7 +23,7 @@ pub struct AttemptCounts {
 impl AttemptCounts {
     /// The duration that this percentage of the attempts did not exceed; `None` without attempts. It is interpolated
     /// within a bucket, so it is off by 19% at most.
-    pub fn percentile(&self, percent: u64) -> Option<Duration> {
+    pub(crate) fn percentile(&self, percent: u64) -> Option<Duration> {
         let mut rank = (self.latency.iter().sum::<u64>() * percent).div_ceil(100).max(1);
         for (bucket, &count) in self.latency.iter().enumerate() {
             if rank <= count {

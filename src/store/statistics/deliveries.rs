@@ -49,7 +49,7 @@ pub struct DeliveryStatistics {
 
 impl DeliveryStatistics {
     /// The length of an interval of `hours`.
-    pub const STEP: Duration = Duration::from_mins(STEP.unsigned_abs());
+    pub(crate) const STEP: Duration = Duration::from_mins(STEP.unsigned_abs());
 }
 
 impl DeliveryCounts {

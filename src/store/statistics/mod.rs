@@ -14,11 +14,13 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use time::OffsetDateTime;
 
 use super::{Database, StoreError};
-pub use attempts::AttemptCounts;
-pub use clients::{ClientActivity, ClientCounts, ClientStatistics};
+pub(crate) use attempts::AttemptCounts;
+pub use clients::ClientCounts;
+pub(crate) use clients::{ClientActivity, ClientStatistics};
 use counters::Counters;
+pub use deliveries::DeliveryCounts;
+pub(crate) use deliveries::DeliveryStatistics;
 pub(super) use deliveries::first_day_of_week;
-pub use deliveries::{DeliveryCounts, DeliveryStatistics};
 pub use writer::StatisticsWriter;
 
 /// The lengths of intervals, in minutes.
@@ -73,7 +75,7 @@ pub struct ProviderTotals {
 
 impl Statistics {
     /// The longest period that can be read.
-    pub const MAX_HOURS: u32 = 24;
+    pub(crate) const MAX_HOURS: u32 = 24;
 
     /// The totals of a provider; zero if it is unknown.
     pub fn of_provider(&self, name: &str) -> ProviderTotals {

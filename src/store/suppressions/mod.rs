@@ -116,7 +116,11 @@ impl SuppressionList {
     }
 
     /// Like `suppress`, but records `import_id` in the entries that it adds.
-    pub async fn import_entries(&self, entries: &[SuppressionEntry], import_id: &str) -> Result<u64, StoreError> {
+    pub(crate) async fn import_entries(
+        &self,
+        entries: &[SuppressionEntry],
+        import_id: &str,
+    ) -> Result<u64, StoreError> {
         self.insert_entries(entries, Some(import_id)).await
     }
 
@@ -143,7 +147,11 @@ impl SuppressionList {
 
     /// Removes the entry of an address for one client, or without a client all its entries. Returns how many were
     /// removed. One statement.
-    pub async fn unsuppress(&self, address: &EmailAddress, client: Option<&ClientId>) -> Result<u64, StoreError> {
+    pub(crate) async fn unsuppress(
+        &self,
+        address: &EmailAddress,
+        client: Option<&ClientId>,
+    ) -> Result<u64, StoreError> {
         let (address, client) = (address.key(), client.map(ClientId::as_str));
         let statement = || {
             sqlx::query!(
@@ -163,7 +171,7 @@ impl SuppressionList {
     /// Removes the entries that `filter` has found, unless their reason has changed since. If an address was suppressed
     /// a second time and the filter does not match that second suppression, it replaces the entry instead. Returns how
     /// many entries were removed or replaced. One statement.
-    pub async fn remove_entries(
+    pub(crate) async fn remove_entries(
         &self,
         entries: &[SuppressionEntry],
         filter: &SuppressionFilter,
@@ -189,7 +197,7 @@ impl SuppressionList {
 
     /// Clears the text and the message ID in the entries of an address, and in those that quote it. The entries stay, so
     /// that the address still gets no email. One statement.
-    pub async fn erase_suppression_details(&self, address: &EmailAddress) -> Result<(), StoreError> {
+    pub(crate) async fn erase_suppression_details(&self, address: &EmailAddress) -> Result<(), StoreError> {
         let pattern = AddressPattern::new(address.as_str());
         let statement = || {
             sqlx::query!(

@@ -11,7 +11,7 @@ use crate::{
 
 /// A webhook that has failed, and was not accepted since.
 #[derive(Clone, Debug)]
-pub struct FailedWebhook {
+pub(crate) struct FailedWebhook {
     /// The client that the webhook is for.
     pub client: String,
     /// The position of its event.
@@ -77,7 +77,7 @@ impl WebhookQueue {
 
     /// Lists up to `limit` failed webhooks of one client or of all, ordered by client and position, starting after
     /// `after`. One statement.
-    pub async fn failed_webhooks(
+    pub(crate) async fn failed_webhooks(
         &self,
         client: Option<&ClientId>,
         after: (&str, i64),

@@ -200,7 +200,7 @@ impl WebhookQueue {
     }
 
     /// Gives up the due webhooks that were queued more than `retry_for` ago, without another attempt. One statement.
-    pub async fn give_up_webhooks(&self, client: &ClientId, retry_for: Duration) -> Result<(), StoreError> {
+    pub(crate) async fn give_up_webhooks(&self, client: &ClientId, retry_for: Duration) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
                 "update webhook_queue

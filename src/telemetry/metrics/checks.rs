@@ -6,7 +6,7 @@ use super::gauge_by;
 
 /// What was last read about the providers and chains of this process.
 #[derive(Clone, Debug, Default)]
-pub struct CheckGauges {
+pub(crate) struct CheckGauges {
     /// Each row is a provider, a condition, and 1 if the provider is in that condition.
     pub conditions: Vec<(String, &'static str, u64)>,
     /// Each provider that has ever worked, with the seconds since its last success.
@@ -16,7 +16,7 @@ pub struct CheckGauges {
 }
 
 /// Exports the gauges. `read` is called at each export.
-pub fn observe_checks(read: impl Fn() -> CheckGauges + Clone + Send + Sync + 'static) {
+pub(crate) fn observe_checks(read: impl Fn() -> CheckGauges + Clone + Send + Sync + 'static) {
     let (conditions, chains) = (read.clone(), read.clone());
     let description = "Whether each provider is known to work: 1 for the current state.";
     gauge_by("postrider.provider.condition", description, "{provider}", move || {

@@ -22,7 +22,7 @@ static MISSED: LazyLock<Counter<u64>> = LazyLock::new(|| {
 });
 
 /// Exports whether the store works, if the process has one.
-pub fn observe_content_store(is_up: impl Fn() -> Option<bool> + Send + Sync + 'static) {
+pub(crate) fn observe_content_store(is_up: impl Fn() -> Option<bool> + Send + Sync + 'static) {
     // The counters start at zero, or the first failures would not show as an increase.
     for action in ["kept_in_database", "refused", "postponed"] {
         MISSED.add(0, &[KeyValue::new("action", action)]);
@@ -32,7 +32,7 @@ pub fn observe_content_store(is_up: impl Fn() -> Option<bool> + Send + Sync + 's
 }
 
 /// Records a request, with its bytes or the kind of its error.
-pub fn record_content_request(operation: &'static str, duration: Duration, outcome: Result<u64, &'static str>) {
+pub(crate) fn record_content_request(operation: &'static str, duration: Duration, outcome: Result<u64, &'static str>) {
     let mut attributes = vec![KeyValue::new("operation", operation)];
     match outcome {
         Ok(0) => {}
@@ -43,6 +43,6 @@ pub fn record_content_request(operation: &'static str, duration: Duration, outco
 }
 
 /// Counts a message whose content could not be written or read, by what was done instead.
-pub fn count_content_missed(action: &'static str) {
+pub(crate) fn count_content_missed(action: &'static str) {
     MISSED.add(1, &[KeyValue::new("action", action)]);
 }

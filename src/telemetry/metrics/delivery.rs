@@ -21,7 +21,7 @@ static CALLS: LazyLock<Histogram<f64>> =
 
 /// Records the duration of a call exactly once. If it is dropped before `end`, the call counts as cancelled by the
 /// caller.
-pub struct CallTimer {
+pub(crate) struct CallTimer {
     system: &'static str,
     method: KeyValue,
     started_at: Instant,
@@ -30,7 +30,7 @@ pub struct CallTimer {
 
 impl CallTimer {
     /// Starts the measurement. `system` is the protocol, and `method` the full name.
-    pub fn begin(system: &'static str, method: &std::sync::Arc<str>) -> Self {
+    pub(crate) fn begin(system: &'static str, method: &std::sync::Arc<str>) -> Self {
         Self {
             system,
             method: KeyValue::new("rpc.method", method.clone()),
@@ -40,7 +40,7 @@ impl CallTimer {
     }
 
     /// Records that the call was answered with this code, and whether the server caused an error.
-    pub fn end(mut self, code: &'static str, is_server_error: bool) {
+    pub(crate) fn end(mut self, code: &'static str, is_server_error: bool) {
         self.record(code, is_server_error);
     }
 
@@ -92,37 +92,37 @@ static MESSAGES: LazyLock<Histogram<f64>> = LazyLock::new(|| {
 });
 
 /// Counts the messages that one commit accepted.
-pub fn count_flush(messages: usize) {
+pub(crate) fn count_flush(messages: usize) {
     FLUSHES.record(messages as u64, &[]);
 }
 
 /// Counts the messages that one claim took.
-pub fn count_claim(messages: usize) {
+pub(crate) fn count_claim(messages: usize) {
     CLAIMS.record(messages as u64, &[]);
 }
 
 /// Counts the outcomes that are written together.
-pub fn count_settle(outcomes: usize) {
+pub(crate) fn count_settle(outcomes: usize) {
     SETTLES.record(outcomes as u64, &[]);
 }
 
 /// Counts a message that another process took over while this one was sending it.
-pub fn count_lease_lost() {
+pub(crate) fn count_lease_lost() {
     LEASES_LOST.add(1, &[]);
 }
 
 /// Counts an outcome that arrived too late: its message had already moved on without it.
-pub fn count_late_outcome() {
+pub(crate) fn count_late_outcome() {
     LATE_OUTCOMES.add(1, &[]);
 }
 
 /// Records a sent message, and how long after its due time it was sent.
-pub fn count_sent(priority: Priority, duration: Duration) {
+pub(crate) fn count_sent(priority: Priority, duration: Duration) {
     MESSAGES.record(duration.as_secs_f64(), &[KeyValue::new("priority", priority.as_str())]);
 }
 
 /// Exports how many messages are being sent, and how many can be.
-pub fn observe_send_slots(total: usize, in_use: impl Fn() -> usize + Send + Sync + 'static) {
+pub(crate) fn observe_send_slots(total: usize, in_use: impl Fn() -> usize + Send + Sync + 'static) {
     // Start the counters at zero, so that the first event shows as an increase.
     LEASES_LOST.add(0, &[]);
     LATE_OUTCOMES.add(0, &[]);
@@ -148,7 +148,7 @@ static FAILOVERS: LazyLock<Counter<u64>> = LazyLock::new(|| {
 
 /// The state of a provider.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ProviderGauges {
+pub(crate) struct ProviderGauges {
     pub provider: ProviderName,
     /// Each state of the circuit breaker, with whether it is the current one.
     pub circuit: Vec<(&'static str, bool)>,
@@ -159,7 +159,7 @@ pub struct ProviderGauges {
 }
 
 /// Records the outcome and the duration of an attempt.
-pub fn record_attempt(provider: &ProviderName, outcome: &Outcome, duration: Duration) {
+pub(crate) fn record_attempt(provider: &ProviderName, outcome: &Outcome, duration: Duration) {
     if let Some(verdict) = outcome.overall_verdict() {
         let attributes = [provider_label(provider), KeyValue::new("outcome", verdict.class.as_str())];
         ATTEMPTS.record(duration.as_secs_f64(), &attributes);
@@ -167,14 +167,14 @@ pub fn record_attempt(provider: &ProviderName, outcome: &Outcome, duration: Dura
 }
 
 /// Starts the counters for these circuit states at zero, so that the first change shows as an increase.
-pub fn start_circuit_changes(provider: &ProviderName, states: impl IntoIterator<Item = &'static str>) {
+pub(crate) fn start_circuit_changes(provider: &ProviderName, states: impl IntoIterator<Item = &'static str>) {
     for state in states {
         CIRCUIT_CHANGES.add(0, &[provider_label(provider), KeyValue::new("state", state)]);
     }
 }
 
 /// Counts a change of a provider's circuit to this state.
-pub fn count_circuit_change(provider: &ProviderName, state: &'static str) {
+pub(crate) fn count_circuit_change(provider: &ProviderName, state: &'static str) {
     CIRCUIT_CHANGES.add(1, &[provider_label(provider), KeyValue::new("state", state)]);
 }
 
@@ -187,7 +187,7 @@ pub fn count_failover(chain: &str, failed: &ProviderName, by: &ProviderName) {
 
 /// Exports the state of each provider. States that do not apply are exported as zero, so that an alert can tell them
 /// from missing data.
-pub fn observe_providers(read: impl Fn() -> Vec<ProviderGauges> + Clone + Send + Sync + 'static) {
+pub(crate) fn observe_providers(read: impl Fn() -> Vec<ProviderGauges> + Clone + Send + Sync + 'static) {
     let (circuits, demotions) = (read.clone(), read.clone());
     let description = "The state of each provider's circuit breaker: 1 for the current one.";
     gauge_by("postrider.provider.circuit", description, "{provider}", move || {

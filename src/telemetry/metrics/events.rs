@@ -11,14 +11,14 @@ static EVENTS: LazyLock<Counter<u64>> =
     LazyLock::new(|| counter("postrider.delivery.events", "Delivery events, without duplicates.", "{event}"));
 
 /// Counts delivery events that were stored.
-pub fn count_delivery_events(provider: String, kind: String, bounce_reason: Option<String>, count: u64) {
+pub(crate) fn count_delivery_events(provider: String, kind: String, bounce_reason: Option<String>, count: u64) {
     let mut attributes = vec![KeyValue::new("provider", provider), KeyValue::new("kind", kind)];
     attributes.extend(bounce_reason.map(|reason| KeyValue::new("bounce_reason", reason)));
     EVENTS.add(count, &attributes);
 }
 
 /// Counts a bounce of a client's message.
-pub fn count_bounce(client: &str) {
+pub(crate) fn count_bounce(client: &str) {
     static BOUNCES: LazyLock<Counter<u64>> =
         LazyLock::new(|| counter("postrider.delivery.bounces", "Bounces of stored messages.", "{event}"));
     BOUNCES.add(1, &[KeyValue::new("client", client.to_owned())]);
@@ -29,7 +29,7 @@ static REQUESTS: LazyLock<Counter<u64>> = LazyLock::new(|| {
 });
 
 /// Counts requests to the endpoint of a provider.
-pub fn count_event_requests(provider: &str, result: &'static str, count: u64) {
+pub(crate) fn count_event_requests(provider: &str, result: &'static str, count: u64) {
     REQUESTS.add(count, &[KeyValue::new("provider", provider.to_owned()), KeyValue::new("result", result)]);
 }
 
@@ -44,7 +44,7 @@ static FAILED_MESSAGES: LazyLock<Counter<u64>> = LazyLock::new(|| {
 });
 
 /// Starts the counters at zero, so that the first rejections show as an increase.
-pub fn observe_suppression() {
+pub(crate) fn observe_suppression() {
     FAILED_MESSAGES.add(0, &[]);
     for reason in SuppressionReason::ALL {
         REJECTIONS.add(0, &[KeyValue::new("reason", reason.as_str())]);
@@ -52,11 +52,11 @@ pub fn observe_suppression() {
 }
 
 /// Counts a recipient that was rejected because of an entry with this reason.
-pub fn count_suppressed_recipient(reason: SuppressionReason) {
+pub(crate) fn count_suppressed_recipient(reason: SuppressionReason) {
     REJECTIONS.add(1, &[KeyValue::new("reason", reason.as_str())]);
 }
 
 /// Counts a message that failed because all its recipients are suppressed.
-pub fn count_suppressed_message() {
+pub(crate) fn count_suppressed_message() {
     FAILED_MESSAGES.add(1, &[]);
 }

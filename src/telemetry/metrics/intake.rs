@@ -9,14 +9,14 @@ use opentelemetry::{KeyValue, metrics::Counter};
 use super::{counter, gauge, gauge_by};
 
 /// Counts emails that were stored as messages.
-pub fn count_accepted(client: &str, count: u64) {
+pub(crate) fn count_accepted(client: &str, count: u64) {
     static ACCEPTED: LazyLock<Counter<u64>> =
         LazyLock::new(|| counter("postrider.intake.accepted", "Emails that were stored as messages.", "{email}"));
     ACCEPTED.add(count, &[KeyValue::new("client", client.to_owned())]);
 }
 
 /// Counts an email that was refused.
-pub fn count_refusal(client: &str, protocol: &'static str, reason: &'static str) {
+pub(crate) fn count_refusal(client: &str, protocol: &'static str, reason: &'static str) {
     static REFUSALS: LazyLock<Counter<u64>> =
         LazyLock::new(|| counter("postrider.intake.refusals", "Emails that were refused.", "{email}"));
     let client = KeyValue::new("client", client.to_owned());
@@ -24,7 +24,7 @@ pub fn count_refusal(client: &str, protocol: &'static str, reason: &'static str)
 }
 
 /// Counts a duplicate: an email that was answered with the ID of an earlier one.
-pub fn count_duplicate(client: &str) {
+pub(crate) fn count_duplicate(client: &str) {
     static DUPLICATES: LazyLock<Counter<u64>> = LazyLock::new(|| {
         counter("postrider.intake.duplicates", "Emails that were answered with the ID of an earlier one.", "{email}")
     });
@@ -32,12 +32,12 @@ pub fn count_duplicate(client: &str) {
 }
 
 /// Exports the number of open sessions.
-pub fn observe_submission_sessions(open: impl Fn() -> usize + Send + Sync + 'static) {
+pub(crate) fn observe_submission_sessions(open: impl Fn() -> usize + Send + Sync + 'static) {
     gauge("postrider.submission.sessions", "SMTP sessions that are open.", "{session}", move || Some(open() as u64));
 }
 
 /// Counts replies that accept an email or refuse something, by their SMTP reply code and the API's reason.
-pub fn count_submission_reply(code: &'static str, reason: &'static str, count: u64) {
+pub(crate) fn count_submission_reply(code: &'static str, reason: &'static str, count: u64) {
     static REPLIES: LazyLock<Counter<u64>> = LazyLock::new(|| {
         counter("postrider.submission.replies", "SMTP replies that accept an email or refuse something.", "{reply}")
     });
@@ -46,7 +46,7 @@ pub fn count_submission_reply(code: &'static str, reason: &'static str, count: u
 
 /// The last observed state of a source: a database that the SQL intake reads.
 #[derive(Clone, Debug)]
-pub struct SourceGauges {
+pub(crate) struct SourceGauges {
     pub source: String,
     /// Each possible problem, and whether the source has it.
     pub problems: Vec<(&'static str, bool)>,
@@ -57,7 +57,7 @@ pub struct SourceGauges {
 }
 
 /// Exports the gauges of all sources.
-pub fn observe_sources(read: impl Fn() -> Vec<SourceGauges> + Clone + Send + Sync + 'static) {
+pub(crate) fn observe_sources(read: impl Fn() -> Vec<SourceGauges> + Clone + Send + Sync + 'static) {
     let export = |name, description, unit, value: fn(&SourceGauges) -> u64| {
         let read = read.clone();
         let series = move |gauges: SourceGauges| (value(&gauges), [KeyValue::new("source", gauges.source)]);
@@ -75,7 +75,7 @@ fn problem_series(SourceGauges { source, problems, .. }: SourceGauges) -> impl I
 
 /// Counts messages in a source's write-ahead log that have the prefix of requests, but were not written by
 /// `send_email`.
-pub fn count_unsigned_requests(source: &str, count: u64) {
+pub(crate) fn count_unsigned_requests(source: &str, count: u64) {
     static UNSIGNED: LazyLock<Counter<u64>> =
         LazyLock::new(|| counter("postrider.source.unsigned", "Log messages without a valid signature.", "{message}"));
     UNSIGNED.add(count, &[KeyValue::new("source", source.to_owned())]);
@@ -87,14 +87,14 @@ static SOURCE_REFUSALS: LazyLock<Counter<u64>> = LazyLock::new(|| {
 });
 
 /// Starts the counters of a source at zero, so that its first refusals show as an increase.
-pub fn observe_intake_refusals(source: &str, reasons: &[&'static str]) {
+pub(crate) fn observe_intake_refusals(source: &str, reasons: &[&'static str]) {
     for reason in reasons {
         SOURCE_REFUSALS.add(0, &source_labels(source, reason));
     }
 }
 
 /// Counts a refused request of a source.
-pub fn count_intake_refusal(source: &str, reason: &'static str) {
+pub(crate) fn count_intake_refusal(source: &str, reason: &'static str) {
     SOURCE_REFUSALS.add(1, &source_labels(source, reason));
 }
 

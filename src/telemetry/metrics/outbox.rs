@@ -132,7 +132,7 @@ impl OutboxGauges {
     }
 
     /// Sets the unreported messages of each provider that is expected to report.
-    pub fn set_unreported(&self, counts: Vec<UnreportedMessages>) {
+    pub(crate) fn set_unreported(&self, counts: Vec<UnreportedMessages>) {
         self.write(|values| values.unreported = Some((counts, Instant::now())));
     }
 
@@ -144,7 +144,7 @@ impl OutboxGauges {
     }
 
     /// Sets how many processes send messages.
-    pub fn set_dispatchers(&self, processes: usize) {
+    pub(crate) fn set_dispatchers(&self, processes: usize) {
         self.write(|values| values.dispatchers = Some(processes as u64));
     }
 
@@ -154,12 +154,12 @@ impl OutboxGauges {
     }
 
     /// Sets how many expired days are kept because most of their messages are still needed.
-    pub fn set_days_postponed(&self, days: usize) {
+    pub(crate) fn set_days_postponed(&self, days: usize) {
         self.write(|values| values.days_postponed = Some(days as u64));
     }
 
     /// Sets how many finished messages are overdue for removal, and the age of the oldest day.
-    pub fn set_kept(&self, overdue: u64, oldest: Duration) {
+    pub(crate) fn set_kept(&self, overdue: u64, oldest: Duration) {
         self.write(|values| {
             values.overdue = Some(overdue);
             values.oldest = Some(oldest.as_secs());
@@ -167,7 +167,7 @@ impl OutboxGauges {
     }
 
     /// Sets when the last successful clean-up ended, as the time since 1970.
-    pub fn set_cleaned_up(&self, at: Duration) {
+    pub(crate) fn set_cleaned_up(&self, at: Duration) {
         self.write(|values| values.cleaned_up_at = Some(at.as_secs()));
     }
 
@@ -186,7 +186,7 @@ static STATEMENTS: LazyLock<Histogram<f64>> = LazyLock::new(|| {
 });
 
 /// Records the duration of a statement by its name, with the kind of error if it failed. There are few kinds.
-pub fn record_statement(operation: &'static str, duration: Duration, error: Option<Cow<'static, str>>) {
+pub(crate) fn record_statement(operation: &'static str, duration: Duration, error: Option<Cow<'static, str>>) {
     let attributes = [KeyValue::new("db.system.name", "postgresql"), KeyValue::new("db.operation.name", operation)];
     match error {
         None => STATEMENTS.record(duration.as_secs_f64(), &attributes),
@@ -198,7 +198,7 @@ pub fn record_statement(operation: &'static str, duration: Duration, error: Opti
 }
 
 /// Exports each possible fault of the database, with whether it applies: 1 or 0.
-pub fn observe_database(faults: impl Fn() -> Vec<(&'static str, bool)> + Send + Sync + 'static) {
+pub(crate) fn observe_database(faults: impl Fn() -> Vec<(&'static str, bool)> + Send + Sync + 'static) {
     let description = "Why the database accepts no emails: 1 for the reason that applies.";
     gauge_by("postrider.database.fault", description, "{database}", move || {
         faults().into_iter().map(|(reason, applies)| (u64::from(applies), [KeyValue::new("reason", reason)]))
@@ -207,7 +207,7 @@ pub fn observe_database(faults: impl Fn() -> Vec<(&'static str, bool)> + Send + 
 
 /// The connections of a pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PoolUsage {
+pub(crate) struct PoolUsage {
     pub used: usize,
     /// Open connections that are not in use.
     pub idle: usize,
@@ -216,7 +216,7 @@ pub struct PoolUsage {
 }
 
 /// Exports how many connections each pool has, and how many it can have, by the pool's name.
-pub fn observe_connections(pools: impl Fn() -> [(&'static str, PoolUsage); 2] + Clone + Send + Sync + 'static) {
+pub(crate) fn observe_connections(pools: impl Fn() -> [(&'static str, PoolUsage); 2] + Clone + Send + Sync + 'static) {
     let limits = pools.clone();
     let description = "How many connections to the database there can be, by pool.";
     gauge_by("postrider.database.connections.max", description, "{connection}", move || {

@@ -19,7 +19,7 @@ static RELOADS: LazyLock<Counter<u64>> =
 static REMOVED_PROVIDERS: Mutex<BTreeSet<Arc<str>>> = Mutex::new(BTreeSet::new());
 
 /// Exports whether the last reload failed, so that the process still uses its previous settings.
-pub fn observe_reloads(has_failed: impl Fn() -> bool + Send + Sync + 'static) {
+pub(crate) fn observe_reloads(has_failed: impl Fn() -> bool + Send + Sync + 'static) {
     // Start the counters at zero, so that the first reload shows as an increase.
     for result in ["applied", "failed"] {
         RELOADS.add(0, &[KeyValue::new("result", result)]);
@@ -29,17 +29,17 @@ pub fn observe_reloads(has_failed: impl Fn() -> bool + Send + Sync + 'static) {
 }
 
 /// Counts a reload that was applied, or has failed.
-pub fn count_reload<T, E>(result: &Result<T, E>) {
+pub(crate) fn count_reload<T, E>(result: &Result<T, E>) {
     RELOADS.add(1, &[KeyValue::new("result", if result.is_ok() { "applied" } else { "failed" })]);
 }
 
 /// Leaves the series of a provider out of [`metrics_text`](super::metrics_text), until it is added again.
-pub fn record_provider_removed(provider: &ProviderName) {
+pub(crate) fn record_provider_removed(provider: &ProviderName) {
     REMOVED_PROVIDERS.lock().insert(provider.shared());
 }
 
 /// Exports the series of a provider again, if it was removed before.
-pub fn record_provider_added(provider: &ProviderName) {
+pub(crate) fn record_provider_added(provider: &ProviderName) {
     REMOVED_PROVIDERS.lock().remove(provider.as_str());
 }
 

@@ -50,11 +50,11 @@ pub(crate) struct BlockedMessage {
 }
 
 impl ResendingClients<'_> {
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         !self.is_default && self.exceptions.is_empty()
     }
 
-    pub fn contains(&self, client: &str) -> bool {
+    pub(crate) fn contains(&self, client: &str) -> bool {
         self.exceptions.contains(&client) != self.is_default
     }
 }

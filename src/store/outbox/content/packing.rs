@@ -95,7 +95,7 @@ impl RowContent {
 
 impl Outbox {
     /// Turns the compression of content on or off. Without it nothing is uploaded either.
-    pub fn with_compression(mut self, is_on: bool) -> Self {
+    pub(crate) fn with_compression(mut self, is_on: bool) -> Self {
         self.packing.is_off = !is_on;
         self
     }

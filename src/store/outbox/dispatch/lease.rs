@@ -102,7 +102,7 @@ impl Outbox {
 
     /// Returns the account that [`record_attempt_start`](Self::record_attempt_start) last recorded for an unfinished
     /// message. Older versions record none. One statement.
-    pub async fn recorded_account(&self, id: MessageId) -> Result<Option<Vec<u8>>, StoreError> {
+    pub(crate) async fn recorded_account(&self, id: MessageId) -> Result<Option<Vec<u8>>, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select account from pending where id = $1", id.as_uuid())
                 .fetch_optional(&self.database.general)

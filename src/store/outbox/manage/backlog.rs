@@ -121,11 +121,11 @@ struct BacklogRow {
 }
 
 impl Backlog {
-    pub fn lane(&self, lane: LaneId) -> LaneBacklog {
+    pub(crate) fn lane(&self, lane: LaneId) -> LaneBacklog {
         self.lanes.get(&lane).copied().unwrap_or_default()
     }
 
-    pub fn oldest(&self) -> Option<OldestWaiting> {
+    pub(crate) fn oldest(&self) -> Option<OldestWaiting> {
         self.lanes.values().filter_map(|lane| lane.oldest).min_by_key(|oldest| oldest.since)
     }
 
@@ -251,18 +251,18 @@ impl Cached {
 }
 
 impl BacklogCache {
-    pub fn new(outbox: Outbox) -> Self {
+    pub(crate) fn new(outbox: Outbox) -> Self {
         Self { outbox, counting: Arc::default(), cached: Arc::default() }
     }
 
     /// The current count, or the previous one while a slow count runs. At most one statement.
-    pub async fn get(&self) -> Result<Arc<Backlog>, StoreError> {
+    pub(crate) async fn get(&self) -> Result<Arc<Backlog>, StoreError> {
         let Some(previous) = self.cached.lock().backlog.clone() else { return self.current().await };
         timeout(COUNT_WAIT, self.current()).await.unwrap_or(Ok(previous))
     }
 
     /// Makes the next page count again, so that it shows the effect of an action.
-    pub fn clear(&self) {
+    pub(crate) fn clear(&self) {
         let mut cached = self.cached.lock();
         cached.valid_until = None;
         cached.cleared_at = Some(Instant::now());

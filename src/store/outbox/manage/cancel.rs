@@ -79,7 +79,7 @@ impl Outbox {
     }
 
     /// What [`cancel_many`](Self::cancel_many) would return, without canceling anything. One statement.
-    pub async fn count_cancelable(&self, ids: &[MessageId]) -> Result<Vec<Status>, StoreError> {
+    pub(crate) async fn count_cancelable(&self, ids: &[MessageId]) -> Result<Vec<Status>, StoreError> {
         let found = self.cancel_unfinished(ids, None, DryRun::Yes).await?;
         Ok(found.into_iter().filter(|found| found.is_canceled).map(|found| found.status).collect())
     }

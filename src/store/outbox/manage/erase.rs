@@ -31,7 +31,7 @@ const FORCE_INDEX_LOOKUPS: &str =
     "set local enable_seqscan = off; set local enable_hashjoin = off; set local enable_mergejoin = off;";
 
 /// Replaces an erased address. Nobody can have this one (RFC 2606, section 2).
-pub const ERASED_ADDRESS: &str = "erased@erased.invalid";
+pub(crate) const ERASED_ADDRESS: &str = "erased@erased.invalid";
 
 /// Whether messages are erased, or only counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

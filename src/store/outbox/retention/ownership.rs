@@ -60,7 +60,7 @@ impl RetentionJob {
     }
 
     /// Why the last sweep has deleted nothing, if this database is a copy or has one.
-    pub fn copy_warning(&self) -> Option<&'static str> {
+    pub(crate) fn copy_warning(&self) -> Option<&'static str> {
         self.copy_warning
     }
 

@@ -10,7 +10,7 @@ const EXACT: &str = "exact-";
 
 /// The parts of a list. Each has the newest messages first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Phase {
+pub(crate) enum Phase {
     /// The exact matches of a search.
     Exact,
     /// The partial matches of a search, or all messages of a list without a search.
@@ -26,12 +26,12 @@ pub struct PageCursor {
 
 impl PageCursor {
     /// Rebuilds a cursor from the result of [`Self::into_parts`].
-    pub fn from_parts(phase: Phase, below: [u8; 16]) -> Self {
+    pub(crate) fn from_parts(phase: Phase, below: [u8; 16]) -> Self {
         Self { phase, below: Uuid::from_bytes(below) }
     }
 
     /// Splits the cursor into its phase and the bytes of its id.
-    pub fn into_parts(self) -> (Phase, [u8; 16]) {
+    pub(crate) fn into_parts(self) -> (Phase, [u8; 16]) {
         (self.phase, self.below.into_bytes())
     }
 

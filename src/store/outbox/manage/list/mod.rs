@@ -19,12 +19,10 @@ use std::{
 use time::{Date, OffsetDateTime};
 use uuid::Uuid;
 
-pub use self::{
-    cursor::{PageCursor, Phase},
-    filter::{DeliveryFilter, Filter, LastProvider},
-    search::SearchText,
-    summaries::Summary,
-};
+pub(crate) use self::cursor::{PageCursor, Phase};
+pub use self::filter::{DeliveryFilter, Filter, LastProvider};
+pub(crate) use self::search::SearchText;
+pub(crate) use self::summaries::Summary;
 use self::{
     summaries::{Criteria, Subjects},
     window::{Bounds, Lookup, WINDOW},

@@ -83,7 +83,7 @@ impl SearchText {
     }
 
     /// Returns the first address that contains the whole text, or else the first that contains one of its words.
-    pub fn find_address<'a>(&self, addresses: &'a [String]) -> Option<&'a String> {
+    pub(crate) fn find_address<'a>(&self, addresses: &'a [String]) -> Option<&'a String> {
         let mut parts = std::iter::once(&self.folded_bare).chain(&self.words);
         parts.find_map(|part| addresses.iter().find(|address| fold_address(address).contains(part.as_str())))
     }

@@ -40,7 +40,7 @@ pub(super) struct Lookup {
 
 impl Lookup {
     /// Builds a lookup that finds every message matching the filter; `None` if no condition of the filter has an index.
-    pub fn for_filter(filter: &Filter) -> Option<Self> {
+    pub(crate) fn for_filter(filter: &Filter) -> Option<Self> {
         if let Some(recipient) = filter.recipient.as_deref() {
             return Some(Self { address: Some(AddressPattern::new(recipient)), ..Self::default() });
         }
@@ -84,7 +84,7 @@ impl Window {
 
     /// Adds up the work of reading the content of the messages that `is_read` selects. Truncates the window after the
     /// message that reaches the limit.
-    pub fn truncate_to_read_limit(&mut self, is_read: impl Fn(&Uuid) -> bool) {
+    pub(crate) fn truncate_to_read_limit(&mut self, is_read: impl Fn(&Uuid) -> bool) {
         let mut length = 0;
         for (id, size) in self.ids.iter().zip(&self.sizes) {
             if self.read_work >= WINDOW {
