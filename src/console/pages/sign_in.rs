@@ -96,7 +96,7 @@ fn form(console: &Console, input: &ParsedRequest, status: StatusCode) -> PageRep
             @if console.settings.get().console.allows_key_in_link {
                 p.muted { "Or open the link that " code { "postrider dev" } " has printed." }
             } @else {
-                p.muted { "Use the key of a client with the scope operate, inspect or monitor." }
+                p.muted { "Use the key of a client with the scope operate, support, inspect or monitor." }
             }
             div.buttons { button.primary { "Sign in" } }
         }
