@@ -176,8 +176,8 @@ async fn run(database: &Database, scenarios: &[&str], program: &str) -> BenchRep
 }
 
 /// Runs the scenarios, and checks that each reports all its figures, leaves nothing behind, and changes no other
-/// schema.
-async fn assert_all_figures(expected: &[Expected]) {
+/// schema. Returns the report.
+async fn assert_all_figures(expected: &[Expected]) -> Value {
     let database = Database::new().await;
     Draft::default().accept(&database.outbox, 1).await;
     let scenarios: Vec<&str> = expected.iter().map(|expected| expected.scenario).collect();
@@ -202,12 +202,24 @@ async fn assert_all_figures(expected: &[Expected]) {
     let schemas = "pg_namespace where starts_with(nspname, 'postrider_bench_')";
     assert_eq!(database.count(schemas).await, 0);
     assert_eq!((database.count("message").await, database.count("pending").await), (1, 1));
+    report
+}
+
+fn assert_ratio_matches_figures(row: &Value) {
+    let figure = |name: &str| row["figures"][name].as_f64().expect(name);
+    let ratio = figure("rate_per_second") / figure("floor_per_second");
+    assert!((row["ratio"].as_f64().expect("a ratio") - ratio).abs() < 1e-9);
+    let goal = row["goal"].as_str().and_then(|goal| goal.strip_prefix("ratio ≥ ")?.parse::<f64>().ok());
+    assert_eq!(row["met"], ratio >= goal.expect("a minimum ratio"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn scenarios_of_rates_report_all_figures() {
-    assert_all_figures(&OF_RATES).await;
+    let report = assert_all_figures(&OF_RATES).await;
+
+    let drain = report["scenarios"].as_array().expect("an array").iter().find(|line| line["name"] == "drain");
+    assert_ratio_matches_figures(drain.expect("a row of drain"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -291,20 +303,6 @@ fn every_scenario_is_tested() {
         expected.map(|expected| expected.scenario).chain(["sql-intake", "sizes", "events", "status-events"]).collect();
     let all: BTreeSet<&str> = SCENARIOS.iter().map(|scenario| scenario.name).collect();
     assert_eq!(tried, all);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow"]
-async fn the_ratio_matches_the_figures() {
-    let database = Database::new().await;
-    let json = run(&database, &["drain"], PROGRAM).await.to_json();
-
-    let drain = &json["scenarios"][0];
-    let figure = |name: &str| drain["figures"][name].as_f64().expect(name);
-    let ratio = figure("rate_per_second") / figure("floor_per_second");
-    assert!((drain["ratio"].as_f64().expect("a ratio") - ratio).abs() < 1e-9);
-    let goal = drain["goal"].as_str().and_then(|goal| goal.strip_prefix("ratio ≥ ")?.parse::<f64>().ok());
-    assert_eq!(drain["met"], ratio >= goal.expect("a least ratio"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
