@@ -45,7 +45,7 @@ test: postgres
 	@.ci/packages openssl=openssl
 	cargo test --locked
 
-test-peers: export RUST_TEST_THREADS ?= $(call threads,$(CORES) + 1)
+test-peers: export RUST_TEST_THREADS ?= $(call threads,$(CORES) * 2)
 test-peers: postgres
 	@.ci/peers
 	cargo test --locked -- --ignored --skip $(MODEL_TEST) --skip $(SIMULATION_TESTS)
