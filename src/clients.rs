@@ -151,7 +151,7 @@ mod tests {
 
     fn clients() -> ClientDirectory {
         let client = |keys: &[&str], names: &[&str]| config::Client {
-            keys: keys.iter().map(|key| KeyHash::of(key.as_bytes())).collect(),
+            keys: keys.iter().map(|key| KeyHash::from_key(key.as_bytes())).collect(),
             certificate_names: names.iter().map(|&name| name.to_owned()).collect(),
             ..config::Client::default()
         };
@@ -171,7 +171,7 @@ mod tests {
         for (key, expected) in
             [("old", Some("billing")), ("new", Some("billing")), ("orders", Some("orders")), ("", None), ("ol", None)]
         {
-            assert_eq!(name(clients.by_key(&KeyHash::of(key.as_bytes()))), expected, "{key}");
+            assert_eq!(name(clients.by_key(&KeyHash::from_key(key.as_bytes()))), expected, "{key}");
         }
     }
 

@@ -84,7 +84,7 @@ fn commands_in_the_compose_file_use_the_key_of_their_client() {
     let variables = variables(COMPOSE);
     let settings = Secrets::new().load(&compose_settings(), &variables);
     let (_, key) = variables.iter().find(|(name, _)| name == "POSTRIDER_API_KEY").expect("the key");
-    assert_eq!(settings.clients["local"].keys, [KeyHash::of(key.as_bytes())]);
+    assert_eq!(settings.clients["local"].keys, [KeyHash::from_key(key.as_bytes())]);
 }
 
 #[test]

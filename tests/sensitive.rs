@@ -35,7 +35,7 @@ const ADA: &str = "ada@example.net";
 async fn start() -> (TestApp, SmtpServer) {
     let relay = SmtpServer::start(SmtpOptions::default()).await.unwrap();
     let setup = Setup::new().submission().smtp("relay", relay.address()).set("intake.shop.reader", "table");
-    let setup = setup.set("web.listen", "127.0.0.1:0").set("console.keys", vec![KeyHash::of(b"k3y").to_string()]);
+    let setup = setup.set("web.listen", "127.0.0.1:0").set("console.keys", vec![KeyHash::from_key(b"k3y").to_string()]);
     let (setup, database) = (setup.set("retention.interval", "200ms"), Arc::new(Database::new().await));
     sql_intake::install(&setup.settings(&database), "shop").await.unwrap();
     (TestApp::start_on(database, &setup).await, relay)

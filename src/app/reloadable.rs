@@ -84,7 +84,7 @@ impl ReloadableParts {
     /// call it concurrently.
     pub(super) async fn reload(&self, settings: Settings) -> Result<Changes, StartError> {
         // Take the fingerprint before the parts read their files, so that the next reload notices a change in between.
-        let fingerprint = Fingerprint::of(&settings);
+        let fingerprint = Fingerprint::from_settings(&settings);
         let changes = fingerprint.changes_since(&self.fingerprint.get());
         if changes.is_empty() {
             return Ok(changes);

@@ -163,7 +163,7 @@ impl Schedule {
         let Some(progress) = self.progress.get_mut(name).filter(|progress| !progress.is_account_saved) else {
             return Ok(());
         };
-        let account = AccountFingerprint::of(&provider.settings);
+        let account = AccountFingerprint::from_provider(&provider.settings);
         let since = store.database.clock().now() - provider.since.elapsed();
         store.checks.save_account(name, &account, self.accounts.get(name), since).await?;
         self.accounts.insert(name.clone(), account);

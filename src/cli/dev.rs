@@ -239,7 +239,7 @@ impl LocalSystem {
         settings.server.listen = options.map_or(([127, 0, 0, 1], 0).into(), |options| options.listen);
         settings.web.listen = options.map(|options| options.web);
         let console_key = hex::encode(rand::random::<[u8; 16]>());
-        settings.console.keys = vec![KeyHash::of(console_key.as_bytes())];
+        settings.console.keys = vec![KeyHash::from_key(console_key.as_bytes())];
         settings.console.allows_key_in_link = true;
         settings.retry.pause = Duration::from_secs(2);
         settings.events.listen = Some(([127, 0, 0, 1], 0).into());

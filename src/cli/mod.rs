@@ -270,7 +270,7 @@ fn run_key() -> Result<ExitStatus, CommandError> {
     // at 64 characters.
     let key = format!("{KEY_PREFIX}{}", Alphanumeric.sample_string(&mut rand::rng(), 43));
     output::print_result(&format!("{key}\n"))?;
-    let hash = KeyHash::of(key.as_bytes());
+    let hash = KeyHash::from_key(key.as_bytes());
     output::print_note(&format!(
         "the key is shown only once; add its hash to [clients.NAME] in the server's settings:\nkeys = [\"{hash}\"]"
     ))?;

@@ -126,7 +126,7 @@ const PREFIX: &str = "sha256:";
 pub struct KeyHash([u8; 32]);
 
 impl KeyHash {
-    pub fn of(key: &[u8]) -> Self {
+    pub fn from_key(key: &[u8]) -> Self {
         Self(sha256::hash(key))
     }
 
@@ -180,11 +180,12 @@ mod tests {
     fn a_hash_is_written_as_sha256sum_has_it() {
         // printf %s abc | sha256sum
         let text = "sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
-        assert_eq!(KeyHash::of(b"abc").to_string(), text);
-        assert_eq!(KeyHash::read(text), Some(KeyHash::of(b"abc")));
-        assert_eq!(KeyHash::read(&text.to_uppercase().replace("SHA256", "sha256")), Some(KeyHash::of(b"abc")));
+        assert_eq!(KeyHash::from_key(b"abc").to_string(), text);
+        assert_eq!(KeyHash::read(text), Some(KeyHash::from_key(b"abc")));
+        assert_eq!(KeyHash::read(&text.to_uppercase().replace("SHA256", "sha256")), Some(KeyHash::from_key(b"abc")));
         assert!(
-            KeyHash::of(b"abc").matches(&KeyHash::of(b"abc")) && !KeyHash::of(b"abc").matches(&KeyHash::of(b"abd"))
+            KeyHash::from_key(b"abc").matches(&KeyHash::from_key(b"abc"))
+                && !KeyHash::from_key(b"abc").matches(&KeyHash::from_key(b"abd"))
         );
     }
 

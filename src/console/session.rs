@@ -119,7 +119,7 @@ impl Sessions {
         let Some(proxy_key) = request.get(PROXY_KEY_HEADER) else {
             return keys.filter(|key| key.user_header.is_none()).collect();
         };
-        let hash = KeyHash::of(proxy_key.as_bytes());
+        let hash = KeyHash::from_key(proxy_key.as_bytes());
         let matching = keys.filter(|key| key.hash.matches(&hash) && !proxy_key.is_empty());
         matching.filter_map(|key| key.for_proxy_user(request)).collect()
     }
@@ -132,7 +132,7 @@ impl Sessions {
     /// Signs in with a key, or as the user of a proxy. `None` if the key is unknown, or its client has no scope for the
     /// console.
     pub(crate) async fn begin(&self, request: &HeaderMap, key: &str) -> Result<Option<Session>, StoreError> {
-        let hash = KeyHash::of(key.as_bytes());
+        let hash = KeyHash::from_key(key.as_bytes());
         // `keys_for` has already verified the key of a proxy.
         let sign_in_key = self
             .keys_for(request)

@@ -208,7 +208,7 @@ fn region(settings: &ContentStoreSettings) -> &str {
 
 /// Returns the endpoint URL, and whether its host contains the bucket's name (virtual-hosted style).
 fn endpoint(bucket: &str, region: &str, url: Option<&str>) -> Result<(String, bool), SettingsError> {
-    let domain = AwsPartition::of(region).domain;
+    let domain = AwsPartition::for_region(region).domain;
     let (url, is_virtual_hosted) = match url {
         Some(url) => (url.to_owned(), false),
         // The certificate of Amazon S3 does not cover a name with dots.

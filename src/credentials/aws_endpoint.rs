@@ -50,7 +50,7 @@ impl AwsService {
             Self::Sts if is_fips && (is_dual_stack || !region.starts_with("us-gov-")) => "sts-fips",
             Self::Sts => "sts",
         };
-        let AwsPartition { domain, dual_stack_domain } = AwsPartition::of(region);
+        let AwsPartition { domain, dual_stack_domain } = AwsPartition::for_region(region);
         format!("{name}.{region}.{}", if is_dual_stack { dual_stack_domain } else { domain })
     }
 }

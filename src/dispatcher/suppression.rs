@@ -93,7 +93,7 @@ impl Sender {
     /// settings, as in a copy of a production database.
     fn forbidden_recipients(&self, message: &Message, open: &[RecipientIndex]) -> Vec<RecipientIndex> {
         let policies = self.policies.get();
-        let policy = policies.of(&message.client);
+        let policy = policies.for_client(&message.client);
         if !policy.limits_recipients() {
             return Vec::new();
         }

@@ -215,7 +215,7 @@ impl Intake {
 
     fn parser(&self, rules: &IntakeRules, caller: Caller) -> RequestParser {
         RequestParser {
-            policy: rules.policies.of(&caller.client).clone(),
+            policy: rules.policies.for_client(&caller.client).clone(),
             routes: rules.routes.clone(),
             may_ignore_suppression: rules.may_ignore_suppression(&caller.client),
             longest_wait: self.longest_wait,
@@ -275,7 +275,7 @@ impl Intake {
         let client = new.message.client.clone();
         let (quotas, limit) = {
             let rules = self.rules.get();
-            (rules.quotas.clone(), rules.policies.of(&client).emails_per_recipient_per_hour())
+            (rules.quotas.clone(), rules.policies.for_client(&client).emails_per_recipient_per_hour())
         };
 
         let recipients = match self.recipient_counts.reserve(&client, &new.message.email, limit).await {

@@ -68,7 +68,7 @@ impl Policies {
     }
 
     /// The policy of a client.
-    pub fn of(&self, client: &ClientId) -> &Arc<Policy> {
+    pub fn for_client(&self, client: &ClientId) -> &Arc<Policy> {
         self.by_client.get(client.as_str()).unwrap_or(&self.general)
     }
 }

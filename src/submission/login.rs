@@ -46,7 +46,7 @@ impl Identity {
     /// Logs in with the password as the API key. The key replaces a certificate even if it is unknown: otherwise emails
     /// would be sent as a different client than the sender expects.
     pub(super) fn log_in(&mut self, password: &[u8], clients: &ClientDirectory) -> Result<(), ErrorReply> {
-        *self = Self { credential: Credential::Key(KeyHash::of(password.trim_ascii())), last_client: None };
+        *self = Self { credential: Credential::Key(KeyHash::from_key(password.trim_ascii())), last_client: None };
         self.sender(clients).map(drop)
     }
 

@@ -58,7 +58,7 @@ impl Transaction {
         let mail_from = if is_utf8(path.address) { path.address.to_owned() } else { String::new() };
         let request = MimeRequest { mail_from, recipients: Vec::new(), data: Vec::new() };
         Ok(Self {
-            policy: server.intake.rules().get().policies.of(&client).clone(),
+            policy: server.intake.rules().get().policies.for_client(&client).clone(),
             client,
             max_bytes,
             bytes: 0,

@@ -54,7 +54,7 @@ async fn missing_and_wrong_keys_are_refused_without_details() {
     let named = client.get_status(with_metadata(unknown_message(), &[("x-client-id", "billing")])).await.unwrap_err();
     assert_eq!(reason(&named), (Code::Unauthenticated, "CREDENTIALS_MISSING".into()));
 
-    let hash = KeyHash::of(b"billing-key").to_string();
+    let hash = KeyHash::from_key(b"billing-key").to_string();
     let guesses =
         ["Bearer billing-ke", "Bearer billing-key2", "Bearer BILLING-KEY", "Bearer ", "Bearer", "billing-key"];
     let guesses = guesses.map(str::to_owned).into_iter();
@@ -79,7 +79,7 @@ async fn missing_and_wrong_keys_are_refused_without_details() {
 
 #[tokio::test]
 async fn both_keys_are_valid_during_a_key_rotation() {
-    let keys = ["old", "new"].map(|key| KeyHash::of(key.as_bytes())).to_vec();
+    let keys = ["old", "new"].map(|key| KeyHash::from_key(key.as_bytes())).to_vec();
     let service = service_with(|settings| admit(settings, "billing", Client { keys, ..Client::default() })).await;
     let mut client = EmailServiceClient::new(lazy(&service));
     for key in ["old", "new"] {

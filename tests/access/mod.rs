@@ -24,7 +24,7 @@ use crate::support::service::Service;
 
 /// A client with that key and the default scopes.
 fn keyed(key: &str) -> Client {
-    Client { keys: vec![KeyHash::of(key.as_bytes())], ..Client::default() }
+    Client { keys: vec![KeyHash::from_key(key.as_bytes())], ..Client::default() }
 }
 
 /// A client with that key and those scopes.

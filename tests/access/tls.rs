@@ -174,7 +174,7 @@ async fn changed_certificates_are_reloaded_and_invalid_ones_are_not() {
         .set("process.roles", json!(["api"]))
         .set("server.tls.certificate_file", at("server.pem"))
         .set("server.tls.key_file", at("server.key"))
-        .set("clients.billing.keys", json!([KeyHash::of(b"billing-key").to_string()]));
+        .set("clients.billing.keys", json!([KeyHash::from_key(b"billing-key").to_string()]));
     let process = Process::start(&database, &setup).await;
     let address = address(&process.wrote("\"serving\"").await).unwrap();
     let port = address.rsplit(':').next().unwrap().parse().unwrap();

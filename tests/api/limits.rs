@@ -17,7 +17,7 @@ use crate::support::service::{Service, service_with};
 /// A client whose API key is its name.
 fn known(name: &str) -> (String, config::Client) {
     let client = config::Client {
-        keys: vec![KeyHash::of(name.as_bytes())],
+        keys: vec![KeyHash::from_key(name.as_bytes())],
         scopes: BTreeSet::from([ClientScope::Send, ClientScope::Read]),
         ..config::Client::default()
     };

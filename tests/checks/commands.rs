@@ -31,7 +31,7 @@ fn assert_lines(text: &str, beginnings: &[&str]) {
 async fn providers_test_prints_each_step_and_fails_if_one_does() {
     let relay = relay().await;
     let client = |name: &str| {
-        format!("[clients.{name}]\nkeys = [\"{}\"]\nscopes = [\"{name}\"]\n", KeyHash::of(name.as_bytes()))
+        format!("[clients.{name}]\nkeys = [\"{}\"]\nscopes = [\"{name}\"]\n", KeyHash::from_key(name.as_bytes()))
     };
     let program = Program::serve(&(settings(&relay) + &client("operate") + &client("monitor"))).await;
     let call = async |key: &str, words: &[&str]| program.run([&["providers", "--api-key", key], words].concat()).await;

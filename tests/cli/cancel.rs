@@ -61,7 +61,7 @@ async fn waiting_messages_are_canceled_and_each_is_reported() {
 
 #[tokio::test]
 async fn an_operator_cancels_a_message_of_any_client() {
-    let client = |name: &str| format!("[clients.{name}]\nkeys = [\"{}\"]\n", KeyHash::of(name.as_bytes()));
+    let client = |name: &str| format!("[clients.{name}]\nkeys = [\"{}\"]\n", KeyHash::from_key(name.as_bytes()));
     let clients = [client("shop"), client("other"), client("operator"), "scopes = [\"operate\"]\n".into()].concat();
     let program = Program::serve(&format!("{NOBODY}{clients}")).await;
     let send_at = (time::OffsetDateTime::now_utc() + time::Duration::days(1))

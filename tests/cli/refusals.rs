@@ -7,7 +7,7 @@ use crate::support::program::{NOBODY, Program};
 
 #[tokio::test]
 async fn an_unauthenticated_user_is_told_how_to_authenticate() {
-    let clients = format!("[clients.shop]\nkeys = [\"{}\"]\n", KeyHash::of(b"s3cret"));
+    let clients = format!("[clients.shop]\nkeys = [\"{}\"]\n", KeyHash::from_key(b"s3cret"));
     let program = Program::serve(&format!("{NOBODY}{clients}")).await;
     for (options, advice) in [
         (&[][..], "use --api-key-file"),

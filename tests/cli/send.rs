@@ -181,7 +181,7 @@ async fn a_validated_email_is_not_stored() {
 
 #[tokio::test]
 async fn the_setting_that_a_refusal_names_adds_attachment_types() {
-    let key = |client: &str| format!("keys = [\"{}\"]\n", KeyHash::of(client.as_bytes()));
+    let key = |client: &str| format!("keys = [\"{}\"]\n", KeyHash::from_key(client.as_bytes()));
     let (shop, scanner, export, relay) = (key("shop"), key("scanner"), key("export"), key("relay"));
     let settings = format!(
         "{NOBODY}[policy]\nextra_attachment_types = [\"image/svg+xml\"]\n[clients.shop]\n{shop}\
@@ -336,7 +336,7 @@ async fn a_missing_response_may_mean_acceptance() {
 
 #[tokio::test]
 async fn a_refusal_for_a_limit_is_no_acceptance() {
-    let hash = KeyHash::of(b"k");
+    let hash = KeyHash::from_key(b"k");
     let settings = format!("{NOBODY}[clients.shop]\nkeys = [\"{hash}\"]\nmessages_per_day = 1\n");
     let program = Program::serve(&settings).await;
     let arguments = [&EMAIL[..], &["--api-key", "k"]].concat();

@@ -352,7 +352,7 @@ async fn a_key_is_printed_to_stdout_and_its_hash_to_stderr() {
     let [one, other] = [run(postrider(["key"])).await, run(postrider(["key"])).await];
     let key = one.expect_success().trim_end();
     assert!(key.starts_with("postrider_") && key.len() == 53 && key != other.expect_success().trim_end(), "{one:?}");
-    assert!(one.err.ends_with(&format!("\nkeys = [\"{}\"]\n", KeyHash::of(key.as_bytes()))), "{one:?}");
+    assert!(one.err.ends_with(&format!("\nkeys = [\"{}\"]\n", KeyHash::from_key(key.as_bytes()))), "{one:?}");
     assert!(!one.err.contains(key));
 }
 

@@ -8,7 +8,7 @@ use super::{WHOLE, Workspace, load};
 use crate::support::certificates::TestCa;
 
 fn keys(key: &str) -> String {
-    format!("keys = [\"{}\"]\n", KeyHash::of(key.as_bytes()))
+    format!("keys = [\"{}\"]\n", KeyHash::from_key(key.as_bytes()))
 }
 
 /// The errors for a valid settings file with that text added.
@@ -18,12 +18,12 @@ fn wrong(text: &str) -> Vec<String> {
 
 #[test]
 fn clients_are_read_from_the_file_and_the_environment() {
-    let rotated = KeyHash::of(b"new").to_string();
+    let rotated = KeyHash::from_key(b"new").to_string();
     let environment = [("POSTRIDER_CLIENTS__BILLING_EU__KEYS", rotated.as_str())];
     let text = format!("[clients.billing-eu]\n{}scopes = [\"operate\", \"send\"]\n{WHOLE}", keys("old"));
     let settings = load(&text, &environment).unwrap();
     let client = &settings.clients["billing-eu"];
-    assert_eq!(client.keys, [KeyHash::of(b"new")]);
+    assert_eq!(client.keys, [KeyHash::from_key(b"new")]);
     assert_eq!(client.scopes.iter().copied().collect::<Vec<_>>(), [ClientScope::Send, ClientScope::Operate]);
     assert!(settings.summary().contains(&format!("[clients.billing-eu]\nkeys = [\"{rotated}\"]\n")));
 }

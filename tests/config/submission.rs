@@ -22,7 +22,7 @@ fn each_mistake_in_the_settings_of_smtp_is_reported() {
     let tls = format!("[server.tls]\ncertificate_file = {certificate:?}\nkey_file = {key:?}\n");
     let mutual =
         format!("{tls}client_ca_file = {:?}\nrequire_client_certificate = true\n", workspace.write("ca", &ca.pem()));
-    let client = format!("[clients.billing]\nkeys = [\"{}\"]\n", KeyHash::of(b"key"));
+    let client = format!("[clients.billing]\nkeys = [\"{}\"]\n", KeyHash::from_key(b"key"));
     let (outside, local, anywhere) =
         ("listen = \"0.0.0.0:587\"\n", "listen = \"127.0.0.1:587\"\n", "plain_text = \"anywhere\"\n");
     let cases: [(&[&str], &str); 14] = [

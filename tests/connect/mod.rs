@@ -23,7 +23,7 @@ const KEY: &str = "billing-key";
 
 /// Adds the client `billing`, which has [`KEY`] and the default scopes.
 fn admit(settings: &mut Settings) -> &mut Client {
-    let client = Client { keys: vec![KeyHash::of(KEY.as_bytes())], ..Client::default() };
+    let client = Client { keys: vec![KeyHash::from_key(KEY.as_bytes())], ..Client::default() };
     settings.clients.entry("billing".to_owned()).or_insert(client)
 }
 

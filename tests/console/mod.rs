@@ -191,7 +191,7 @@ fn email_about(address: &str, subject: &str) -> SendEmailRequest {
 }
 
 fn hashes(key: &str) -> Vec<String> {
-    vec![KeyHash::of(key.as_bytes()).to_string()]
+    vec![KeyHash::from_key(key.as_bytes()).to_string()]
 }
 
 fn url(app: &TestApp, page: &str) -> String {

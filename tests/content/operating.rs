@@ -39,7 +39,7 @@ async fn emails_in_the_store_are_found_shown_sent_again_erased_and_dropped() {
 
 async fn operate(bed: &TestBed, setup: Setup) {
     let setup = with_every_way_in(setup).set("retention.interval", "200ms").set("web.listen", "127.0.0.1:0");
-    let setup = setup.set("console.keys", vec![KeyHash::of(b"k3y").to_string()]);
+    let setup = setup.set("console.keys", vec![KeyHash::from_key(b"k3y").to_string()]);
     let has_store = setup.settings(&bed.database).content_store.write;
     let app = bed.start(&setup).await;
     let visitor = Visitor::signed_in(&app, "k3y").await;

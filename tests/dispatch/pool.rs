@@ -60,7 +60,7 @@ async fn an_idle_process_releases_connections_and_quota() {
     let gateway = gateway().await;
     let setup = Setup::new().http("gateway", &gateway.url()).set("database.max_connections", 20);
     let setup = setup.set("dispatch.poll_longest", "5s").set("clients.billing.messages_per_day", 64_000);
-    let setup = setup.set("clients.billing.keys", json!([KeyHash::of(b"k3y").to_string()]));
+    let setup = setup.set("clients.billing.keys", json!([KeyHash::from_key(b"k3y").to_string()]));
     let app = TestApp::start(&setup).await;
     app.database.store.close().await;
     let connect = async || EmailServiceClient::connect(app.url().to_owned()).await.unwrap();

@@ -45,7 +45,7 @@ async fn record_and_count(database: &Database, events: Vec<IncomingEvent>) {
 }
 
 async fn start_with_console(setup: Setup) -> (TestApp, Visitor) {
-    let setup = setup.set("web.listen", "127.0.0.1:0").set("console.keys", vec![KeyHash::of(b"k3y").to_string()]);
+    let setup = setup.set("web.listen", "127.0.0.1:0").set("console.keys", vec![KeyHash::from_key(b"k3y").to_string()]);
     let app = TestApp::start(&setup).await;
     let visitor = Visitor::signed_in(&app, "k3y").await;
     (app, visitor)

@@ -169,7 +169,8 @@ async fn the_policy_of_a_client_replaces_the_general_one() {
     for (general, copied) in [(true, "usual"), (false, "own")] {
         let mut setup = resending(&gateway).set("policy.resend_blocked", general);
         for client in ["usual", "own"] {
-            setup = setup.set(&format!("clients.{client}.keys"), json!([KeyHash::of(client.as_bytes()).to_string()]));
+            setup =
+                setup.set(&format!("clients.{client}.keys"), json!([KeyHash::from_key(client.as_bytes()).to_string()]));
         }
         let app = TestApp::start(&setup.set("clients.own.policy.resend_blocked", !general)).await;
         let mut service = EmailServiceClient::new(app.channel());

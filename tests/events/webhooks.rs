@@ -185,7 +185,7 @@ async fn dead_endpoints_get_few_requests_and_delay_no_other_client() {
     let mut healthy = HttpPeer::start(&[answer(200, "")]).await;
     let mut setup = setup().set("clients.broken.webhook.retry_for", "0s");
     for (name, endpoint) in [("asleep", &silent), ("broken", &broken), ("healthy", &healthy)] {
-        let keys = json!([KeyHash::of(name.as_bytes()).to_string()]);
+        let keys = json!([KeyHash::from_key(name.as_bytes()).to_string()]);
         setup = with_webhook(setup.set(&format!("clients.{name}.keys"), keys), &format!("clients.{name}"), endpoint);
     }
     let (database, began) = (Database::new().await, Instant::now());
@@ -338,7 +338,7 @@ fn mistakes_in_the_settings_are_named() {
     for (setup, key, expected) in [
         (valid.clone().unset("events.webhook.url"), "url", "missing"),
         (valid.clone().unset("events.webhook.secret"), "secret", "missing"),
-        (valid.clone().set("clients.shop.keys", json!([KeyHash::of(b"k").to_string()])), "url", "clients.NAME"),
+        (valid.clone().set("clients.shop.keys", json!([KeyHash::from_key(b"k").to_string()])), "url", "clients.NAME"),
         (set("url", json!("shop.example")), "url", "https://"),
         (set("url", json!("http://127.0.0.1/")), "url", "allow_private_addresses"),
         (set("url", json!("http://2130706433/")), "url", "allow_private_addresses"),

@@ -25,7 +25,7 @@ async fn service() -> (HttpServer, Program) {
     let settings = format!(
         "[server.tls]\ncertificate_file = \"tls.crt\"\nkey_file = \"tls.key\"\n\
          [clients.shop]\nkeys = [\"{}\"]\nscopes = [\"send\", \"read\", \"operate\"]\n{provider}",
-        KeyHash::of(KEY.as_bytes()),
+        KeyHash::from_key(KEY.as_bytes()),
     );
     let workspace = Workspace::new(&settings).await;
     let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");

@@ -103,7 +103,7 @@ impl Folder {
 
 /// Settings for the client `shop`, and one port without TLS.
 fn settings() -> String {
-    let hash = KeyHash::of(KEY.as_bytes());
+    let hash = KeyHash::from_key(KEY.as_bytes());
     format!("[clients.shop]\nkeys = [\"{hash}\"]\n[submission]\nlisten = \"127.0.0.1:0\"\n")
 }
 

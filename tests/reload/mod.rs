@@ -144,7 +144,7 @@ fn without_sending() -> Setup {
 
 /// Adds a client with these keys and scopes.
 fn with_client(setup: Setup, name: &str, keys: &[&str], scopes: &[&str]) -> Setup {
-    let hashes: Vec<String> = keys.iter().map(|key| KeyHash::of(key.as_bytes()).to_string()).collect();
+    let hashes: Vec<String> = keys.iter().map(|key| KeyHash::from_key(key.as_bytes()).to_string()).collect();
     setup.set(&format!("clients.{name}.keys"), hashes).set(&format!("clients.{name}.scopes"), scopes)
 }
 

@@ -48,7 +48,7 @@ impl System {
         for (name, scope) in
             [("default", "send"), ("operate", "operate"), ("support", "support"), ("inspect", "inspect")]
         {
-            setup = setup.set(&format!("clients.{name}.keys"), vec![KeyHash::of(name.as_bytes()).to_string()]);
+            setup = setup.set(&format!("clients.{name}.keys"), vec![KeyHash::from_key(name.as_bytes()).to_string()]);
             setup = setup.set(&format!("clients.{name}.scopes"), vec![scope]);
         }
         TestApp::start_on(self.app.database.clone(), &change(setup)).await

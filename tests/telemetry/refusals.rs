@@ -121,7 +121,7 @@ async fn invalid_and_large_emails_are_recorded_by_every_way_in() {
 async fn refusals_for_a_key_a_scope_or_a_rate_name_the_client_if_it_is_known() {
     let mut setup = setup().set("clients.reader.scopes", json!(["read"])).set("clients.shop.calls_per_second", 1);
     for name in ["reader", "shop"] {
-        let hash = KeyHash::of(format!("{name}-secret").as_bytes()).to_string();
+        let hash = KeyHash::from_key(format!("{name}-secret").as_bytes()).to_string();
         setup = setup.set(&format!("clients.{name}.keys"), json!([hash]));
     }
     let database = Database::new().await;

@@ -17,7 +17,7 @@ impl Credential {
     pub(super) fn of<B>(request: &Request<B>) -> Self {
         let mut values = request.headers().get_all(AUTHORIZATION).iter();
         match (values.next(), values.next()) {
-            (Some(value), None) => bearer(value).map_or(Self::Unreadable, |key| Self::Key(KeyHash::of(key))),
+            (Some(value), None) => bearer(value).map_or(Self::Unreadable, |key| Self::Key(KeyHash::from_key(key))),
             (Some(_), Some(_)) => Self::Unreadable,
             (None, _) => {
                 let names = request.extensions().get::<Peer>().and_then(|peer| peer.certificate_names.clone());

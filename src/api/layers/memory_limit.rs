@@ -89,7 +89,7 @@ where
         let reservation = Arc::new(budget.reserve());
         // The service refuses an invalid client name later.
         let policy = match context::client_id(request.headers()) {
-            Ok(client) => policies.of(&client),
+            Ok(client) => policies.for_client(&client),
             Err(_) => policies.general(),
         };
         let call = Call {

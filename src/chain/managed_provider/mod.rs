@@ -164,7 +164,7 @@ impl ManagedProvider {
             admission,
             health,
             settings: Arc::new(settings.clone()),
-            account: config::AccountFingerprint::of(settings).identity,
+            account: config::AccountFingerprint::from_provider(settings).identity,
             created_at: Instant::now(),
             stack: ProviderStack::new(layers::stack(provider.clone())),
             clock,

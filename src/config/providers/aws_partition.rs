@@ -11,7 +11,7 @@ pub(crate) struct AwsPartition {
 
 impl AwsPartition {
     /// The partition of a region, as in `partitions.json` of the AWS SDKs.
-    pub(crate) fn of(region: &str) -> Self {
+    pub(crate) fn for_region(region: &str) -> Self {
         let (domain, dual_stack_domain) = match region.split('-').collect::<Vec<_>>()[..] {
             ["cn", ..] => ("amazonaws.com.cn", "api.amazonwebservices.com.cn"),
             ["eusc", ..] => ("amazonaws.eu", "api.amazonwebservices.eu"),

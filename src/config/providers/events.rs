@@ -79,7 +79,7 @@ fn public_point(key: &str) -> Option<Vec<u8>> {
 fn sns_url(topic: &str) -> Option<String> {
     let parts: Vec<&str> = topic.split(':').collect();
     let ["arn", _partition, "sns", region, _account, _name] = parts[..] else { return None };
-    let domain = AwsPartition::of(region).domain;
+    let domain = AwsPartition::for_region(region).domain;
     (is_region(region) && !parts.contains(&"")).then(|| format!("https://sns.{region}.{domain}"))
 }
 

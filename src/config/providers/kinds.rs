@@ -44,7 +44,7 @@ pub enum ProviderKind {
 impl ProviderKind {
     /// The name of the kind in the settings.
     pub fn as_str(&self) -> &'static str {
-        Kind::of(self).name()
+        Kind::from_settings(self).name()
     }
 
     pub(super) fn is_graph(&self) -> bool {
@@ -74,7 +74,7 @@ impl Kind {
         (0..KINDS.len()).map(Self)
     }
 
-    pub(super) fn of(settings: &ProviderKind) -> Self {
+    pub(super) fn from_settings(settings: &ProviderKind) -> Self {
         Self::all().find(|kind| is_same_kind(&kind.blank(), settings)).expect("each kind has a row in KINDS")
     }
 

@@ -138,7 +138,7 @@ impl Provider {
 impl Section for Provider {
     fn visit(self, v: &mut impl Visitor) -> Self {
         let is_blank = matches!(&self.kind, ProviderKind::Http(http) if http.url.is_empty());
-        let present = (!is_blank).then(|| Kind::of(&self.kind));
+        let present = (!is_blank).then(|| Kind::from_settings(&self.kind));
         let kind = match v.setting("kind", present, ValueRule::Required) {
             Some(kind) if Some(kind) == present => self.kind.visit(v),
             Some(kind) => kind.blank().visit(v),
@@ -155,7 +155,7 @@ impl Section for Provider {
             account_rest: v.within("account_rest", self.account_rest, millis(10)..=DAY),
             when_busy: v.any("when_busy", self.when_busy),
             breaker: v.section("breaker", self.breaker),
-            events: events::visit(Kind::of(&kind), self.events, v),
+            events: events::visit(Kind::from_settings(&kind), self.events, v),
             kind,
         }
     }
@@ -173,7 +173,7 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
             ProviderKind::Api(api) => check_api(&path, api, problems),
         }
         if let Some(events) = &provider.events {
-            events::check(&path, Kind::of(&provider.kind), events, problems);
+            events::check(&path, Kind::from_settings(&provider.kind), events, problems);
         }
         proxy::check(&path, provider, problems);
         check_timeouts(&path, provider, settings.dispatch.attempt_timeout, problems);

@@ -36,9 +36,9 @@ pub(crate) struct AccountFingerprint {
 
 impl AccountFingerprint {
     /// The fingerprint of the account that these settings use.
-    pub(crate) fn of(provider: &Provider) -> Self {
-        let settings = Fingerprint::of_section(provider.clone());
-        Self { identity: settings.hash_of(&IDENTITY), passwords: settings.hash_of(&PASSWORDS) }
+    pub(crate) fn from_provider(provider: &Provider) -> Self {
+        let settings = Fingerprint::from_section(provider.clone());
+        Self { identity: settings.combined_hash(&IDENTITY), passwords: settings.combined_hash(&PASSWORDS) }
     }
 }
 
@@ -51,11 +51,11 @@ mod tests {
     fn a_host_or_key_changes_the_identity_and_a_password_or_limit_does_not() {
         let relay = |host: &str, password: &str, concurrency| {
             let kind = ProviderKind::Smtp(SmtpProvider { password: Some(password.into()), ..SmtpProvider::new(host) });
-            AccountFingerprint::of(&Provider { concurrency, ..Provider::new(kind) })
+            AccountFingerprint::from_provider(&Provider { concurrency, ..Provider::new(kind) })
         };
         let api = |service, key: &str| {
             let kind = ProviderKind::Api(ApiProvider { key: Some(key.into()), ..ApiProvider::new(service) });
-            AccountFingerprint::of(&Provider::new(kind)).identity
+            AccountFingerprint::from_provider(&Provider::new(kind)).identity
         };
         let (first, other_password) = (relay("a.example", "one", 1), relay("a.example", "two", 1));
         assert!(first == relay("a.example", "one", 2));

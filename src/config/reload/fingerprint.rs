@@ -30,18 +30,18 @@ pub(crate) struct Changes {
 
 impl Fingerprint {
     /// Hashes the settings. This reads the files that they name.
-    pub(crate) fn of(settings: &Settings) -> Self {
-        Self::of_section(settings.clone())
+    pub(crate) fn from_settings(settings: &Settings) -> Self {
+        Self::from_section(settings.clone())
     }
 
-    pub(super) fn of_section(section: impl Section) -> Self {
+    pub(super) fn from_section(section: impl Section) -> Self {
         let mut hasher = SettingsHasher { table: String::new(), hashes: BTreeMap::new() };
         section.visit(&mut hasher);
         Self(hasher.hashes)
     }
 
     /// One hash of the settings at these paths.
-    pub(super) fn hash_of(&self, paths: &[&str]) -> [u8; 32] {
+    pub(super) fn combined_hash(&self, paths: &[&str]) -> [u8; 32] {
         let hashes = paths.iter().filter_map(|path| self.0.get(*path));
         sha256::hash_parts(hashes)
     }

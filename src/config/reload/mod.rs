@@ -118,7 +118,8 @@ impl SettingsSource {
         if !read.content_store.is_same_store(&in_use.content_store) {
             settings.content_store = in_use.content_store.clone();
         }
-        let need_restart = Fingerprint::of(&read).changes_since(&Fingerprint::of(&settings)).all();
+        let need_restart =
+            Fingerprint::from_settings(&read).changes_since(&Fingerprint::from_settings(&settings)).all();
         // A truncated or wrong file must not open the server to everyone.
         if settings.process.roles.has(Role::Api) && settings.clients.is_empty() && !in_use.clients.is_empty() {
             let what = "missing, expected at least one: without clients calls are not authenticated, so removing the \
@@ -150,7 +151,7 @@ impl SettingsSource {
         applied: &Fingerprint,
     ) -> Result<ReloadResult, SettingsErrors> {
         let reloaded = self.reload(in_use)?;
-        let changed = Fingerprint::of(&reloaded.settings).changes_since(applied).all();
+        let changed = Fingerprint::from_settings(&reloaded.settings).changes_since(applied).all();
         if changed.is_empty() {
             return Ok(reloaded);
         }
@@ -177,7 +178,12 @@ impl SettingsSource {
 
     fn fingerprint(&self) -> Fingerprint {
         let problems = &mut Problems::default();
-        Fingerprint::of(&Settings::read(self.tree.clone(), self.file.as_deref(), &self.environment, problems))
+        Fingerprint::from_settings(&Settings::read(
+            self.tree.clone(),
+            self.file.as_deref(),
+            &self.environment,
+            problems,
+        ))
     }
 
     /// Reads and checks the settings. The returned `Problems` has no errors, only each setting's origin and the named

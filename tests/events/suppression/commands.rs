@@ -14,8 +14,8 @@ async fn command(app: &TestApp, line: &str, input: &str) -> CommandOutput {
 
 fn with_clients() -> Setup {
     Setup::new()
-        .set("clients.shop.keys", vec![KeyHash::of(b"shop").to_string()])
-        .set("clients.legal.keys", vec![KeyHash::of(b"legal").to_string()])
+        .set("clients.shop.keys", vec![KeyHash::from_key(b"shop").to_string()])
+        .set("clients.legal.keys", vec![KeyHash::from_key(b"legal").to_string()])
         .set("clients.legal.scopes", vec!["send", "read", "operate", "ignore_suppression"])
 }
 

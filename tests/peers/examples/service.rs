@@ -46,7 +46,7 @@ impl Service {
         let settings = format!(
             "[server.tls]\ncertificate_file = \"tls.crt\"\nkey_file = \"tls.key\"\n[web]\nlisten = \"127.0.0.1:0\"\n\
              [clients.billing]\nkeys = [\"{}\"]\n{provider}",
-            KeyHash::of(KEY.as_bytes()),
+            KeyHash::from_key(KEY.as_bytes()),
         );
         let workspace = Workspace::new(&settings).await;
         let ca_file = write_certificates(&workspace);

@@ -150,7 +150,7 @@ struct Service {
 impl Service {
     async fn start() -> Self {
         let (relay, tokens) = (relay().await.0, TokenServer::start(Duration::from_hours(1)).await);
-        let key = KeyHash::of(KEY.as_bytes()).to_string();
+        let key = KeyHash::from_key(KEY.as_bytes()).to_string();
         let mut setup = Setup::new().submission().set("clients.shop.keys", [key]).smtp("smtp", relay.address());
         let mut apis = Vec::new();
         for subject in SUBJECTS {

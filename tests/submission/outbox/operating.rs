@@ -79,7 +79,7 @@ async fn get_message_and_show_have_the_original_and_its_fields() {
 
 #[tokio::test]
 async fn the_console_shows_previews_downloads_retries_and_cancels() {
-    let keys = json!([KeyHash::of(b"k3y").to_string()]);
+    let keys = json!([KeyHash::from_key(b"k3y").to_string()]);
     let system = System::start(|setup| setup.set("web.listen", "127.0.0.1:0").set("console.keys", keys)).await;
     let (app, visitor) = (&system.app, Visitor::signed_in(&system.app, "k3y").await);
     system.relay.set_fault("reject:*".parse().unwrap()).unwrap();

@@ -32,7 +32,7 @@ fn with_client(setup: Setup, name: &str) -> Setup {
 }
 
 fn key_hash(key: &str) -> String {
-    KeyHash::of(key.as_bytes()).to_string()
+    KeyHash::from_key(key.as_bytes()).to_string()
 }
 
 /// An email of at least that many bytes, and less than 200 more.
