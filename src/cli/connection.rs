@@ -121,12 +121,12 @@ impl TypedValueParser for CallerParser {
     }
 }
 
-/// A connection that adds the [`CallMetadata`] to each call.
-pub(super) type Connection = InterceptedService<Channel, CallMetadata>;
+/// A channel that adds the [`CallMetadata`] to each call.
+pub(super) type ServiceChannel = InterceptedService<Channel, CallMetadata>;
 
-pub(super) type EmailClient = EmailServiceClient<Connection>;
+pub(super) type EmailClient = EmailServiceClient<ServiceChannel>;
 
-pub(super) type OperatorClient = OperatorServiceClient<Connection>;
+pub(super) type OperatorClient = OperatorServiceClient<ServiceChannel>;
 
 /// The caller's name and API key.
 #[derive(Clone)]
@@ -161,7 +161,7 @@ impl ConnectionOptions {
         Ok(OperatorServiceClient::new(self.connection().await?).max_decoding_message_size(MAX_RESPONSE_BYTES))
     }
 
-    async fn connection(&self) -> Result<Connection, CommandError> {
+    async fn connection(&self) -> Result<ServiceChannel, CommandError> {
         // An email address given here by mistake would parse as a URL, and the API key would be sent to its domain.
         if self.address.as_ref().is_some_and(|address| address.contains('@') && !address.contains("://")) {
             return Err(CommandError::usage(

@@ -20,7 +20,7 @@ pub(super) enum Severity {
 }
 
 impl Severity {
-    pub(crate) fn of(status: Status) -> Self {
+    pub(crate) fn for_status(status: Status) -> Self {
         match status {
             Status::SuccessSent => Self::Good,
             Status::RequiredResend | Status::Expired => Self::Warning,
@@ -29,7 +29,7 @@ impl Severity {
         }
     }
 
-    pub(crate) fn of_delivery(kind: DeliveryEventKind) -> Self {
+    pub(crate) fn for_delivery(kind: DeliveryEventKind) -> Self {
         match kind {
             DeliveryEventKind::Delivered => Self::Good,
             DeliveryEventKind::Bounced | DeliveryEventKind::Complained => Self::Bad,
@@ -38,10 +38,10 @@ impl Severity {
     }
 
     /// The severity of a message. Once the message is sent, its delivery event decides, if it has one.
-    pub(crate) fn of_state(status: Status, delivery: Option<DeliveryEventKind>) -> Self {
+    pub(crate) fn for_message(status: Status, delivery: Option<DeliveryEventKind>) -> Self {
         match delivery {
-            Some(kind) if status == Status::SuccessSent => Self::of_delivery(kind),
-            _ => Self::of(status),
+            Some(kind) if status == Status::SuccessSent => Self::for_delivery(kind),
+            _ => Self::for_status(status),
         }
     }
 
@@ -68,7 +68,7 @@ pub(super) fn state(status: Option<Status>, delivery: Option<DeliveryEventKind>)
         Some(kind) if status == Status::SuccessSent => kind.as_str(),
         _ => status.as_str(),
     };
-    Severity::of_state(status, delivery).badge(&label(name))
+    Severity::for_message(status, delivery).badge(&label(name))
 }
 
 /// Date and time, to the second. The script shows it in the browser's zone.

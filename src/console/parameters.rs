@@ -52,7 +52,7 @@ impl Parameters {
         Ok(parameters)
     }
 
-    pub(crate) fn of(pairs: &[(&str, &str)]) -> Self {
+    pub(crate) fn from_pairs(pairs: &[(&str, &str)]) -> Self {
         pairs.iter().fold(Self::default(), |parameters, (name, value)| parameters.with(name, value))
     }
 
@@ -135,7 +135,7 @@ pub(super) fn choose<T: Copy>(
 
 /// The relative URL of a page.
 pub(super) fn link(page: &str, pairs: &[(&str, &str)]) -> String {
-    Parameters::of(pairs).link(page)
+    Parameters::from_pairs(pairs).link(page)
 }
 
 /// Returns `url` if it is a relative URL within the console, otherwise the overview. This prevents open redirects.

@@ -61,7 +61,7 @@ struct Alternative {
 
 impl<'a> TrafficEffect<'a> {
     /// Derives the effect on traffic from the provider's current state.
-    pub(crate) fn of(view: &'a ProviderView) -> Self {
+    pub(crate) fn from_view(view: &'a ProviderView) -> Self {
         if matches!(view.state, Availability::Off | Availability::Draining | Availability::Unavailable) {
             return Self::Stopped;
         }

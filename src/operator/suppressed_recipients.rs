@@ -33,7 +33,7 @@ impl Operator {
             return Ok(SuppressedOnRetry::default());
         }
 
-        let entries = self.suppressions_of(&message.client, &addresses).await?;
+        let entries = self.find_suppressions(&message.client, &addresses).await?;
         if entries.is_empty() {
             return Ok(SuppressedOnRetry::default());
         }
@@ -55,7 +55,7 @@ impl Operator {
     }
 
     /// Returns the suppression entries that block this client's emails to these addresses.
-    pub(crate) async fn suppressions_of(
+    pub(crate) async fn find_suppressions(
         &self,
         client: &ClientId,
         addresses: &[EmailAddress],

@@ -55,7 +55,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
                 div.buttons {
                     a href=(link("messages", &[("recipient", text)])) { "Filter them" }
                     @if list.may_have_undelivered() {
-                        (bulk_resend::button(context, &Parameters::of(&[("recipient", text)]), "Send them again…"))
+                        (bulk_resend::button(context, &Parameters::from_pairs(&[("recipient", text)]), "Send them again…"))
                     }
                 }
             }

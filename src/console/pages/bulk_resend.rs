@@ -42,7 +42,7 @@ const SKIP_FIELDS: [&str; 5] =
     ["skipped_already_sent", "skipped_delivered", "skipped_expired", "skipped_sensitive", "skipped_other"];
 
 /// The messages that a form selects.
-struct Selection {
+struct ResendSelection {
     /// The filter parameters, as the message list uses them.
     parameters: Parameters,
     /// Limited to the messages that were accepted before they were counted.
@@ -65,7 +65,7 @@ pub(crate) fn button(context: &PageContext, filter: &Parameters, text: &str) -> 
 }
 
 pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
-    let selection = Selection::read(context, context.parameters().clone(), context.now).await?;
+    let selection = ResendSelection::read(context, context.parameters().clone(), context.now).await?;
     let _permit = context.console.count_permit.acquire().await.ok();
     let filter = selection.filter.clone();
     let request = BulkResendRequest { filter, not_through: None, dry_run: true, from: None, limit: None };
@@ -78,7 +78,8 @@ pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageErro
 pub(crate) async fn send(context: &PageContext) -> Result<PageReply, PageError> {
     let form = context.parameters();
     let counted_at = filter::time(form, "counted_at")?.unwrap_or(context.now);
-    let selection = Selection::read(context, form.without(&FORM_FIELDS).without(&SKIP_FIELDS), counted_at).await?;
+    let selection =
+        ResendSelection::read(context, form.without(&FORM_FIELDS).without(&SKIP_FIELDS), counted_at).await?;
     let mut progress = Progress::read(form)?;
     let request = BulkResendRequest {
         filter: selection.filter.clone(),
@@ -139,7 +140,7 @@ fn number(form: &Parameters, name: &str) -> Result<u64, PageError> {
     form.get(name).parse().map_err(|_| PageError::invalid(name, "is not a number"))
 }
 
-impl Selection {
+impl ResendSelection {
     async fn read(
         context: &PageContext,
         parameters: Parameters,
@@ -221,7 +222,7 @@ impl Selection {
         let severity = if is_short { Severity::Warning } else { Severity::Good };
         // Link to the copies: they were accepted after the count, and share these fields with their originals.
         let shared_fields = ["client", "recipient", "recipient_domain", "tag", "correlation_id", "document_type"];
-        let copies = Parameters::of(&shared_fields.map(|name| (name, self.parameters.get(name))));
+        let copies = Parameters::from_pairs(&shared_fields.map(|name| (name, self.parameters.get(name))));
         let copies = copies.with("accepted_after", &filter::write_time(self.counted_at));
         let body = html! {
             p.notice.(severity.class()) role="status" {

@@ -39,7 +39,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
         name => (format!("Client {name}"), view.client_details(name)),
     };
     let body = html! {
-        (period::heading(context, html! { h1 { (title) } }, hours, &Parameters::of(&[("client", name)])))
+        (period::heading(context, html! { h1 { (title) } }, hours, &Parameters::from_pairs(&[("client", name)])))
         div #clients .stack data-live { (content) }
     };
     Ok(Page::live(&title, body).into())
@@ -136,7 +136,7 @@ impl ClientsView {
 /// all messages of the period.
 fn message_filter(activity: &ClientActivity, start: OffsetDateTime) -> Parameters {
     let client = if activity.is_one_client() { activity.client.as_str() } else { "" };
-    Parameters::of(&[("client", client), ("accepted_after", &filter::write_time(start))])
+    Parameters::from_pairs(&[("client", client), ("accepted_after", &filter::write_time(start))])
 }
 
 fn figure(count: u64, url: &str) -> Markup {

@@ -15,7 +15,7 @@ use crate::{
 
 /// The filter for messages whose recipients were all rejected by a provider or suppressed.
 pub(crate) fn wrong_address_filter() -> Parameters {
-    Parameters::of(&[
+    Parameters::from_pairs(&[
         ("status", Status::FailedNotRetryable.as_str()),
         ("last_outcome", OutcomeClass::RecipientRejected.as_str()),
     ])

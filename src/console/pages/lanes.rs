@@ -41,12 +41,12 @@ pub(crate) fn resume_button(context: &PageContext, lane: &ProblemSubject) -> Mar
     let [client, chain, priority] =
         [&lane.client, &lane.chain, &lane.priority].map(|name| name.as_deref().unwrap_or_default());
     let pairs = [("client", client), ("chain", chain), ("priority", priority), ("mode", verb(LaneMode::Open))];
-    html! { @if context.may(Access::Operate) { a.button href=(Parameters::of(&pairs).link("lane-mode")) { "Resume…" } } }
+    html! { @if context.may(Access::Operate) { a.button href=(Parameters::from_pairs(&pairs).link("lane-mode")) { "Resume…" } } }
 }
 
 /// The URL of the list of a lane's messages with this status.
 fn messages_link(lane: &Lane, status: &str) -> String {
-    Parameters::of(&[("status", status), ("lane", &lane.id.to_string())]).link("messages")
+    Parameters::from_pairs(&[("status", status), ("lane", &lane.id.to_string())]).link("messages")
 }
 
 /// Says how old the cached counts are, if they are older than a second.
@@ -117,7 +117,7 @@ fn verb(mode: LaneMode) -> &'static str {
 
 fn mode_parameters(lane: &Lane, mode: LaneMode) -> Parameters {
     let (client, priority) = (lane.client.as_str(), lane.priority.as_str());
-    Parameters::of(&[("client", client), ("chain", &lane.chain), ("priority", priority), ("mode", verb(mode))])
+    Parameters::from_pairs(&[("client", client), ("chain", &lane.chain), ("priority", priority), ("mode", verb(mode))])
 }
 
 /// The lane that the parameters name, and the mode to set.

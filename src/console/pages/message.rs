@@ -93,7 +93,7 @@ fn summary(context: &PageContext, message: &MessageStatus, recipients: &[Recipie
     let delivery = status::worst_delivery(recipients);
     // A message counts as sent once one recipient is accepted.
     let has_rejected = recipients.iter().any(|recipient| recipient.state == RecipientState::Rejected);
-    let severity = Severity::of_state(message.status, delivery);
+    let severity = Severity::for_message(message.status, delivery);
     let severity = if has_rejected { severity.min(Severity::Warning) } else { severity };
     html! {
         p #summary .notice.(severity.class()) {
@@ -255,7 +255,7 @@ pub(super) fn delivery_event(event: &DeliveryEvent) -> (Severity, String) {
         Some(EventCause::Account) => " because of the account at the provider",
         None => "",
     };
-    (Severity::of_delivery(event.kind), format::label(event.kind.as_str()) + &reason.unwrap_or_default() + cause)
+    (Severity::for_delivery(event.kind), format::label(event.kind.as_str()) + &reason.unwrap_or_default() + cause)
 }
 
 /// A provider's code and text.

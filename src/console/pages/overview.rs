@@ -71,5 +71,5 @@ fn tile_severity(status: Status, count: u64, backlog: &Backlog) -> Severity {
     // Do not highlight the tile if all its messages failed only because of wrong addresses.
     let has_only_wrong_addresses =
         status == Status::FailedNotRetryable && backlog.failed.iter().all(|group| group.status != status);
-    if count == 0 || has_only_wrong_addresses { Severity::Neutral } else { Severity::of(status) }
+    if count == 0 || has_only_wrong_addresses { Severity::Neutral } else { Severity::for_status(status) }
 }

@@ -94,7 +94,7 @@ pub(crate) fn test_form(context: &PageContext, invalid: Option<&InvalidField>) -
             (forms::confirm_buttons("primary", "Test now", "providers"))
         }
     };
-    let hidden = Parameters::of(&[("provider", name)]);
+    let hidden = Parameters::from_pairs(&[("provider", name)]);
     let title = if name.is_empty() { "Test all providers".to_owned() } else { format!("Test provider {name}") };
     Page::dialog(&title, forms::post(&context.session, "test-provider", &hidden, controls))
 }

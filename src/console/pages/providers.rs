@@ -197,7 +197,7 @@ fn reset_button_text(state: Availability) -> Option<&'static str> {
 }
 
 fn mode_parameters(provider: &str, mode: ProviderMode) -> Parameters {
-    Parameters::of(&[("provider", provider), ("mode", mode.as_str())])
+    Parameters::from_pairs(&[("provider", provider), ("mode", mode.as_str())])
 }
 
 fn mode_form(context: &PageContext, hidden: &Parameters, text: &str) -> Markup {

@@ -41,10 +41,10 @@ struct ResendForm<'a> {
     suppressions: Vec<SuppressionEntry>,
     provider_choice: Markup,
     /// Why the last form submit sent nothing, or why the next one would be refused.
-    problem: Option<Problem>,
+    form_error: Option<FormError>,
 }
 
-enum Problem {
+enum FormError {
     Invalid(InvalidField),
     Refused(ResendRefusal),
 }
@@ -77,19 +77,21 @@ pub(crate) async fn send(context: &PageContext) -> Result<PageReply, PageError> 
         };
         context.operator().resend(&context.session.actor(), request).await
     };
-    let (status, problem) = match resend.await {
+    let (status, form_error) = match resend.await {
         Ok(resent) => return Ok(notice(&resent)),
         Err(operator::Error::Resend(ResendRefusal::NeedsOperate)) => {
             return Err(PageError::ScopeMissing(Access::Operate));
         }
-        Err(operator::Error::Resend(refusal)) => (StatusCode::CONFLICT, Problem::Refused(refusal)),
-        Err(error) => (StatusCode::BAD_REQUEST, Problem::Invalid(PageError::from(error).into_field()?.labeled(LABELS))),
+        Err(operator::Error::Resend(refusal)) => (StatusCode::CONFLICT, FormError::Refused(refusal)),
+        Err(error) => {
+            (StatusCode::BAD_REQUEST, FormError::Invalid(PageError::from(error).into_field()?.labeled(LABELS)))
+        }
     };
-    Ok(page(context, Some(problem)).await?.with_status(status).into())
+    Ok(page(context, Some(form_error)).await?.with_status(status).into())
 }
 
 /// Renders the form. If the resend is impossible for every choice of recipient, renders the reason instead.
-async fn page(context: &PageContext, mut problem: Option<Problem>) -> Result<Page, PageError> {
+async fn page(context: &PageContext, mut form_error: Option<FormError>) -> Result<Page, PageError> {
     let operator = context.operator();
     let parameters = context.parameters();
     let first = operator.message(content::message_id(context)?).await?;
@@ -103,18 +105,18 @@ async fn page(context: &PageContext, mut problem: Option<Problem>) -> Result<Pag
     match operator.resend(&context.session.actor(), dry_run(context, first.id, selected.clone())).await {
         Ok(plan) => subject = plan.subject,
         Err(operator::Error::Resend(refusal @ (ResendRefusal::Policy(..) | ResendRefusal::AlreadySent(_)))) => {
-            problem.get_or_insert(Problem::Refused(refusal));
+            form_error.get_or_insert(FormError::Refused(refusal));
         }
         Err(operator::Error::Resend(refusal)) => return Ok(refusal_page(first.id, &refusal)),
         Err(error) => return Err(error.into()),
     }
 
     let addresses: Vec<_> = first.recipients.iter().cloned().chain(other_address(parameters).ok().flatten()).collect();
-    let suppressions = operator.suppressions_of(&first.client, &addresses).await?;
+    let suppressions = operator.find_suppressions(&first.client, &addresses).await?;
     let default =
         if first.copy_of.is_some() { "The provider that this copy avoids, if any" } else { "Any provider may be used" };
     let provider_choice = provider_choice(context, default).await?;
-    let form = ResendForm { context, first, selected, subject, suppressions, provider_choice, problem };
+    let form = ResendForm { context, first, selected, subject, suppressions, provider_choice, form_error };
     Ok(Page::dialog("Send the email again?", form.render()))
 }
 
@@ -212,12 +214,12 @@ fn refusal_page(id: MessageId, refusal: &ResendRefusal) -> Page {
 
 impl ResendForm<'_> {
     fn render(&self) -> Markup {
-        let invalid = if let Some(Problem::Invalid(field)) = &self.problem { Some(field) } else { None };
+        let invalid = if let Some(FormError::Invalid(field)) = &self.form_error { Some(field) } else { None };
         let fields = Fields { values: self.context.parameters(), invalid };
         let recipients = status::recipients(&self.first);
         let controls = html! {
             div.stack {
-                (self.problem())
+                (self.form_error())
                 dl {
                     (dl_item("Subject", &self.subject))
                     @if let [only] = &recipients[..] { dt { "To" } dd { (self.recipient(only)) } }
@@ -236,15 +238,15 @@ impl ResendForm<'_> {
                 (self.buttons())
             }
         };
-        let hidden = Parameters::of(&[("id", &self.first.id.to_string()), ("key", &random_token())]);
+        let hidden = Parameters::from_pairs(&[("id", &self.first.id.to_string()), ("key", &random_token())]);
         forms::post(&self.context.session, "resend", &hidden, controls)
     }
 
-    fn problem(&self) -> Markup {
-        match &self.problem {
+    fn form_error(&self) -> Markup {
+        match &self.form_error {
             None => Markup::default(),
-            Some(Problem::Invalid(field)) => field.notice(),
-            Some(Problem::Refused(refusal)) => html! {
+            Some(FormError::Invalid(field)) => field.notice(),
+            Some(FormError::Refused(refusal)) => html! {
                 p.notice.bad role="alert" {
                     @match refusal {
                         ResendRefusal::Suppressed(_) => "Nothing was sent: a recipient is on the suppression list.",

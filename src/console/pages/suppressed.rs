@@ -152,6 +152,6 @@ fn confirmation_page(context: &PageContext, id: MessageId, suppressed: &Suppress
             (forms::confirm_buttons("danger", "Remove from the list and retry", &link("message", &[("id", &id)])))
         }
     };
-    let hidden = Parameters::of(&[("id", &id), ("count", &entry_count(suppressed).to_string())]);
+    let hidden = Parameters::from_pairs(&[("id", &id), ("count", &entry_count(suppressed).to_string())]);
     Page::dialog("Remove from the list and retry?", forms::post(&context.session, PAGE, &hidden, controls))
 }

@@ -190,8 +190,11 @@ pub(crate) async fn confirm_removal(context: &PageContext) -> Result<PageReply, 
             (forms::confirm_buttons("danger", "Remove the address", &return_url(context.parameters(), "suppressions")))
         }
     };
-    let hidden =
-        Parameters::of(&[("address", address), ("client", only_client), ("back", context.parameters().get("back"))]);
+    let hidden = Parameters::from_pairs(&[
+        ("address", address),
+        ("client", only_client),
+        ("back", context.parameters().get("back")),
+    ]);
     let form = forms::post(&context.session, "remove-suppression", &hidden, controls);
     Ok(Page::dialog("Remove the address?", form).into())
 }

@@ -89,7 +89,7 @@ fn client_section(context: &PageContext, failed: &[FailedWebhook]) -> Markup {
 }
 
 fn row(context: &PageContext, webhook: &FailedWebhook) -> Markup {
-    let hidden = Parameters::of(&[("client", &webhook.client), ("event", &webhook.event_id.to_string())]);
+    let hidden = Parameters::from_pairs(&[("client", &webhook.client), ("event", &webhook.event_id.to_string())]);
     html! {
         tr {
             td data-label="Message" { (format::message_link(&webhook.event_id.message_id.to_string())) }
@@ -131,7 +131,7 @@ pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageErro
             "All failed webhooks of client " (client) " are posted again, also those that were given up. Their attempts "
             "and their time limit are counted from zero."
         }
-        (forms::post(&context.session, "retry-webhooks", &Parameters::of(&[("client", client.as_str())]), buttons))
+        (forms::post(&context.session, "retry-webhooks", &Parameters::from_pairs(&[("client", client.as_str())]), buttons))
     };
     Ok(Page::dialog(&format!("{action}?"), body).into())
 }

@@ -42,7 +42,7 @@ pub(super) fn find(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
     }
     let chains = operator.chains(snapshot.providers.iter().map(|view| &view.provider));
     let chains: Vec<_> = chains.iter().map(|chain| (chain.chain.as_str(), members(chain, snapshot))).collect();
-    problems_of(&chains)
+    chain_problems(&chains)
 }
 
 /// Folds the delayed lanes of a stopped chain into that chain's problem, as a count of waiting messages. Otherwise one
@@ -76,7 +76,7 @@ fn members<'a>(chain: &'a ChainCondition, snapshot: &Snapshot) -> Vec<Member<'a>
     members
 }
 
-fn problems_of(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
+fn chain_problems(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
     if !chains.is_empty() && chains.iter().all(|(_, members)| is_stopped(members)) {
         let members: Vec<&Member<'_>> = chains.iter().flat_map(|(_, members)| members).collect();
         return vec![nothing_sent("No email is being sent: no provider works".to_owned(), &members)];
@@ -161,7 +161,7 @@ mod tests {
             Member { name, state, since: None }
         }
         let members = chains.iter().map(|chain| chain.split(' ').map(member).collect::<Vec<_>>());
-        problems_of(&["a", "b", "c"].into_iter().zip(members).collect::<Vec<_>>())
+        chain_problems(&["a", "b", "c"].into_iter().zip(members).collect::<Vec<_>>())
     }
 
     #[test]

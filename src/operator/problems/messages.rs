@@ -40,7 +40,7 @@ pub(super) async fn find(
         FAILURES.into_iter().flat_map(|status| failed_groups(backlog, status, now)).collect();
 
     let sent_in_hour = last_hour.providers.values().flatten().map(|minute| minute.sent).sum();
-    let sent_since_yesterday = count_of(&counts, Status::SuccessSent);
+    let sent_since_yesterday = status_count(&counts, Status::SuccessSent);
     let wrong_addresses = many_wrong_addresses(backlog, |group| group.last_hour, sent_in_hour, "In the last hour")
         .or_else(|| {
             many_wrong_addresses(backlog, |group| group.since_yesterday, sent_since_yesterday, "Today and yesterday")
@@ -64,7 +64,7 @@ pub(super) fn failed_webhooks(failed: &FailedWebhookCount) -> Problem {
     }
 }
 
-fn count_of(counts: &[(Status, u64)], wanted: Status) -> u64 {
+fn status_count(counts: &[(Status, u64)], wanted: Status) -> u64 {
     counts.iter().find(|(status, _)| *status == wanted).map_or(0, |(_, count)| *count)
 }
 
@@ -170,7 +170,7 @@ fn many_wrong_addresses(
 
 /// Expired messages are not in the backlog. The tally counts them by the day on which they were accepted.
 fn expired_messages(counts: &[(Status, u64)], yesterday: Date) -> Option<Problem> {
-    let expired = count_of(counts, Status::Expired);
+    let expired = status_count(counts, Status::Expired);
     let total: u64 = counts.iter().map(|(_, count)| count).sum();
     if expired == 0 || expired * 100 < total * EXPIRED_PERCENT {
         return None;

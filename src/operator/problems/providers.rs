@@ -81,7 +81,7 @@ fn impaired_provider(operator: &Operator, snapshot: &Snapshot, view: &ProviderVi
         detail += " For those senders:";
     }
     let chains = operator.chains(snapshot.providers.iter().map(|view| &view.provider));
-    for effect in operator.chain_effects(&snapshot.providers, name, TrafficEffect::of(view)) {
+    for effect in operator.chain_effects(&snapshot.providers, name, TrafficEffect::from_view(view)) {
         let lacks_second = chains.iter().any(|chain| chain.chain == effect.chain && !chain.has_second_provider());
         detail += &format!(" {}", effect.text);
         if effect.fallback != Fallback::Working {

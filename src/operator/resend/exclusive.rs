@@ -137,7 +137,7 @@ impl Operator {
         let mut suppressed = Suppressed::new();
         for (client, addresses) in &by_client {
             for addresses in addresses.chunks(SUPPRESSION_LOOKUPS) {
-                for entry in self.suppressions_of(client, addresses).await? {
+                for entry in self.find_suppressions(client, addresses).await? {
                     suppressed.insert((client.clone(), entry.address));
                 }
             }

@@ -160,7 +160,7 @@ impl Operator {
         if let Some(link) = links.conflict(first.id, plan.kind(), &plan.covered_recipients) {
             return Err(ResendRefusal::AlreadySent(link.copy).into());
         }
-        let suppressions = self.suppressions_of(client, &plan.recipients).await?;
+        let suppressions = self.find_suppressions(client, &plan.recipients).await?;
         Ok(PreparedCopy { copy, subject, suppressions })
     }
 
