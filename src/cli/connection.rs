@@ -142,8 +142,8 @@ impl Interceptor for CallMetadata {
 }
 
 impl ConnectionOptions {
-    /// Rejects `--client` in commands where a user could mistake it for a filter. `advice` says how to
-    /// filter by client.
+    /// Rejects `--client` in commands where a user could mistake it for a filter. `advice` says how to filter by
+    /// client.
     pub(super) fn refuse_client_option(&self, advice: &str) -> Result<(), CommandError> {
         match &self.client {
             Some(Caller { is_option: true, .. }) => Err(CommandError::Usage(format!(
@@ -188,7 +188,7 @@ impl ConnectionOptions {
         format!("{place}: {address:?} is not a URL such as {DEFAULT_ADDRESS} or https://mail.example.com")
     }
 
-    /// Loads the profile. It is empty if none was asked for and none exists.
+    /// Loads the profile. It is empty if none was requested and none exists.
     fn read_profile(&self) -> Result<Profile, CommandError> {
         let home = env::home_dir();
         let file = self.profiles.clone().or_else(|| default_file(home.as_deref()));

@@ -27,8 +27,8 @@ use crate::{
 pub(super) struct FilterArgs {
     /// With one of these statuses, such as `sent`, `queued` or `failed`.
     ///
-    /// `sent` is SUCCESS_SENT, `queued` the three statuses of messages that are still to be sent, and `failed` the three
-    /// FAILED_ statuses.
+    /// `sent` is SUCCESS_SENT, `queued` the three statuses of messages that are still to be sent, and `failed` the
+    /// three FAILED_ statuses.
     #[arg(long = "status", value_name = "STATUS", value_delimiter = ',')]
     statuses: Vec<String>,
     /// Of this client.

@@ -40,7 +40,7 @@ const NAVIGATION: [(&str, Access, &[&str]); 6] = [
 /// A longer notice would not fit into a cookie, or into the header buffer of a proxy.
 const MAX_NOTICE_BYTES: usize = 1_500;
 
-/// The main part of a page.
+/// A page without its layout.
 pub(super) struct Page {
     title: String,
     body: Markup,

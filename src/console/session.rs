@@ -62,7 +62,7 @@ pub(super) struct Session {
 }
 
 impl Session {
-    /// The CSRF token that each POST form of this session carries.
+    /// The CSRF token in each POST form of this session.
     pub(crate) fn form_token(&self) -> String {
         URL_SAFE_NO_PAD.encode(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, self.cookie.as_bytes()), b"form"))
     }

@@ -23,7 +23,7 @@ const MAX_TERM_BYTES: usize = 1_000;
 /// reservation.
 const RESERVED_PER_BYTE: usize = 5;
 
-/// Whose messages were searched, for the error about one that is missing.
+/// Names the owner of the searched messages in the error for an unknown message ID.
 const OWNER: &str = "any client";
 
 /// The text conditions of a message filter, as the operator entered them. An empty string means "not set".
@@ -108,7 +108,7 @@ impl Operator {
 }
 
 impl FilterText {
-    /// Parses the conditions into a filter. Invalid ones are added to `violations`, with `prefix` as their field prefix.
+    /// Parses the conditions into a filter. Invalid ones are added to `violations`, under the field `prefix`.
     pub(crate) fn read(self, prefix: &str, violations: &mut Violations) -> Filter {
         if !self.client.is_empty() && !is_client_name(&self.client) {
             violations.add(format!("{prefix}.client"), "is not the name of a client");

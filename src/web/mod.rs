@@ -56,7 +56,7 @@ const LIMITS: HttpLimits = HttpLimits {
 
 /// The HTTP server. Dropping it closes the port.
 pub(crate) struct WebServer {
-    /// The bound address, with the actual port if port 0 was asked for.
+    /// The bound address, with the actual port if the settings have port 0.
     pub address: SocketAddr,
     _stop: DropGuard,
 }

@@ -41,7 +41,7 @@ pub(crate) async fn ask_readiness(listens_on: SocketAddr) -> io::Result<Readines
     parse_answer(&answer).ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the answer is not from Postrider"))
 }
 
-/// A process that listens on all addresses is asked on loopback.
+/// Replaces a wildcard address with the loopback address.
 fn on_this_machine(address: SocketAddr) -> SocketAddr {
     let ip = match address.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
@@ -66,11 +66,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_on_all_addresses_is_asked_on_loopback() {
-        for (listens_on, asked) in
+    fn a_wildcard_address_becomes_loopback() {
+        for (listens_on, expected) in
             [("0.0.0.0:9464", "127.0.0.1:9464"), ("[::]:9464", "[::1]:9464"), ("192.0.2.1:9464", "192.0.2.1:9464")]
         {
-            assert_eq!(listens_on.parse().map(on_this_machine), asked.parse());
+            assert_eq!(listens_on.parse().map(on_this_machine), expected.parse());
         }
     }
 

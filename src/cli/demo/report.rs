@@ -61,8 +61,8 @@ impl DemoReport {
         }
     }
 
-    /// Whether every email is SUCCESS_SENT and arrived exactly once, both working providers were used, and the broken one
-    /// was found.
+    /// Whether every email is SUCCESS_SENT and arrived exactly once, both working providers were used, and the broken
+    /// one was found.
     pub(super) fn has_passed(&self) -> bool {
         let has_delivered_all = self.unsent == 0 && self.misdelivered() == 0;
         let has_used_both = self.was_used(BACKUP) && self.was_used(PRIMARY);

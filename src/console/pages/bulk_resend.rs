@@ -220,7 +220,7 @@ impl ResendSelection {
     fn result_page(&self, progress: &Progress, last_step: &BulkResendPage) -> Page {
         let is_short = progress.remaining().is_some_and(|remaining| remaining > 0);
         let severity = if is_short { Severity::Warning } else { Severity::Good };
-        // Link to the copies: they were accepted after the count, and share these fields with their originals.
+        // Link to the copies: they were accepted after the count, and share these fields with the first messages.
         let shared_fields = ["client", "recipient", "recipient_domain", "tag", "correlation_id", "document_type"];
         let copies = Parameters::from_pairs(&shared_fields.map(|name| (name, self.parameters.get(name))));
         let copies = copies.with("accepted_after", &filter::write_time(self.counted_at));

@@ -1,4 +1,4 @@
-//! The emails of each client: a card for the overview, the page of all clients, and that of one.
+//! The emails of each client: a card for the overview, a page for all clients, and a page for each.
 
 use maud::{Markup, html};
 use time::OffsetDateTime;

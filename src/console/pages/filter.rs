@@ -174,7 +174,7 @@ pub(crate) fn write_time(time: OffsetDateTime) -> String {
     rfc3339::milliseconds(time).unwrap_or_default().replace('Z', "")
 }
 
-/// The collapsible filter form, whose summary shows the filters that are set. It carries the search text in a hidden
+/// The collapsible filter form, whose summary shows the filters that are set. It keeps the search text in a hidden
 /// field, since the search box is part of the layout.
 pub(crate) fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
     let hidden = fields.values.pairs().filter(|(name, _)| ["search", "lane"].contains(name));

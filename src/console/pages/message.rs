@@ -268,7 +268,7 @@ pub(super) fn answer(context: &PageContext, code: &str, detail: &str) -> Markup 
 
 fn recipient_badge(recipient: &Recipient<'_>) -> Markup {
     match recipient.state {
-        // Neutral, because the badge of the delivery event carries the color.
+        // Neutral, because the badge of the delivery event has the color.
         RecipientState::Accepted if recipient.delivery.is_some() => Severity::Neutral.badge("Accepted"),
         RecipientState::Accepted => Severity::Good.badge("Accepted"),
         RecipientState::Rejected if recipient.is_suppressed() => Severity::Bad.badge("Suppressed"),

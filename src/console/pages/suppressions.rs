@@ -172,7 +172,7 @@ async fn add_entry(context: &PageContext) -> Result<bool, PageError> {
     Ok(context.operator().add_suppression(&actor, &address, client, reason, detail.to_owned()).await?)
 }
 
-/// Shows the entries that would be removed: that of one client or, without a client, all of the address.
+/// Shows the entries that would be removed: the client's entry or, without a client, all entries of the address.
 pub(crate) async fn confirm_removal(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["address", "client", "back"])?;
     let address = context.parameters().get("address");

@@ -12,7 +12,7 @@ use crate::{
     wording,
 };
 
-/// A lane needs attention if a message has waited in it for longer.
+/// A lane needs attention if a message has waited in it for longer than this.
 const LONG_WAIT: Duration = Duration::minutes(5);
 
 /// The limit for a deferred message. It is longer because greylisting delays some emails by minutes every day.

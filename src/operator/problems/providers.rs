@@ -12,19 +12,19 @@ use crate::{
     wording,
 };
 
-/// A provider is slow if a message has been in process at it for longer.
+/// A provider is slow if a call to it has been running for longer than this.
 const LONG_CALL: Duration = Duration::seconds(30);
 
 /// A provider is slow if its median attempt takes longer than this.
 const SLOW_MEDIAN: Duration = Duration::seconds(10);
-/// The fewest attempts from which a slow median is reported.
+/// A slow median is reported only if it is based on at least this many attempts.
 const SLOW_ATTEMPTS: u64 = 5;
 
 /// The window for the failure rate, in minutes. A slow median must also be this recent.
 const RECENT_MINUTES: usize = 5;
 /// A failure rate is reported only if at least this many attempts have failed in the window.
 const MANY_FAILURES: u64 = 20;
-/// The percentage of failed attempts from which an available provider is reported.
+/// An available provider is reported if at least this percentage of its attempts has failed.
 const FAILURE_PERCENT: u64 = 20;
 
 /// A client's bounces are reported only if there are at least this many in an hour.
