@@ -27,7 +27,7 @@ pub(super) struct Expiry {
 impl Expiry {
     /// Finds the earliest expiry. `chain` begins with the server's own certificate. Those that cannot be parsed are
     /// skipped.
-    pub(super) fn of(chain: &[CertificateDer<'_>]) -> Option<Self> {
+    pub(super) fn earliest_in(chain: &[CertificateDer<'_>]) -> Option<Self> {
         let mut expiries = Vec::new();
         for (index, certificate) in chain.iter().enumerate() {
             if let Some(at) = not_after(certificate) {
@@ -95,7 +95,7 @@ mod tests {
             (vec![issuer(END), CertificateDer::from(vec![1, 2, 3])], END, false),
             (vec![leaf(never)], never, false),
         ] {
-            assert_eq!(Expiry::of(&chain), Some(Expiry { at, is_issuer }));
+            assert_eq!(Expiry::earliest_in(&chain), Some(Expiry { at, is_issuer }));
         }
     }
 

@@ -144,7 +144,7 @@ fn configure(settings: &ServerTls, protocols: Protocols) -> Result<Option<Loaded
         }
     };
     let identity = read_identity(certificate, key)?;
-    let expiry = Expiry::of(&identity.cert);
+    let expiry = Expiry::earliest_in(&identity.cert);
     let mut config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(identity)));
     config.alpn_protocols = protocols.iter().map(|name| name.as_bytes().to_vec()).collect();
     // A resumed session presents no certificate, so one that has expired since would be accepted. Connections are few

@@ -157,7 +157,7 @@ impl Translator {
     /// Builds the gRPC request. Its body is read and converted lazily, when the service polls it.
     fn to_grpc(&self, request: Request<Body>, call: &Call) -> Request<Body> {
         let (mut parts, body) = request.into_parts();
-        let limits = match RequiredAccess::of(parts.uri.path()) {
+        let limits = match RequiredAccess::for_path(parts.uri.path()) {
             RequiredAccess::Nothing => Limits { bytes: MAX_ANONYMOUS_REQUEST_BYTES, memory: None },
             _ => Limits { bytes: self.max_request_bytes, memory: self.memory.as_ref().map(MemoryBudget::reserve) },
         };

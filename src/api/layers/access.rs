@@ -17,7 +17,7 @@ pub(in crate::api) enum RequiredAccess {
 
 impl RequiredAccess {
     /// Takes the path of a call, such as `/postrider.v1.EmailService/SendEmail`.
-    pub(in crate::api) fn of(path: &str) -> Self {
+    pub(in crate::api) fn for_path(path: &str) -> Self {
         let (service, method) = path.strip_prefix('/').and_then(|path| path.split_once('/')).unwrap_or_default();
         match (service, method) {
             ("postrider.v1.EmailService", "SendEmail" | "SendEmailBatch" | "CancelEmail") => {

@@ -92,12 +92,12 @@ impl<S> Auth<S> {
             self.grant_stream(request);
             return Ok(None);
         }
-        let required = RequiredAccess::of(request.uri().path());
+        let required = RequiredAccess::for_path(request.uri().path());
         if required == RequiredAccess::Nothing {
             let Some(peer) = request.extensions().get::<Peer>() else { return Ok(None) };
             return peer.unauthenticated.open_call(metadata_bytes).map(Some).map_err(errors::too_many_watchers);
         }
-        let client = Credential::of(request).client(&clients)?;
+        let client = Credential::from_request(request).client(&clients)?;
         check_name(request.headers(), client)?;
         check_scope(client, required)?;
         // Whether `support` is enough depends on the request body, so the service must check `may_operate`.
@@ -123,8 +123,8 @@ impl<S> Auth<S> {
         if is_stream(request.uri().path())
             && let Ok(client) = client_id(request.headers())
         {
-            let credential = Credential::of(request);
-            let required = RequiredAccess::of(request.uri().path());
+            let credential = Credential::from_request(request);
+            let required = RequiredAccess::for_path(request.uri().path());
             request.extensions_mut().insert(Grant { clients: self.clients.clone(), credential, client, required });
         }
     }
@@ -208,7 +208,7 @@ mod tests {
     #[test]
     fn every_call_of_the_contract_needs_a_scope() {
         for method in methods(proto::DESCRIPTORS) {
-            assert!(matches!(RequiredAccess::of(&format!("/{method}")), RequiredAccess::Scope(_)), "{method}");
+            assert!(matches!(RequiredAccess::for_path(&format!("/{method}")), RequiredAccess::Scope(_)), "{method}");
         }
     }
 
@@ -233,8 +233,8 @@ mod tests {
     #[test]
     fn unknown_paths_need_a_known_client() {
         for path in ["", "/", "/grpc.health.v1.Healthy/Check", "//grpc.health.v1.Health/Check", "/x/SendEmail", "x"] {
-            assert_eq!(RequiredAccess::of(path), RequiredAccess::Client, "{path}");
+            assert_eq!(RequiredAccess::for_path(path), RequiredAccess::Client, "{path}");
         }
-        assert_eq!(RequiredAccess::of("/grpc.health.v1.Health/Check"), RequiredAccess::Nothing);
+        assert_eq!(RequiredAccess::for_path("/grpc.health.v1.Health/Check"), RequiredAccess::Nothing);
     }
 }

@@ -14,7 +14,7 @@ use crate::{
 impl Credential {
     /// Reads the API key or, if there is none, the client certificate. An unknown key does not fall back to the
     /// certificate: the call would run as a different client than the caller expects.
-    pub(super) fn of<B>(request: &Request<B>) -> Self {
+    pub(super) fn from_request<B>(request: &Request<B>) -> Self {
         let mut values = request.headers().get_all(AUTHORIZATION).iter();
         match (values.next(), values.next()) {
             (Some(value), None) => bearer(value).map_or(Self::Unreadable, |key| Self::Key(KeyHash::from_key(key))),

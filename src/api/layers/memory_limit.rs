@@ -94,7 +94,7 @@ where
         };
         let call = Call {
             reservation: reservation.clone(),
-            message: requests.of_call(request.uri().path()),
+            message: requests.for_call(request.uri().path()),
             limits: policy.list_limits(),
         };
         let is_compressed = request.headers().contains_key("grpc-encoding");

@@ -96,7 +96,7 @@ fn client_of<B>(request: &Request<B>, clients: &ClientDirectory) -> Option<Clien
     if clients.is_empty() {
         return client_id(request.headers()).ok();
     }
-    clients.identify(&Credential::of(request)).map(|client| ClientId::new(&client.name))
+    clients.identify(&Credential::from_request(request)).map(|client| ClientId::new(&client.name))
 }
 
 /// Returns the error of a response and its protocol. A gRPC error is in the headers; a Connect error is an extension.

@@ -119,7 +119,7 @@ impl Requests {
     }
 
     /// The request type of a call; `None` if it has no lists.
-    pub(in crate::api) fn of_call(&self, path: &str) -> Option<Arc<Message>> {
+    pub(in crate::api) fn for_call(&self, path: &str) -> Option<Arc<Message>> {
         self.0.get(path).cloned().flatten()
     }
 }
@@ -267,7 +267,7 @@ mod tests {
 
     /// Returns the memory that the request takes, or the first field that is refused.
     fn checked(path: &str, request: &[u8], policy: &config::Policy) -> Result<usize, String> {
-        let message = requests(proto::DESCRIPTORS).of_call(path).expect("it has lists");
+        let message = requests(proto::DESCRIPTORS).for_call(path).expect("it has lists");
         memory(request, &message, &Policy::new(policy).list_limits()).map_err(|status| {
             let details = tonic_types::StatusExt::get_error_details(&status);
             let violations = &details.bad_request().expect("BadRequest").field_violations;

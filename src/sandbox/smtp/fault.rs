@@ -40,7 +40,7 @@ impl Stage {
     ];
 
     /// The stage that a command begins.
-    pub(super) fn of_command(verb: Verb) -> Option<Self> {
+    pub(super) fn for_command(verb: Verb) -> Option<Self> {
         match verb {
             Verb::Ehlo | Verb::Helo => Some(Self::Hello),
             Verb::StartTls => Some(Self::StartTls),

@@ -93,7 +93,7 @@ impl Session {
 
     async fn execute(&mut self, line: &str) -> io::Result<Next> {
         let Command { verb, arguments } = Command::parse(line);
-        if let Some(stage) = Stage::of_command(verb)
+        if let Some(stage) = Stage::for_command(verb)
             && let Some(next) = self.apply_fault(stage).await?
         {
             return Ok(next);
