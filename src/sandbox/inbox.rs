@@ -125,12 +125,12 @@ pub struct Mail {
     /// The headers of the HTTP request, names in lower case, without credentials. Empty for SMTP.
     pub properties: Vec<(String, String)>,
     /// The email as it was received, unless it was dropped to stay within `InboxLimits::bytes`.
-    pub content: Content,
+    pub content: MailContent,
 }
 
 impl Mail {
     /// An email that arrives at this moment, with nothing but its content.
-    pub(super) fn new(provider: Arc<str>, content: Content) -> Self {
+    pub(super) fn new(provider: Arc<str>, content: MailContent) -> Self {
         Self {
             number: 0,
             provider,
@@ -175,7 +175,7 @@ impl fmt::Debug for Mail {
 
 /// The content of an email.
 #[derive(Clone, PartialEq, Eq)]
-pub enum Content {
+pub enum MailContent {
     /// The bytes of the MIME message, without dot-stuffing.
     Mime(Bytes),
     /// The bytes of the JSON document.
@@ -184,12 +184,12 @@ pub enum Content {
     Dropped,
 }
 
-impl Content {
+impl MailContent {
     /// The bytes; `None` if they were not kept.
     pub fn bytes(&self) -> Option<&Bytes> {
         match self {
-            Content::Mime(bytes) | Content::Json(bytes) => Some(bytes),
-            Content::Dropped => None,
+            MailContent::Mime(bytes) | MailContent::Json(bytes) => Some(bytes),
+            MailContent::Dropped => None,
         }
     }
 
@@ -306,7 +306,7 @@ impl InboxStore {
             let Some(index) = self.index(self.first_with_content) else { return };
             if let Some(mail) = self.stored[index].mail.as_mut() {
                 self.bytes -= mail.content.len();
-                Arc::make_mut(mail).content = Content::Dropped;
+                Arc::make_mut(mail).content = MailContent::Dropped;
             }
             self.first_with_content += 1;
         }
@@ -348,7 +348,7 @@ mod tests {
         let mail = Mail {
             recipients: recipients.iter().map(ToString::to_string).collect(),
             message_id: identity.into(),
-            ..Mail::new(provider.into(), Content::Mime(vec![b'x'; bytes].into()))
+            ..Mail::new(provider.into(), MailContent::Mime(vec![b'x'; bytes].into()))
         };
         inbox.receive(mail, identity)
     }
@@ -402,11 +402,11 @@ mod tests {
             receive(&inbox, identity, &["a@example.org"], 50);
         }
         assert!(inbox.get(1).is_none());
-        assert!(inbox.get(2).expect("kept").content == Content::Dropped);
+        assert!(inbox.get(2).expect("kept").content == MailContent::Dropped);
         assert_eq!(inbox.get(3).and_then(|mail| mail.content.bytes().map(Bytes::len)), Some(50));
         assert_eq!(inbox.all().len(), 3);
         receive(&inbox, "5", &["a@example.org"], 500);
-        assert!(inbox.get(5).expect("kept").content == Content::Dropped);
+        assert!(inbox.get(5).expect("kept").content == MailContent::Dropped);
         assert_eq!(receive(&inbox, "0", &["a@example.org"], 1), 6, "forgotten, so it is new");
         assert_eq!(inbox.count(), 7);
     }

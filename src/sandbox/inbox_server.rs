@@ -15,7 +15,7 @@ use url::Url;
 
 use super::{
     FaultSwitch, Inbox, SandboxError,
-    inbox::{Content, Mail},
+    inbox::{Mail, MailContent},
     inbox_page,
     listener::{AcceptLoop, FaultyListener, serve_http},
 };
@@ -95,9 +95,11 @@ async fn show(State(shared): State<Arc<Shared>>, Path(number): Path<u64>) -> Res
     let Some(mail) = shared.inbox.get(number) else { return StatusCode::NOT_FOUND.into_response() };
     // Serve MIME as plain text, so that a browser never renders an email's HTML in this server's origin.
     match &mail.content {
-        Content::Mime(bytes) => ([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], bytes.clone()).into_response(),
-        Content::Json(bytes) => ([(header::CONTENT_TYPE, "application/json")], bytes.clone()).into_response(),
-        Content::Dropped => StatusCode::GONE.into_response(),
+        MailContent::Mime(bytes) => {
+            ([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], bytes.clone()).into_response()
+        }
+        MailContent::Json(bytes) => ([(header::CONTENT_TYPE, "application/json")], bytes.clone()).into_response(),
+        MailContent::Dropped => StatusCode::GONE.into_response(),
     }
 }
 

@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     SubmissionServer, reply,
-    session::{Connection, Encryption, Session},
+    session::{Encryption, Session, SessionConnection},
 };
 use crate::{
     config::{Role, Settings},
@@ -168,7 +168,8 @@ impl SmtpPort<'_> {
         // Each session gets child tokens, so that sessions do not contend for the lock of a shared token.
         let stop = self.sessions.stop.child_token();
         let stop_timed_out = self.sessions.stop_timed_out.child_token();
-        let connection = Connection { address, encryption: self.encryption, unauthenticated, stop, stop_timed_out };
+        let connection =
+            SessionConnection { address, encryption: self.encryption, unauthenticated, stop, stop_timed_out };
         Session::new(self.sessions.server.clone(), stream, connection)
     }
 }

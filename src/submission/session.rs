@@ -19,7 +19,7 @@ use crate::{
     message::MessageId,
     net::{
         UnauthenticatedConnection,
-        smtp::{Command, LineError, Login, SmtpStream, Syntax, Verb},
+        smtp::{Command, LineError, SaslCredentials, SmtpStream, Syntax, Verb},
     },
     refusal::{Refusal, reason},
     telemetry,
@@ -39,7 +39,7 @@ pub(super) enum Encryption {
 }
 
 /// An accepted connection, with the tokens that end it.
-pub(super) struct Connection {
+pub(super) struct SessionConnection {
     /// Used only in logs and refusal records. No decision depends on it, so a proxy in front need not pass it on.
     pub(super) address: SocketAddr,
     pub(super) encryption: Encryption,
@@ -52,7 +52,7 @@ pub(super) struct Connection {
 
 pub(super) struct Session {
     server: Arc<SubmissionServer>,
-    connection: Connection,
+    connection: SessionConnection,
     stream: SmtpStream,
     timer: Timer,
     /// The longest wait for a command.
@@ -93,7 +93,7 @@ impl From<SessionEnd> for Failure {
 }
 
 impl Session {
-    pub(super) fn new(server: Arc<SubmissionServer>, stream: TcpStream, connection: Connection) -> Self {
+    pub(super) fn new(server: Arc<SubmissionServer>, stream: TcpStream, connection: SessionConnection) -> Self {
         Self {
             stream: SmtpStream::new(Box::new(stream), Syntax::Lenient),
             timer: Timer::new(),
@@ -282,11 +282,11 @@ impl Session {
             return self.stream.reply(format_args!("250 {}", self.server.hostname));
         }
         let extensions: &[&str] = if !self.offers_tls() {
-            &[Login::EXTENSION]
+            &[SaslCredentials::EXTENSION]
         } else if self.server.requires_tls {
             &["STARTTLS"]
         } else {
-            &["STARTTLS", Login::EXTENSION]
+            &["STARTTLS", SaslCredentials::EXTENSION]
         };
         self.stream.reply_to_ehlo(&self.server.hostname, self.server.max_bytes, extensions);
     }
@@ -331,7 +331,7 @@ impl Session {
         if self.identity.has_key() || self.transaction.is_some() {
             return Err(ErrorReply::out_of_order("AUTH is not allowed after a login, or within an email").into());
         }
-        let login = self.timer.for_client(self.command_timeout, Login::read(&mut self.stream, arguments));
+        let login = self.timer.for_client(self.command_timeout, SaslCredentials::read(&mut self.stream, arguments));
         let login = until_stop(&self.connection.stop, login).await?;
         let login = login.map_err(|error| ErrorReply::invalid(error.codes(), error))?;
         self.is_logged_in = false;

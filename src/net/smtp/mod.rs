@@ -9,7 +9,7 @@ mod stream;
 mod tests;
 
 pub(crate) use command::{Command, Path, Verb};
-pub(crate) use sasl::Login;
+pub(crate) use sasl::SaslCredentials;
 pub(crate) use stream::{LineError, SmtpStream, Transport};
 
 /// How exactly a client has to follow the grammar.

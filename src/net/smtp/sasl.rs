@@ -6,9 +6,9 @@ use base64::{Engine as _, prelude::BASE64_STANDARD};
 
 use super::{LineError, SmtpStream};
 
-/// What a client has logged in with. It has no `Debug`, so that it cannot be logged.
+/// The user name and password that a client sent with AUTH. It has no `Debug`, so that it cannot be logged.
 #[derive(PartialEq, Eq)]
-pub(crate) struct Login {
+pub(crate) struct SaslCredentials {
     pub(crate) username: Vec<u8>,
     pub(crate) password: Vec<u8>,
 }
@@ -23,7 +23,7 @@ pub(crate) enum LoginError {
     Response,
 }
 
-impl Login {
+impl SaslCredentials {
     /// The line in the reply to EHLO.
     pub(crate) const EXTENSION: &'static str = "AUTH PLAIN LOGIN";
 

@@ -72,7 +72,7 @@ fn transcript(mut stream: SmtpStream, syntax: Syntax) -> Vec<String> {
         all.push(match verb {
             Verb::Data => format!("{:?}", data(&mut stream)),
             Verb::Auth => {
-                let login = Login::read(&mut stream, arguments).now_or_never().expect("nothing waits").ok();
+                let login = SaslCredentials::read(&mut stream, arguments).now_or_never().expect("nothing waits").ok();
                 format!("{:?}", login.map(|login| login.map(|login| (login.username, login.password))))
             }
             _ => {

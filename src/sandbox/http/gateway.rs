@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Fault;
 use crate::sandbox::{
-    inbox::{Content, Mail, bare_message_id},
+    inbox::{Mail, MailContent, bare_message_id},
     test_server::ServerState,
 };
 
@@ -130,7 +130,7 @@ impl Gateway {
             postrider_id: email.message_id.clone(),
             subject: email.subject.clone(),
             properties: properties(headers),
-            ..Mail::new(self.server.name.clone(), Content::Json(body))
+            ..Mail::new(self.server.name.clone(), MailContent::Json(body))
         };
         self.server.receive(mail, if key.is_empty() { message_id } else { key })
     }

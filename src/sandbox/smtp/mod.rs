@@ -15,7 +15,7 @@ use tokio_rustls::TlsAcceptor;
 pub use self::fault::{Fault, Reply, Stage};
 use super::{
     Inbox, SandboxError, TestServer,
-    inbox::{Content, Mail},
+    inbox::{Mail, MailContent},
     listener::AcceptLoop,
     test_server::ServerState,
 };
@@ -132,7 +132,7 @@ impl Shared {
             message_id: message_id.clone(),
             postrider_id: postrider_id.to_owned(),
             subject,
-            ..Mail::new(self.server.name.clone(), Content::Mime(data.clone()))
+            ..Mail::new(self.server.name.clone(), MailContent::Mime(data.clone()))
         };
         self.server.receive(mail, identity)
     }

@@ -9,7 +9,7 @@ use super::{
     Envelope, Shared,
     fault::{Fault, Reply, Stage},
 };
-use crate::net::smtp::{Command, LineError, Login, Path, SmtpStream, Syntax, Transport, Verb};
+use crate::net::smtp::{Command, LineError, Path, SaslCredentials, SmtpStream, Syntax, Transport, Verb};
 
 /// How long to wait for a silent client (RFC 5321, section 4.5.3.2.7).
 const TIMEOUT: Duration = Duration::from_secs(5 * 60);
@@ -131,7 +131,7 @@ impl Session {
         let extensions: &[&str] = if self.shared.tls.is_some() && !self.secure {
             &["STARTTLS"]
         } else if self.shared.options.credentials.is_some() {
-            &[Login::EXTENSION]
+            &[SaslCredentials::EXTENSION]
         } else {
             &[]
         };
@@ -158,12 +158,12 @@ impl Session {
         if self.authenticated || self.envelope.is_some() {
             return self.reply("503 5.5.1 AUTH is not allowed now");
         }
-        let login = match Login::read(&mut self.stream, arguments).await? {
+        let login = match SaslCredentials::read(&mut self.stream, arguments).await? {
             Ok(login) => login,
             Err(error) => return self.reply(format!("{} {error}", error.codes())),
         };
         self.authenticated =
-            login == Login { username: credentials.username.into(), password: credentials.password.into() };
+            login == SaslCredentials { username: credentials.username.into(), password: credentials.password.into() };
         self.reply(if self.authenticated { "235 2.7.0 welcome" } else { "535 5.7.8 wrong user name or password" })
     }
 
