@@ -3,7 +3,7 @@
 //! Whether a message may be sent is decided in [`crate::policy`].
 //!
 //! A new field of the email also needs `proto/` (API and stored content), `policy/request.rs`, `intake/fingerprint.rs`,
-//! `store/outbox/content.rs`, `message/mime/`, and the adapters that send JSON.
+//! `store/outbox/content/`, `message/mime/`, and the adapters that send JSON.
 
 mod address;
 mod attachment;
