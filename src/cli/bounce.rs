@@ -73,7 +73,7 @@ impl ReportBounce {
         let recipient = self.recipient.as_deref().unwrap_or_default().replace(char::is_control, "");
         let mut email = format!("X-Original-To: {recipient}\n").into_bytes();
         let mut input = io::stdin().lock();
-        input.by_ref().take(BounceForwarder::LONGEST_EMAIL as u64).read_to_end(&mut email)?;
+        input.by_ref().take(BounceForwarder::MAX_EMAIL_BYTES as u64).read_to_end(&mut email)?;
         io::copy(&mut input, &mut io::sink())?;
         Ok(email)
     }

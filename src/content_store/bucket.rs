@@ -65,7 +65,7 @@ impl Bucket {
         let http = http.map_err(|error| SettingsError::new("url", error))?;
         let (endpoint, is_virtual_hosted) = endpoint(name, region, settings.url.as_deref())?;
         let address = if is_virtual_hosted { endpoint.clone() } else { format!("{endpoint}/{name}") };
-        let keys = Reloadable::new(AwsKeys::of_content_store(settings, region)?);
+        let keys = Reloadable::new(AwsKeys::for_content_store(settings, region)?);
 
         let builder = AmazonS3Builder::new()
             .with_bucket_name(name)
@@ -89,7 +89,7 @@ impl Bucket {
     }
 
     pub(super) fn replace_keys(&self, settings: &ContentStoreSettings) -> Result<(), SettingsError> {
-        self.keys.set(AwsKeys::of_content_store(settings, region(settings))?);
+        self.keys.set(AwsKeys::for_content_store(settings, region(settings))?);
         Ok(())
     }
 

@@ -91,14 +91,14 @@ mod tests {
 
     #[test]
     fn the_url_of_one_service_precedes_that_of_all_and_both_can_be_ignored() {
-        let (of_all, of_ses) =
+        let (general_url, ses_url) =
             (("AWS_ENDPOINT_URL", "https://all.example/"), ("AWS_ENDPOINT_URL_SESV2", "https://ses.example/"));
         let ignore = ("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "true");
         for (service, variables, expected) in [
-            (Ses, &[of_all, FIPS][..], of_all.1),
-            (Ses, &[of_all, of_ses], of_ses.1),
-            (Sts, &[of_all, of_ses], of_all.1),
-            (Ses, &[of_all, of_ses, ignore], "https://email.us-east-1.amazonaws.com/"),
+            (Ses, &[general_url, FIPS][..], general_url.1),
+            (Ses, &[general_url, ses_url], ses_url.1),
+            (Sts, &[general_url, ses_url], general_url.1),
+            (Ses, &[general_url, ses_url, ignore], "https://email.us-east-1.amazonaws.com/"),
             (
                 Sts,
                 &[("AWS_ENDPOINT_URL", "here")],

@@ -17,11 +17,11 @@ pub(crate) struct AwsKeys(Keys);
 
 enum Keys {
     Fixed(Arc<Credentials>),
-    OfRole(Arc<CredentialCache<RoleKeys>>),
+    Role(Arc<CredentialCache<RoleKeys>>),
 }
 
 impl AwsKeys {
-    pub(crate) fn of_ses(
+    pub(crate) fn for_ses(
         name: &ProviderName,
         settings: &ApiProvider,
         account: &SesAccount,
@@ -30,10 +30,10 @@ impl AwsKeys {
             return Self::fixed(account.access_key_id.as_deref(), api_key(settings)?, account.session_token.as_ref());
         };
         let keys = RoleKeys::new(role, &account.region, &settings.into(), environment)?;
-        Ok(Self(Keys::OfRole(CredentialCache::new(name.clone(), keys))))
+        Ok(Self(Keys::Role(CredentialCache::new(name.clone(), keys))))
     }
 
-    pub(crate) fn of_content_store(settings: &ContentStoreSettings, region: &str) -> Result<Self, SettingsError> {
+    pub(crate) fn for_content_store(settings: &ContentStoreSettings, region: &str) -> Result<Self, SettingsError> {
         let ContentStoreSettings { access_key_id, key, session_token, role, timeout, ca_file, .. } = settings;
         let Some(role) = role else {
             let key = key.as_ref().ok_or_else(|| SettingsError::new("key", "is missing"))?;
@@ -42,7 +42,7 @@ impl AwsKeys {
         let options =
             ClientOptions { connect_timeout: *timeout, timeout: *timeout, ca_file: ca_file.as_deref(), proxy: None };
         let keys = RoleKeys::new(*role, region, &options, environment)?;
-        Ok(Self(Keys::OfRole(CredentialCache::new(ProviderName::new("content_store"), keys))))
+        Ok(Self(Keys::Role(CredentialCache::new(ProviderName::new("content_store"), keys))))
     }
 
     fn fixed(id: Option<&str>, key: &SecretString, token: Option<&SecretString>) -> Result<Self, SettingsError> {
@@ -55,13 +55,13 @@ impl AwsKeys {
     pub(crate) async fn get(&self) -> Result<Arc<Credentials>, CredentialError> {
         match &self.0 {
             Keys::Fixed(keys) => Ok(keys.clone()),
-            Keys::OfRole(keys) => keys.get().await,
+            Keys::Role(keys) => keys.get().await,
         }
     }
 
     /// Stops using the current keys of a role.
     pub(crate) fn forget(&self) {
-        if let Keys::OfRole(keys) = &self.0 {
+        if let Keys::Role(keys) = &self.0 {
             keys.forget_all();
         }
     }

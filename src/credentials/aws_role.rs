@@ -57,7 +57,7 @@ const THROTTLING: [&str; 9] = [
 const TRANSIENT: [&str; 3] = ["IDPCommunicationError", "RequestTimeout", "RequestTimeoutException"];
 
 /// The longest wait for a response. A message may need three responses before it is sent.
-const LONGEST_WAIT: Duration = Duration::from_secs(5);
+const MAX_WAIT: Duration = Duration::from_secs(5);
 
 /// The lifetime of a metadata token, in seconds. It is used immediately.
 const METADATA_TOKEN_S: &str = "60";
@@ -102,26 +102,26 @@ impl RoleKeys {
             // machine.
             _ => None,
         };
-        let options = ClientOptions { timeout: LONGEST_WAIT.min(options.timeout / 4), proxy, ..*options };
+        let options = ClientOptions { timeout: MAX_WAIT.min(options.timeout / 4), proxy, ..*options };
         Ok(Self { server: Server::new(name, &options)?, source })
     }
 
     /// Requests a token, the name of the role, and its keys
     /// (<https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/instance-metadata-security-credentials.html>).
-    async fn ask_instance(&self, base: &Url) -> Result<IssuedCredential<Credentials>, CredentialError> {
-        let of_role = |name| url_below(base, &["latest", "meta-data", "iam", "security-credentials", name]);
+    async fn fetch_from_instance(&self, base: &Url) -> Result<IssuedCredential<Credentials>, CredentialError> {
+        let role_url = |name| url_below(base, &["latest", "meta-data", "iam", "security-credentials", name]);
         let lifetime = HeaderName::from_static("x-aws-ec2-metadata-token-ttl-seconds");
         let headers = HeaderMap::from_iter([(lifetime, HeaderValue::from_static(METADATA_TOKEN_S))]);
         let request = Request::get(url_below(base, &["latest", "api", "token"]), headers);
-        let token = self.text(&self.server.ask(Request { method: Method::PUT, ..request }).await?)?;
+        let token = self.text(&self.server.send(Request { method: Method::PUT, ..request }).await?)?;
         let token =
             HeaderMap::from_iter([(HeaderName::from_static("x-aws-ec2-metadata-token"), header(&token.into())?)]);
 
-        let names = self.server.ask(Request::get(of_role(""), token.clone())).await?;
+        let names = self.server.send(Request::get(role_url(""), token.clone())).await?;
         if names.status == 404 {
             return Err(CredentialError::refused("the instance has no role"));
         }
-        let response = self.server.ask(Request::get(of_role(&self.text(&names)?), token)).await?;
+        let response = self.server.send(Request::get(role_url(&self.text(&names)?), token)).await?;
         self.read(&response)
     }
 
@@ -180,13 +180,13 @@ impl Issuer for RoleKeys {
 
     async fn issue(&self) -> Result<IssuedCredential<Credentials>, CredentialError> {
         match &self.source {
-            Source::Ec2 { base } => self.ask_instance(base).await,
+            Source::Ec2 { base } => self.fetch_from_instance(base).await,
             Source::Container { url, authorization } => {
                 let mut request = Request::get(url.clone(), HeaderMap::new());
                 if let Some(secret) = authorization {
                     request.headers.insert(AUTHORIZATION, header(&secret.read()?)?);
                 }
-                let response = self.server.ask(request).await?;
+                let response = self.server.send(request).await?;
                 self.read(&response)
             }
             Source::WebIdentity { url, role, session, token_file } => {
@@ -198,7 +198,7 @@ impl Issuer for RoleKeys {
                     .append_pair("RoleSessionName", session)
                     .append_pair("WebIdentityToken", token.expose_secret())
                     .finish();
-                self.read_xml(&self.server.ask(Request::post_form(url.clone(), form)).await?)
+                self.read_xml(&self.server.send(Request::post_form(url.clone(), form)).await?)
             }
         }
     }

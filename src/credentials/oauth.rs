@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// The longest wait for a response of the token server.
-const LONGEST_WAIT: Duration = Duration::from_secs(30);
+const MAX_WAIT: Duration = Duration::from_secs(30);
 
 /// The lifetime of a token if the server does not tell.
 const USUAL_LIFETIME: Duration = Duration::from_secs(5 * 60);
@@ -48,7 +48,7 @@ impl TokenServer {
         if let Some(scope) = scope {
             form.append_pair("scope", scope);
         }
-        let options = ClientOptions { timeout: LONGEST_WAIT.min(options.timeout), ..options };
+        let options = ClientOptions { timeout: MAX_WAIT.min(options.timeout), ..options };
         Ok(Some(Self {
             server: Server::new("the token server", &options)?,
             url: parse_url(url)?,
@@ -115,7 +115,7 @@ impl Issuer for TokenServer {
     async fn issue(&self) -> Result<IssuedCredential<SecretString>, CredentialError> {
         let mut request = Request::post_form(self.url.clone(), self.form());
         request.headers.insert(ACCEPT, HeaderValue::from_static("application/json"));
-        self.read(&self.server.ask(request).await?)
+        self.read(&self.server.send(request).await?)
     }
 }
 

@@ -22,7 +22,7 @@ impl Server {
 
     /// Sends a request. Fails if the server is unreachable, fails itself or limits the rate; the caller reads other
     /// refusals.
-    pub(super) async fn ask(&self, request: Request) -> Result<ApiResponse, CredentialError> {
+    pub(super) async fn send(&self, request: Request) -> Result<ApiResponse, CredentialError> {
         let error = |signal, what: &str| CredentialError::new(signal, &format!("{} {what}", self.name));
         let response =
             self.client.exchange(request, Instant::now() + self.client.timeout).await.map_err(|failure| {

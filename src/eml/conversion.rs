@@ -128,7 +128,7 @@ fn header(field: &Field<'_>, decoder: &Decoder<'_>) -> Option<EmailHeader> {
         return None;
     }
     let raw = decoder.utf8(field.value);
-    let is_text = HeaderKind::of(field.name) == HeaderKind::Text || raw.contains("=?");
+    let is_text = HeaderKind::for_name(field.name) == HeaderKind::Text || raw.contains("=?");
     let value = if is_text { on_one_line(&decoder.text(field.value)) } else { unfold(raw.trim()) };
     policy::accepted_header(field.name, &value)
 }

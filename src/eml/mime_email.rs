@@ -112,7 +112,7 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
     let needs_bodies = !options.idempotency_key.is_empty() || mime.len() > policy.max_message_bytes();
     let parts = reader.drafts(parts, if needs_bodies { Bodies::Decoded } else { Bodies::Encoded })?;
 
-    let header_bytes = header_section::of(&mime).len();
+    let header_bytes = header_section::find(&mime).len();
     let requirement = if has_only_addresses { requirement(&mime, header_bytes) } else { Requirement::Conversion };
     let (mail_from, other_addresses) = (mail_from.ok(), other_addresses(&section, &email));
     email.origin = Origin::Mime(Box::new(Original { mime, requirement, mail_from, other_addresses }));

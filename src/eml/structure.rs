@@ -249,7 +249,7 @@ impl<'a> Reader<'a> {
             return Ok(section);
         }
         // Some mail clients read headers up to the next empty line.
-        let block = header_section::of(text);
+        let block = header_section::find(text);
         if !has_headers(block) {
             return Ok(HeaderSection { fields: Vec::new(), rest: text });
         }

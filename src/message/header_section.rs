@@ -7,7 +7,7 @@ use std::iter;
 use memchr::{memchr_iter, memmem};
 
 /// The bytes before the first `CRLF CRLF`, or the whole email if it has none.
-pub(crate) fn of(email: &[u8]) -> &[u8] {
+pub(crate) fn find(email: &[u8]) -> &[u8] {
     let end = memmem::find(email, b"\r\n\r\n").unwrap_or(email.len());
     &email[..end]
 }
@@ -35,10 +35,10 @@ mod tests {
 
     #[test]
     fn a_field_includes_its_continuation_lines() {
-        let section = of(b"A: 1\r\n 2\r\n\t3\r\nno name\nB: 4\r\n\r\nC: body\r\n");
+        let section = find(b"A: 1\r\n 2\r\n\t3\r\nno name\nB: 4\r\n\r\nC: body\r\n");
         let found: Vec<_> = fields(section).map(String::from_utf8_lossy).collect();
         assert_eq!(found, ["A: 1\r\n 2\r\n\t3\r\n", "no name\n", "B: 4"]);
-        assert_eq!(of(b"A: 1\r\n"), b"A: 1\r\n");
+        assert_eq!(find(b"A: 1\r\n"), b"A: 1\r\n");
         assert_eq!(fields(b"").count(), 0);
     }
 }

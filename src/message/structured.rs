@@ -30,7 +30,7 @@ pub(crate) struct NotAscii;
 
 impl HeaderKind {
     /// The kind of the header with that name, in upper or lower case.
-    pub(crate) fn of(name: &str) -> Self {
+    pub(crate) fn for_name(name: &str) -> Self {
         match name.to_ascii_lowercase().as_str() {
             "in-reply-to" | "references" | "original-message-id" | "supersedes" => Self::Ids,
             "list-unsubscribe"
@@ -185,7 +185,7 @@ mod tests {
             ("X-Note", "a  b ", Ok("a  b ")),
         ] {
             assert_eq!(
-                HeaderKind::of(name).normalize(&unfold(input)).as_deref(),
+                HeaderKind::for_name(name).normalize(&unfold(input)).as_deref(),
                 expected.as_deref(),
                 "{name}: {input}"
             );

@@ -118,7 +118,7 @@ pub(super) fn parse(drafts: Vec<DraftHeader>, violations: &mut Violations) -> Ve
 
 /// The value without white space at its ends. Values of structured headers are normalized.
 fn parse_value(field: &str, name: &str, value: &str, violations: &mut Violations) -> String {
-    let kind = HeaderKind::of(name);
+    let kind = HeaderKind::for_name(name);
     let max_chars = if kind == HeaderKind::Text { MAX_VALUE } else { MAX_TOTAL_BYTES };
     // A value this long exceeds the limit in any case. Return early, because each step below would copy it.
     if value.len() > 4 * MAX_TOTAL_BYTES {

@@ -87,7 +87,7 @@ fn adapt_headers(headers: &mut Vec<EmailHeader>, limits: &Capabilities, repairs:
         };
         repairs.insert(Repair::RepeatedHeader);
         let joined = format!("{}, {}", first.value, header.value);
-        let is_text = HeaderKind::of(&header.name) == HeaderKind::Text;
+        let is_text = HeaderKind::for_name(&header.name) == HeaderKind::Text;
         if is_text && first.value != header.value && joined.len() <= MAX_JOINED_BYTES {
             first.value = joined;
         }

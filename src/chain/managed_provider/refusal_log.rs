@@ -76,7 +76,7 @@ fn refuses_message(verdict: &Verdict) -> bool {
 /// The headers of a MIME original count as a body.
 fn mask_content(answer: &str, email: &Email) -> String {
     let headers =
-        email.original().map(|original| String::from_utf8_lossy(header_section::of(&original.mime)).into_owned());
+        email.original().map(|original| String::from_utf8_lossy(header_section::find(&original.mime)).into_owned());
     let preview = email.original().map(|_| eml::preview(email));
     let email = preview.as_ref().unwrap_or(email);
 

@@ -69,7 +69,7 @@ pub(super) fn write_custom(out: &mut String, name: &str, value: &str) -> Result<
 
 /// The value of a caller's header on one line, without encoding if it is ASCII.
 pub(super) fn unfolded(name: &str, value: &str) -> String {
-    let kind = HeaderKind::of(name);
+    let kind = HeaderKind::for_name(name);
     if value.is_ascii() {
         return kind.normalize(value).map_or_else(|_| value.to_owned(), Cow::into_owned);
     }
@@ -81,7 +81,7 @@ pub(super) fn unfolded(name: &str, value: &str) -> String {
 }
 
 fn write_value(w: &mut EmailWriter<'_>, name: &str, value: &str) -> fmt::Result {
-    let kind = HeaderKind::of(name);
+    let kind = HeaderKind::for_name(name);
     let normalized = kind.normalize(value);
     let value = normalized.as_deref().unwrap_or(value);
     match (kind, split_name(value)) {

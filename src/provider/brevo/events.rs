@@ -62,7 +62,7 @@ impl BrevoEvent {
         let seconds = self.ts_event.or(self.ts_epoch.map(|milliseconds| milliseconds / 1000.0));
         let kind = self.kind()?;
         let cause = match self.reason.as_deref() {
-            Some(reason) if self.event == "error" => CauseSource::of_provider_error(reason),
+            Some(reason) if self.event == "error" => CauseSource::from_provider_error(reason),
             _ => CauseSource::for_kind(kind),
         };
         Some(RawEvent {

@@ -66,7 +66,7 @@ impl CauseSource {
 
     /// Reads the provider's explanation for an email that it accepted and then did not send. The only cause that this
     /// finds is a problem with our account.
-    pub(in crate::provider) fn of_provider_error(text: &str) -> Self {
+    pub(in crate::provider) fn from_provider_error(text: &str) -> Self {
         const ABOUT_ACCOUNT: [&str; 7] = ["account", "sender", "quota", "credits", "key", "verified", "verification"];
         let text = text.to_ascii_lowercase();
         let without_addresses = text.split_whitespace().filter(|word| !word.contains('@'));

@@ -7,7 +7,7 @@ use time::OffsetDateTime;
 use tokio::time::Instant;
 use url::Url;
 
-use super::report_email::{EMAIL_TYPE, LONGEST_EMAIL};
+use super::report_email::{EMAIL_TYPE, MAX_EMAIL_BYTES};
 use crate::{
     config::WebhookSecret,
     outbound::{
@@ -33,7 +33,7 @@ pub(crate) struct ForwardError(String);
 
 impl BounceForwarder {
     /// How many bytes of an email the service reads.
-    pub(crate) const LONGEST_EMAIL: usize = LONGEST_EMAIL;
+    pub(crate) const MAX_EMAIL_BYTES: usize = MAX_EMAIL_BYTES;
 
     /// Reads the trusted certificates; opens no connection.
     pub(crate) fn new(url: Url, secret: WebhookSecret, ca_file: Option<&Path>) -> Result<Self, SettingsError> {

@@ -16,7 +16,7 @@ use mail_parser::{
 pub(in crate::provider) const EMAIL_TYPE: &str = "message/rfc822";
 
 /// How many bytes of an email are read. The report comes before the returned message.
-pub(super) const LONGEST_EMAIL: usize = 512 * 1024;
+pub(super) const MAX_EMAIL_BYTES: usize = 512 * 1024;
 
 /// The most recipients of a report that are read.
 pub(super) const MAX_RECIPIENTS: usize = 1000;
@@ -75,7 +75,7 @@ pub(in crate::provider) struct Fields(Vec<(String, String)>);
 
 impl ReportEmail {
     pub(in crate::provider) fn parse(email: &[u8]) -> Self {
-        let text = with_line_feeds(&email[..email.len().min(LONGEST_EMAIL)]);
+        let text = with_line_feeds(&email[..email.len().min(MAX_EMAIL_BYTES)]);
         let mut report = Self { headers: Fields::parse(&text), ..Self::default() };
         report.read_part(text.trim_start(), 0);
         report

@@ -85,7 +85,7 @@ impl ResendEvent {
             _ => return None,
         };
         let cause = match self.data.failed["reason"].as_str() {
-            Some(reason) if self.r#type == "email.failed" => CauseSource::of_provider_error(reason),
+            Some(reason) if self.r#type == "email.failed" => CauseSource::from_provider_error(reason),
             _ if bounce.reply().is_some() => CauseSource::for_kind(kind),
             _ => CauseSource::Never,
         };

@@ -149,7 +149,7 @@ impl Ses {
         account: &SesAccount,
     ) -> Result<Self, SettingsError> {
         let region = &account.region;
-        let keys = AwsKeys::of_ses(name, settings, account)?;
+        let keys = AwsKeys::for_ses(name, settings, account)?;
         let url = match &settings.url {
             Some(url) => parse_url(url)?,
             None => AwsService::Ses.url(region, environment)?,

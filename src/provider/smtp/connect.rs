@@ -191,7 +191,7 @@ impl SmtpServer {
         }
         let mut session = Session::greet(stream, &self.hello_name, timeouts).await?;
         if let Security::StartTls(tls) = &self.security {
-            session.ask_for_tls(timeouts).await?;
+            session.send_starttls(timeouts).await?;
             session = Session { stream: tls.secure(session.stream, timeouts).await?, ..session };
             session.hello(&self.hello_name, timeouts).await?;
         }

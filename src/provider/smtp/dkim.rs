@@ -34,7 +34,7 @@ impl Field<'_> {
 
 /// The header and the body of a message, without the empty line between them.
 fn split(content: &[u8]) -> (&[u8], &[u8]) {
-    let end = header_section::of(content).len();
+    let end = header_section::find(content).len();
     if end == content.len() { (content, &[]) } else { (&content[..end + 2], &content[end + 4..]) }
 }
 

@@ -83,7 +83,7 @@ impl Session {
     }
 
     /// Sends STARTTLS. The caller then does the handshake and calls [`Session::hello`].
-    pub(super) async fn ask_for_tls(&mut self, timeouts: &StageTimeouts) -> Result<(), SmtpFailure> {
+    pub(super) async fn send_starttls(&mut self, timeouts: &StageTimeouts) -> Result<(), SmtpFailure> {
         if !self.extensions.starttls {
             return Err(SmtpFailure::local(Stage::Tls, LocalRefusal::NoStartTls));
         }

@@ -143,7 +143,7 @@ impl Session {
 
     /// Sends DATA, the content and the final dot, and reads the reply.
     async fn send_content(&mut self, message: &MessageData, timeouts: &StageTimeouts) -> Result<Reply, SmtpFailure> {
-        self.ask_for_content(timeouts).await?;
+        self.send_data_command(timeouts).await?;
         self.messages += 1;
         self.pending_replies += 1;
         let mut content = message.wire_form();
@@ -161,7 +161,7 @@ impl Session {
     }
 
     /// Sends DATA and waits for the permission to send the content.
-    async fn ask_for_content(&mut self, timeouts: &StageTimeouts) -> Result<(), SmtpFailure> {
+    async fn send_data_command(&mut self, timeouts: &StageTimeouts) -> Result<(), SmtpFailure> {
         let go_ahead = self.reply_to(Stage::Data, &Data.to_string(), timeouts).await?;
         if go_ahead.is_refusal() {
             return Err(SmtpFailure::reply(Stage::Data, go_ahead));
