@@ -6,7 +6,7 @@ use super::{
     SmtpProvider, SmtpTimeouts,
     classify::{classify, may_be_connection_limit},
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
-    session::Session,
+    session::ClientSession,
     stream::StageTimeouts,
 };
 use crate::{
@@ -58,7 +58,7 @@ impl SmtpProvider {
 ///
 /// A server that requires a login or STARTTLS answers MAIL with 530 (RFC 4954, section 6; RFC 3207, section 4). Some
 /// refuse only the recipient, so any other reply proves nothing.
-async fn check_without_login(session: &mut Session, timeouts: &StageTimeouts) -> CheckFinding {
+async fn check_without_login(session: &mut ClientSession, timeouts: &StageTimeouts) -> CheckFinding {
     if !session.extensions.may_require_more() {
         return CheckFinding::passed("none is set, and the server offers none");
     }

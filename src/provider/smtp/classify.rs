@@ -26,7 +26,7 @@ pub(super) struct ClassifiedReply {
 }
 
 impl ClassifiedReply {
-    fn new((class, scope, signal): Classification, code: &str, detail: &str) -> Self {
+    fn new((class, scope, signal): SmtpClassification, code: &str, detail: &str) -> Self {
         Self { verdict: Verdict::new(class, scope, code, detail), signal, cause: None }
     }
 
@@ -41,34 +41,35 @@ impl ClassifiedReply {
     }
 }
 
-type Classification = (OutcomeClass, OutcomeScope, ProviderSignal);
+type SmtpClassification = (OutcomeClass, OutcomeScope, ProviderSignal);
 
 const FAILING: ProviderSignal = ProviderSignal::Failing { retry_after: None };
 const COOLDOWN: ProviderSignal = ProviderSignal::Cooldown { retry_after: None };
 
-const RECIPIENT_REJECTED: Classification =
+const RECIPIENT_REJECTED: SmtpClassification =
     (OutcomeClass::RecipientRejected, OutcomeScope::Recipient, ProviderSignal::Healthy);
-const MESSAGE_REJECTED: Classification =
+const MESSAGE_REJECTED: SmtpClassification =
     (OutcomeClass::MessageRejected, OutcomeScope::Message, ProviderSignal::Healthy);
-const DECLINED: Classification = (OutcomeClass::Declined, OutcomeScope::MessageAtProvider, ProviderSignal::Healthy);
-const RECIPIENT_DECLINED: Classification =
+const DECLINED: SmtpClassification = (OutcomeClass::Declined, OutcomeScope::MessageAtProvider, ProviderSignal::Healthy);
+const RECIPIENT_DECLINED: SmtpClassification =
     (OutcomeClass::Declined, OutcomeScope::RecipientAtProvider, ProviderSignal::Healthy);
 /// Deferred because of the recipient, or for a known transient reason such as greylisting.
-const DEFERRED: Classification = (OutcomeClass::Deferred, OutcomeScope::RecipientAtProvider, ProviderSignal::Healthy);
+const DEFERRED: SmtpClassification =
+    (OutcomeClass::Deferred, OutcomeScope::RecipientAtProvider, ProviderSignal::Healthy);
 /// Deferred for an unknown reason.
-const DEFERRING: Classification =
+const DEFERRING: SmtpClassification =
     (OutcomeClass::Deferred, OutcomeScope::RecipientAtProvider, ProviderSignal::Deferring);
-const UNAVAILABLE: Classification = (OutcomeClass::Unavailable, OutcomeScope::Provider, FAILING);
-const CONNECTION_LIMIT: Classification =
+const UNAVAILABLE: SmtpClassification = (OutcomeClass::Unavailable, OutcomeScope::Provider, FAILING);
+const CONNECTION_LIMIT: SmtpClassification =
     (OutcomeClass::Throttled, OutcomeScope::Provider, ProviderSignal::ConnectionLimit { others: 0 });
-const THROTTLED: Classification = (OutcomeClass::Throttled, OutcomeScope::Provider, COOLDOWN);
-const QUOTA: Classification = (OutcomeClass::QuotaUsedUp, OutcomeScope::Account, COOLDOWN);
-const ACCOUNT: Classification = (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Misconfigured);
+const THROTTLED: SmtpClassification = (OutcomeClass::Throttled, OutcomeScope::Provider, COOLDOWN);
+const QUOTA: SmtpClassification = (OutcomeClass::QuotaUsedUp, OutcomeScope::Account, COOLDOWN);
+const ACCOUNT: SmtpClassification = (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Misconfigured);
 /// Refused because of our account or because of the message: the reply does not say which.
-const REFUSING: Classification = (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Refusing);
-const SENDER_DOMAIN: Classification =
+const REFUSING: SmtpClassification = (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Refusing);
+const SENDER_DOMAIN: SmtpClassification =
     (OutcomeClass::Misconfigured, OutcomeScope::SenderDomain, ProviderSignal::MisconfiguredForSenderDomain);
-const UNKNOWN: Classification = (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, FAILING);
+const UNKNOWN: SmtpClassification = (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, FAILING);
 
 /// The meaning of a positive reply to the final dot.
 pub(super) fn classify_acceptance(reply: &Reply) -> ClassifiedReply {
@@ -158,7 +159,7 @@ pub(super) fn priority(signal: ProviderSignal) -> u8 {
 
 /// Classifies a lost connection. Once the final dot may have been sent, the outcome is unknown. Before that, the server
 /// does not have the message.
-fn classify_loss(stage: Stage, loss: ConnectionLoss) -> Classification {
+fn classify_loss(stage: Stage, loss: ConnectionLoss) -> SmtpClassification {
     match (stage, loss) {
         (Stage::FinalDot, _) => UNKNOWN,
         (_, ConnectionLoss::Credentials) => ACCOUNT,
@@ -215,11 +216,11 @@ fn classify_local_refusal(refusal: &LocalRefusal) -> ClassifiedReply {
 }
 
 /// The same class and scope, without an effect on the provider's health.
-fn neutral((class, scope, _): Classification) -> Classification {
+fn neutral((class, scope, _): SmtpClassification) -> SmtpClassification {
     (class, scope, ProviderSignal::Neutral)
 }
 
-fn classify_by_reason(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> Classification {
+fn classify_by_reason(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> SmtpClassification {
     match (reason, stage) {
         // The recipient gets another envelope.
         _ if stage == Stage::Rcpt && is_envelope_full(reply) => DEFERRED,
@@ -244,7 +245,7 @@ fn classify_by_reason(stage: Stage, reply: &Reply, reason: Option<RefusalReason>
 }
 
 /// A 4yz reply to a message, if it is not about our account or sender.
-fn classify_temporary(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> Classification {
+fn classify_temporary(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> SmtpClassification {
     match reason {
         Some(RefusalReason::Greylisting | RefusalReason::Recipient | RefusalReason::SomeAccount) => DEFERRED,
         Some(RefusalReason::ClientAddress | RefusalReason::BlockList) => THROTTLED,
@@ -257,7 +258,7 @@ fn classify_temporary(stage: Stage, reply: &Reply, reason: Option<RefusalReason>
 }
 
 /// A 5yz reply to a message, if it is not about our account or sender.
-fn classify_permanent(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> Classification {
+fn classify_permanent(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> SmtpClassification {
     match (reason, stage) {
         // After the content, a block list may be about a link in it.
         (Some(RefusalReason::BlockList), Stage::Body | Stage::FinalDot) => DECLINED,
@@ -282,7 +283,7 @@ fn classify_permanent(stage: Stage, reply: &Reply, reason: Option<RefusalReason>
 }
 
 /// Classifies a permanent refusal of MAIL. A reply that blames an address can only mean the sender's.
-fn classify_refused_mail(reply: &Reply, reason: Option<RefusalReason>) -> Classification {
+fn classify_refused_mail(reply: &Reply, reason: Option<RefusalReason>) -> SmtpClassification {
     const SENDER: [&str; 3] = ["sender", "mail from", "originator"];
     let text = normalized_text(reply);
     let is_policy = matches!(reply.code, 550 | 553) && reply.enhanced == Some((7, 1));

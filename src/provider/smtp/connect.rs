@@ -11,8 +11,8 @@ use tokio_rustls::TlsConnector;
 use super::{
     dial::{Dialer, without_brackets},
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
-    login::{Login, LoginSecret},
-    session::Session,
+    login::{ClientLogin, LoginSecret},
+    session::ClientSession,
     stream::{ClientStream, StageTimeouts},
 };
 use crate::{
@@ -115,16 +115,20 @@ impl SmtpServer {
     }
 
     /// Opens a session that is ready for MAIL. After a refused login it fails without a connection.
-    pub(super) async fn open(&self, timeouts: &StageTimeouts) -> Result<Session, SmtpFailure> {
+    pub(super) async fn open(&self, timeouts: &StageTimeouts) -> Result<ClientSession, SmtpFailure> {
         self.open_for(self.logins.attempt_for_email(), timeouts).await
     }
 
     /// Opens a session for a check. Unlike `open`, it retries a refused login.
-    pub(super) async fn open_for_check(&self, timeouts: &StageTimeouts) -> Result<Session, SmtpFailure> {
+    pub(super) async fn open_for_check(&self, timeouts: &StageTimeouts) -> Result<ClientSession, SmtpFailure> {
         self.open_for(self.logins.attempt_for_check(), timeouts).await
     }
 
-    async fn open_for(&self, mut attempt: LoginAttempt<'_>, timeouts: &StageTimeouts) -> Result<Session, SmtpFailure> {
+    async fn open_for(
+        &self,
+        mut attempt: LoginAttempt<'_>,
+        timeouts: &StageTimeouts,
+    ) -> Result<ClientSession, SmtpFailure> {
         let Some(account) = &self.account else { return self.connect(timeouts).await };
         require_allowed(&attempt)?;
         let opened = self.open_with(account, &mut attempt, timeouts).await;
@@ -143,7 +147,7 @@ impl SmtpServer {
         account: &Account,
         attempt: &mut LoginAttempt<'_>,
         timeouts: &StageTimeouts,
-    ) -> Result<Session, SmtpFailure> {
+    ) -> Result<ClientSession, SmtpFailure> {
         let tokens = match &account.secret {
             Secret::Password(password) => {
                 return self.open_as(account.login(LoginSecret::Password(password)), attempt, timeouts).await;
@@ -171,10 +175,10 @@ impl SmtpServer {
 
     async fn open_as(
         &self,
-        login: Login<'_>,
+        login: ClientLogin<'_>,
         attempt: &mut LoginAttempt<'_>,
         timeouts: &StageTimeouts,
-    ) -> Result<Session, SmtpFailure> {
+    ) -> Result<ClientSession, SmtpFailure> {
         let mut session = self.connect(timeouts).await?;
         let turn = timeout_at(timeouts.until(Stage::Auth), attempt.wait_for_turn()).await;
         turn.map_err(|_| SmtpFailure::lost(Stage::Auth, ConnectionLoss::Timeout))?;
@@ -184,15 +188,15 @@ impl SmtpServer {
     }
 
     /// Opens a session up to the login.
-    async fn connect(&self, timeouts: &StageTimeouts) -> Result<Session, SmtpFailure> {
+    async fn connect(&self, timeouts: &StageTimeouts) -> Result<ClientSession, SmtpFailure> {
         let mut stream = self.dialer.dial(timeouts.until(Stage::Connect)).await?;
         if let Security::Implicit(tls) = &self.security {
             stream = tls.secure(stream, timeouts).await?;
         }
-        let mut session = Session::greet(stream, &self.hello_name, timeouts).await?;
+        let mut session = ClientSession::greet(stream, &self.hello_name, timeouts).await?;
         if let Security::StartTls(tls) = &self.security {
             session.send_starttls(timeouts).await?;
-            session = Session { stream: tls.secure(session.stream, timeouts).await?, ..session };
+            session = ClientSession { stream: tls.secure(session.stream, timeouts).await?, ..session };
             session.hello(&self.hello_name, timeouts).await?;
         }
         Ok(session)
@@ -200,8 +204,8 @@ impl SmtpServer {
 }
 
 impl Account {
-    fn login<'a>(&'a self, secret: LoginSecret<'a>) -> Login<'a> {
-        Login { username: &self.username, secret, mechanism: self.mechanism }
+    fn login<'a>(&'a self, secret: LoginSecret<'a>) -> ClientLogin<'a> {
+        ClientLogin { username: &self.username, secret, mechanism: self.mechanism }
     }
 }
 

@@ -12,7 +12,7 @@ use secrecy::{ExposeSecret, SecretString};
 use super::{
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     reply::Reply,
-    session::Session,
+    session::ClientSession,
     stream::StageTimeouts,
 };
 use crate::{config::SmtpAuth, provider::check::without_secrets};
@@ -21,7 +21,7 @@ use crate::{config::SmtpAuth, provider::check::without_secrets};
 /// own (RFC 4954, section 4).
 const MAX_COMMAND_BYTES: usize = 512;
 
-pub(super) struct Login<'a> {
+pub(super) struct ClientLogin<'a> {
     pub(super) username: &'a str,
     pub(super) secret: LoginSecret<'a>,
     pub(super) mechanism: Option<SmtpAuth>,
@@ -34,7 +34,7 @@ pub(super) enum LoginSecret<'a> {
     Token(&'a SecretString, &'a str, u16),
 }
 
-impl Login<'_> {
+impl ClientLogin<'_> {
     /// Redacts the password or token in a reply that echoes it, in clear text or in base64.
     pub(super) fn redact_secret(&self, mut failure: SmtpFailure) -> SmtpFailure {
         let Cause::Reply(reply) = &mut failure.cause else { return failure };
@@ -61,10 +61,10 @@ impl LoginSecret<'_> {
     }
 }
 
-impl Session {
+impl ClientSession {
     pub(super) async fn authenticate(
         &mut self,
-        login: &Login<'_>,
+        login: &ClientLogin<'_>,
         timeouts: &StageTimeouts,
     ) -> Result<(), SmtpFailure> {
         if !self.stream.is_private() {

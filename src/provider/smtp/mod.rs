@@ -4,7 +4,7 @@
 //! connection whose send was dropped halfway, after which each message gets the reply to the previous one. Its errors
 //! do not tell the stage of a failure, which decides whether the message may have been sent. And it has no pipelining.
 //!
-//! Here a send owns its `Session`. A session returns to the pool only if every command has its reply, so a send that
+//! Here a send owns its `ClientSession`. A session returns to the pool only if every command has its reply, so a send that
 //! is dropped closes the connection.
 
 mod check;
@@ -37,9 +37,9 @@ use self::{
     dkim::Keys,
     failure::{LocalRefusal, SmtpFailure, Stage},
     message_data::MessageData,
-    pool::Pool,
+    pool::SessionPool,
     recipients::TransactionResult,
-    session::Session,
+    session::ClientSession,
     stream::StageTimeouts,
     transaction::PipeliningSupport,
     verp::Verp,
@@ -62,7 +62,7 @@ pub struct SmtpProvider {
     server: SmtpServer,
     keys: Keys,
     verp: Option<Verp>,
-    pool: Arc<Pool>,
+    pool: Arc<SessionPool>,
     pipelining: PipeliningSupport,
     timeouts: SmtpTimeouts,
 }
@@ -83,7 +83,7 @@ impl SmtpProvider {
             server: SmtpServer::new(&name, settings)?,
             keys: Keys::read(&settings.dkim)?,
             verp: None,
-            pool: Pool::new(settings.idle, settings.connection_age, settings.messages_per_connection),
+            pool: SessionPool::new(settings.idle, settings.connection_age, settings.messages_per_connection),
             pipelining: PipeliningSupport::default(),
             timeouts: SmtpTimeouts {
                 connect: settings.connect_timeout,
@@ -232,7 +232,7 @@ impl SmtpProvider {
     /// The server may refuse it because of its connection limit. If one of our connections belongs to a check or has
     /// just sent QUIT, this waits until it is closed and tries again. After that, a refusal counts as the connection
     /// limit if the server still works on other connections, whatever its text says, and as an outage if not.
-    async fn open(&self, timeouts: &StageTimeouts) -> Result<Session, ClassifiedReply> {
+    async fn open(&self, timeouts: &StageTimeouts) -> Result<ClientSession, ClassifiedReply> {
         let completed_commands = self.pool.completed_commands();
         let connection_guard = self.pool.count_connection();
         let checks_ended = self.pool.checks_ended();
@@ -246,7 +246,7 @@ impl SmtpProvider {
             opened = self.server.open(timeouts).await;
         }
         let failure = match opened {
-            Ok(session) => return Ok(Session { connection_guard: Some(connection_guard), ..session }),
+            Ok(session) => return Ok(ClientSession { connection_guard: Some(connection_guard), ..session }),
             Err(failure) => failure,
         };
         drop(connection_guard);

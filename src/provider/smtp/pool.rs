@@ -14,11 +14,11 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     connection_count::{ConnectionCounts, ConnectionGuard, RunningCheck},
-    session::{QUIT_TIMEOUT, Session},
+    session::{ClientSession, QUIT_TIMEOUT},
 };
 
 /// The connection pool of one provider. Its callers limit how many connections are in use, and so how many are idle.
-pub(super) struct Pool {
+pub(super) struct SessionPool {
     idle_sessions: Mutex<IdleSessions>,
     idle_timeout: Duration,
     max_age: Duration,
@@ -37,11 +37,11 @@ struct IdleSessions {
 }
 
 struct Idle {
-    session: Session,
+    session: ClientSession,
     until: Instant,
 }
 
-impl Pool {
+impl SessionPool {
     /// Keeps an idle session for `idle_timeout`. Closes a session once it reaches `max_age` or has sent `max_messages`.
     pub(super) fn new(idle_timeout: Duration, max_age: Duration, max_messages: u32) -> Arc<Self> {
         let (idle_sessions, connections, retired) = Default::default();
@@ -139,7 +139,7 @@ impl Pool {
 
     /// Takes the most recently used session that is still usable. Drops sessions that the server closed or sent
     /// unexpected bytes on.
-    pub(super) fn take(&self) -> Option<Session> {
+    pub(super) fn take(&self) -> Option<ClientSession> {
         let now = Instant::now();
         loop {
             let Idle { mut session, until } = self.idle_sessions.lock().idle.pop()?;
@@ -152,7 +152,7 @@ impl Pool {
     }
 
     /// Takes a session back. Closes it if a reply is missing or it has reached its age or number of messages.
-    pub(super) fn give_back(self: &Arc<Self>, session: Session) {
+    pub(super) fn give_back(self: &Arc<Self>, session: ClientSession) {
         let now = Instant::now();
         let until = (now + self.idle_timeout).min(session.started + self.max_age);
         let mut idle_sessions = self.idle_sessions.lock();
@@ -181,7 +181,7 @@ impl Pool {
 }
 
 /// Closes expired sessions until no idle one is left.
-async fn clean_up(pool: Weak<Pool>) {
+async fn clean_up(pool: Weak<SessionPool>) {
     while let Some(next) = pool.upgrade().and_then(|pool| pool.close_expired()) {
         sleep_until(next).await;
     }
@@ -195,7 +195,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn waiting_for_quit_ends_with_its_timeout_or_the_deadline() {
-        let pool = Pool::new(SECOND, SECOND, 1);
+        let pool = SessionPool::new(SECOND, SECOND, 1);
         let started = Instant::now();
         assert!(!pool.wait_for_quitting(started + 60 * SECOND).await, "no connection");
         assert_eq!(started.elapsed(), Duration::ZERO);
@@ -211,7 +211,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_server_works_on_other_connections_if_it_completes_a_command() {
-        let pool = Pool::new(SECOND, SECOND, 1);
+        let pool = SessionPool::new(SECOND, SECOND, 1);
         let started = Instant::now();
         let other = pool.count_connection();
         other.record_completed_command();
@@ -233,7 +233,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_server_is_down_once_its_other_connections_are_closed() {
-        let pool = Pool::new(SECOND, SECOND, 1);
+        let pool = SessionPool::new(SECOND, SECOND, 1);
         let started = Instant::now();
         assert!(!pool.other_connections_work(0, started + 60 * SECOND).await);
         assert_eq!(started.elapsed(), Duration::ZERO, "no connection");

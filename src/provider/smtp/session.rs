@@ -23,7 +23,7 @@ use crate::{config::SmtpAuth, message::Requirement, telemetry};
 pub(super) const QUIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A session on one connection.
-pub(super) struct Session {
+pub(super) struct ClientSession {
     pub(super) stream: ClientStream,
     pub(super) started: Instant,
     /// The extensions in the last reply to EHLO.
@@ -43,7 +43,7 @@ pub(super) struct Session {
     pub(super) connection_guard: Option<ConnectionGuard>,
 }
 
-impl Session {
+impl ClientSession {
     /// Reads the greeting and sends EHLO.
     pub(super) async fn greet(
         stream: ClientStream,
@@ -82,7 +82,7 @@ impl Session {
         Ok(())
     }
 
-    /// Sends STARTTLS. The caller then does the handshake and calls [`Session::hello`].
+    /// Sends STARTTLS. The caller then does the handshake and calls [`ClientSession::hello`].
     pub(super) async fn send_starttls(&mut self, timeouts: &StageTimeouts) -> Result<(), SmtpFailure> {
         if !self.extensions.starttls {
             return Err(SmtpFailure::local(Stage::Tls, LocalRefusal::NoStartTls));
@@ -290,7 +290,7 @@ mod tests {
     use super::*;
     use crate::provider::smtp::{
         failure::Cause,
-        login::{Login, LoginSecret},
+        login::{ClientLogin, LoginSecret},
     };
     use tokio::{
         io::{AsyncReadExt, AsyncWriteExt},
@@ -316,9 +316,9 @@ mod tests {
         let long = Duration::from_secs(10);
         let timeouts = StageTimeouts { connect: long, command: long, data: long, deadline: Instant::now() + long };
         let name = ClientId::Domain("client.example".to_owned());
-        let Ok(mut session) = Session::greet(stream, &name, &timeouts).await else { panic!("no greeting") };
+        let Ok(mut session) = ClientSession::greet(stream, &name, &timeouts).await else { panic!("no greeting") };
 
-        let login = Login { username: "user", secret: LoginSecret::Password(&"secret".into()), mechanism: None };
+        let login = ClientLogin { username: "user", secret: LoginSecret::Password(&"secret".into()), mechanism: None };
         let refused = session.authenticate(&login, &timeouts).await;
         assert!(matches!(refused, Err(SmtpFailure { cause: Cause::Local(LocalRefusal::ClearText), .. })));
         drop(session);

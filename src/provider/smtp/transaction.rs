@@ -20,7 +20,7 @@ use super::{
     message_data::MessageData,
     recipients::{Envelope, TransactionResult},
     reply::Reply,
-    session::Session,
+    session::ClientSession,
     stream::StageTimeouts,
 };
 use crate::message::RecipientIndex;
@@ -34,7 +34,7 @@ const REASON_TIMEOUT: Duration = Duration::from_millis(100);
 /// How long to wait for replies that only matter for the next use of the connection.
 const RESET_TIMEOUT: Duration = Duration::from_secs(5);
 
-impl Session {
+impl ClientSession {
     /// Sends one envelope. An error means that MAIL was not accepted: it applies to every recipient.
     pub(super) async fn deliver(
         &mut self,
@@ -281,13 +281,13 @@ const PIPELINING_COOLDOWN: Duration = Duration::from_secs(15 * 60);
 pub(super) struct PipeliningSupport(Mutex<Option<Instant>>);
 
 impl PipeliningSupport {
-    pub(super) fn disable_if_failed_recently(&self, session: &mut Session) {
+    pub(super) fn disable_if_failed_recently(&self, session: &mut ClientSession) {
         let failed_at = *self.0.lock();
         session.extensions.pipelining &= failed_at.is_none_or(|failed_at| failed_at.elapsed() >= PIPELINING_COOLDOWN);
     }
 
     /// Remembers the time if pipelining failed in this session.
-    pub(super) fn record_failure_of(&self, session: &Session) {
+    pub(super) fn record_failure_of(&self, session: &ClientSession) {
         if session.pipelining_failed {
             *self.0.lock() = Some(Instant::now());
         }

@@ -8,16 +8,16 @@ fn reply(line: &str) -> Reply {
     Reply::parse(format!("{line}\r\n").as_bytes()).expect("a reply").expect("its end").0
 }
 
-fn classify_line(stage: Stage, line: &str) -> Classification {
+fn classify_line(stage: Stage, line: &str) -> SmtpClassification {
     let actual = classify(&SmtpFailure::reply(stage, reply(line)));
     classification_of(&actual)
 }
 
-fn classification_of(actual: &ClassifiedReply) -> Classification {
+fn classification_of(actual: &ClassifiedReply) -> SmtpClassification {
     (actual.verdict.class, actual.verdict.scope, actual.signal)
 }
 
-fn check(table: &[(Stage, &str, Classification)]) {
+fn check(table: &[(Stage, &str, SmtpClassification)]) {
     for (stage, line, expected) in table {
         assert_eq!(classify_line(*stage, line), *expected, "{stage:?}: {line}");
     }
