@@ -61,7 +61,7 @@ fn is_within(domain: &str, parent: &str) -> bool {
 pub struct Original {
     /// Headers and body. Each line ends in CRLF, and may begin with a dot.
     pub mime: Bytes,
-    /// What a provider must support to carry it.
+    /// What a provider must support to send it.
     pub requirement: Requirement,
     /// The address of `MAIL FROM`, if it is a valid one.
     pub mail_from: Option<EmailAddress>,

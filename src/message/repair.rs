@@ -16,7 +16,7 @@ pub enum Repair {
     ReturnedPart,
     /// A line of a header had more than 998 bytes.
     FoldedHeader,
-    /// A header had bytes that the provider does not carry.
+    /// A header had bytes that the provider does not support.
     EncodedHeader,
     /// An address header had an entry that is not an address, or that the provider does not support.
     AddressHeader,
@@ -48,7 +48,7 @@ pub enum Repair {
     ImageAttached,
     /// A display name exceeded a limit.
     NameCut,
-    /// Reply-To had too many addresses, or one that the provider does not carry.
+    /// Reply-To had too many addresses, or one that the provider does not support.
     ReplyTo,
     /// The provider requires To, and only Cc named recipients.
     CcAsTo,

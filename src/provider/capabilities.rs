@@ -82,7 +82,7 @@ pub(crate) enum OtherRecipients {
     Reached,
 }
 
-/// Why a provider cannot carry an email.
+/// Why a provider cannot send an email.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MissingCapability {
     #[error("message is larger than the {0} bytes that it takes")]

@@ -9,8 +9,8 @@ use crate::{
 
 /// The longest wait for the result of a check. Shorter timeouts in the settings apply too.
 ///
-/// The time limits of a test, of a request to another process and of a test notice are each derived from the one before.
-/// The last must stay shorter than the timeouts of a gRPC call and of a console page.
+/// Three longer time limits build on this one, in this order: that of a test, of a request to another process, and of
+/// a test notice. The longest must stay below the timeouts of a gRPC call and of a console page.
 pub(crate) const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A run of this many bytes of a secret is redacted too, since a reply may truncate the secret or escape parts of it.

@@ -166,7 +166,7 @@ pub fn missing_for_all_providers<'a>(
     let others = OtherRecipients::Refused;
     for capabilities in providers.clone() {
         if !may_need_conversion(email, capabilities) {
-            // Returns early if this provider lacks nothing.
+            // `?` returns `None` if this provider lacks nothing.
             capabilities.missing(email, &all, others)?;
         }
     }

@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use super::{Provider, Removal};
 use crate::{delivery::ProviderName, message::EmailAddress};
 
-/// The suppression lists of all providers of the settings.
+/// The suppression lists of all configured providers.
 #[derive(Clone, Default)]
 pub struct ProviderLists(pub Vec<Arc<dyn Provider>>);
 

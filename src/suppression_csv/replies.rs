@@ -13,11 +13,11 @@ use crate::{
 /// The maximum number of cached replies. A full cache is cleared.
 const CAPACITY: usize = 50_000;
 
-/// What a reply says.
+/// The classification of a reply.
 #[derive(Clone, Copy)]
 pub(super) struct ReplyClass {
     pub(super) bounce: Bounce,
-    /// Whether it shows that the bounce was not about an unknown address.
+    /// Whether the reply gives a cause other than an unknown address.
     pub(super) names_another_cause: bool,
 }
 

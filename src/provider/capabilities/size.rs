@@ -1,4 +1,4 @@
-//! Whether an email is too large for a provider. Only one that is near the limit is measured.
+//! Decides whether an email is too large for a provider. The exact size is computed only near the limit.
 
 use time::OffsetDateTime;
 

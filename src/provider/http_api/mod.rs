@@ -76,8 +76,9 @@ pub(super) trait Api: Send + Sync {
     /// The request for [`Provider::check`]: the cheapest one that needs our credentials. It must not send an email.
     fn check_request(&self) -> Request;
 
-    /// What the response to a check means. `default_finding` is its meaning by the rules of [`outcome`](Self::outcome): an
-    /// acceptance passes, a refusal of our account and an outage fail, and other errors are inconclusive.
+    /// What the response to a check means. `default_finding` is its meaning by the rules of
+    /// [`outcome`](Self::outcome): an acceptance passes, a refusal of our account and an outage fail, and other errors
+    /// are inconclusive.
     fn classify_check(&self, _response: &ApiResponse, default_finding: CheckFinding) -> CheckFinding {
         default_finding
     }

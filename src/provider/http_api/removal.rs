@@ -45,7 +45,7 @@ impl Removal {
 }
 
 impl ApiEndpoint {
-    /// A DELETE of the address below that path.
+    /// A DELETE request for `path`, with the address appended as the last segment.
     pub(in crate::provider) fn delete(&self, path: &[&str], address: &EmailAddress) -> Request {
         let mut request = Request { method: Method::DELETE, ..self.get(path) };
         let path = format!("{}/{}", request.url.path(), utf8_percent_encode(address.as_str(), RESERVED));

@@ -336,7 +336,8 @@ fn by_identity(context: &RequestContext<'_>, lowercase: &str) -> Option<Classifi
     })
 }
 
-/// What the answer to `GetAccount` shows (<https://docs.aws.amazon.com/ses/latest/APIReference-V2/API_GetAccount.html>).
+/// The problem that the response to `GetAccount` shows, if any
+/// (<https://docs.aws.amazon.com/ses/latest/APIReference-V2/API_GetAccount.html>).
 fn account_problem(account: &Value) -> Option<CheckFinding> {
     if account["SendingEnabled"] == false {
         return Some(CheckFinding::misconfigured(HealthCause::ACCOUNT_BLOCKED));

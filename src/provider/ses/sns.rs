@@ -1,7 +1,8 @@
 //! An HTTP endpoint for Amazon SNS: verifies messages, caches signing certificates and confirms subscriptions.
 //!
 //! Anyone with an AWS account can have SNS sign a message, so only the topics in the settings are accepted. A URL in a
-//! message is requested only if it belongs to SNS in the topic's region; TLS then proves that the certificate is Amazon's.
+//! message is requested only if it belongs to SNS in the topic's region; TLS then proves that the certificate is
+//! Amazon's.
 
 use std::{
     collections::{HashMap, VecDeque},

@@ -94,7 +94,7 @@ pub(super) enum LocalRefusal {
     Proxy(ProxyFailure),
     TooLarge,
     NeedsSmtpUtf8,
-    /// The server cannot carry the original of a MIME email, and there is no converted form.
+    /// The server does not support the original of a MIME email, and there is no converted form.
     Conversion(ConversionError),
     /// The address has a character that could end the command.
     UnsafeAddress,

@@ -180,7 +180,7 @@ impl SmtpProvider {
     }
 
     /// Sends one envelope. If a connection from the pool turns out to be closed, nothing was sent, and another one is
-    /// used. If the server cannot carry this form of a MIME email, `message` becomes one that it can.
+    /// used. If the server does not support this form of a MIME email, `message` is replaced by one that it supports.
     async fn deliver_part(
         &self,
         request: &mut SendRequest,

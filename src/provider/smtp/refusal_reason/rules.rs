@@ -95,8 +95,8 @@ pub(super) const RULES: &[Rule] = &[
     },
     Rule {
         reason: RefusalReason::Recipient,
-        // 2.121 and 2.122: Exchange Online, for recipients that get too much. 7.124 and 7.133 to 7.136: Exchange Online,
-        // for recipients that accept only some senders.
+        // 2.121 and 2.122: Exchange Online, for recipients that get too much. 7.124 and 7.133 to 7.136: Exchange
+        // Online, for recipients that accept only some senders.
         codes: &[(1, 1..=999), (2, 1..=4), (2, 121..=122), (7, 124..=124), (7, 133..=136)],
         phrases: &["storedrv.deliver", "send to this", "send to the"],
     },
