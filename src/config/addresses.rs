@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use url::Url;
 
-use super::reader::{Problems, Value};
+use super::reader::{SettingsProblems, Value};
 
 /// The host as an IP address, which may be in square brackets.
 pub(super) fn address(host: &str) -> Option<IpAddr> {
@@ -55,7 +55,7 @@ fn is_public_v6(address: Ipv6Addr) -> bool {
 }
 
 /// Checks the URL of an API or a gateway. It must not contain credentials; `secret` names the setting for them.
-pub(super) fn check_url(path: &str, text: &String, secret: &str, problems: &mut Problems) {
+pub(super) fn check_url(path: &str, text: &String, secret: &str, problems: &mut SettingsProblems) {
     if !problems.is_valid(path) {
         return;
     }

@@ -8,7 +8,7 @@ use url::Url;
 use super::{
     Settings,
     checks::is_address,
-    reader::{DAY, MINUTE, Problems, SECOND, section},
+    reader::{DAY, MINUTE, SECOND, SettingsProblems, section},
 };
 
 /// The maximum number of recipients of a notice. Every provider accepts this many in one email.
@@ -44,7 +44,7 @@ impl fmt::Debug for Alerts {
     }
 }
 
-pub(super) fn check(settings: &Settings, problems: &mut Problems) {
+pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     let Alerts { from, to, webhook_url, console_url, .. } = &settings.alerts;
     match from {
         Some(_) if to.is_empty() => problems.add_missing("alerts.to", "alerts.from"),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{
     DEFAULT_CHAIN, Role, Settings,
-    reader::{DOMAIN_PATTERN, Problems, RawValue, Value, check_name, is_domain_pattern, nearest, section},
+    reader::{DOMAIN_PATTERN, RawValue, SettingsProblems, Value, check_name, is_domain_pattern, nearest, section},
 };
 
 /// The highest weight of a provider at a shared position.
@@ -112,7 +112,7 @@ impl Value for Chain {
 }
 
 /// Checks the chains and the routes.
-pub(super) fn check(settings: &Settings, problems: &mut Problems) {
+pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     check_default(settings, problems);
     for (name, chain) in &settings.chains {
         check_name("chains", name, &settings.chains, problems);
@@ -141,7 +141,7 @@ pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     warnings
 }
 
-fn check_default(settings: &Settings, problems: &mut Problems) {
+fn check_default(settings: &Settings, problems: &mut SettingsProblems) {
     let default = format!("chains.{DEFAULT_CHAIN}");
     // Only the role `dispatch` needs providers.
     let sends = settings.process.roles.has(Role::Dispatch);
@@ -151,7 +151,7 @@ fn check_default(settings: &Settings, problems: &mut Problems) {
     }
 }
 
-fn check_chain(path: &str, chain: &Chain, settings: &Settings, problems: &mut Problems) {
+fn check_chain(path: &str, chain: &Chain, settings: &Settings, problems: &mut SettingsProblems) {
     if chain.positions().is_empty() {
         problems.add(path, Some("[]"), "expected at least one provider");
     }
@@ -167,7 +167,7 @@ fn check_chain(path: &str, chain: &Chain, settings: &Settings, problems: &mut Pr
     }
 }
 
-fn check_route(path: &str, route: &Route, settings: &Settings, problems: &mut Problems) {
+fn check_route(path: &str, route: &Route, settings: &Settings, problems: &mut SettingsProblems) {
     let at = |key: &str| format!("{path}.{key}");
     // A process that does not send can leave the chains out.
     let knows_chains = settings.process.roles.has(Role::Dispatch) || !settings.chains.is_empty();

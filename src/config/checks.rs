@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{
     Settings,
-    reader::{DAY, MINUTE, Problems, SECOND, is_domain_pattern, section},
+    reader::{DAY, MINUTE, SECOND, SettingsProblems, is_domain_pattern, section},
 };
 
 section! {
@@ -22,7 +22,7 @@ section! {
     }
 }
 
-pub(super) fn check(settings: &Settings, problems: &mut Problems) {
+pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     let Checks { interval, from, to, .. } = &settings.checks;
     let what = "expected \"1s\" at least, or \"0s\" for no checks";
     problems.require(interval.is_zero() || *interval >= SECOND, &["checks.interval"], interval, what);

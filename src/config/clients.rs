@@ -7,7 +7,7 @@ use url::Url;
 
 use super::{
     ClientPolicy, KeyHash, Settings, Webhook,
-    reader::{EnumValue, Problems, Value, check_distinct, is_domain, section},
+    reader::{EnumValue, SettingsProblems, Value, check_distinct, is_domain, section},
 };
 
 /// The header in which a trusted proxy of the console sends its key.
@@ -96,7 +96,7 @@ pub(crate) fn is_client_name(name: &str) -> bool {
     (1..=MAX_NAME_BYTES).contains(&name.len()) && has_valid_characters
 }
 
-pub(super) fn check(settings: &Settings, problems: &mut Problems) {
+pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     for (name, client) in &settings.clients {
         let path = format!("clients.{name}");
         if !is_client_name(name) {
@@ -108,7 +108,7 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
     check_owners(settings, problems);
 }
 
-fn check_client(path: &str, client: &Client, settings: &Settings, problems: &mut Problems) {
+fn check_client(path: &str, client: &Client, settings: &Settings, problems: &mut SettingsProblems) {
     let (keys, names) = (format!("{path}.keys"), format!("{path}.certificate_names"));
     if client.keys.is_empty() && client.certificate_names.is_empty() && problems.is_valid(&keys) {
         let what = "missing, expected the hash of a key (`postrider key` makes one) or certificate_names";
@@ -129,7 +129,7 @@ fn check_client(path: &str, client: &Client, settings: &Settings, problems: &mut
 }
 
 /// Checks that each key and each certificate name belongs to one client only.
-fn check_owners(settings: &Settings, problems: &mut Problems) {
+fn check_owners(settings: &Settings, problems: &mut SettingsProblems) {
     let mut owners: BTreeMap<String, &str> = BTreeMap::new();
     for (name, client) in &settings.clients {
         let keys = client.keys.iter().map(|key| ("keys", key.to_string()));

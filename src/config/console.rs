@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{
     KeyHash, Settings,
-    reader::{DAY, HOUR, Problems, SECOND, section},
+    reader::{DAY, HOUR, SECOND, SettingsProblems, section},
 };
 
 section! {
@@ -34,7 +34,7 @@ impl Settings {
     }
 }
 
-pub(super) fn check(settings: &Settings, problems: &mut Problems) {
+pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     if !settings.console.keys.is_empty() && !settings.clients.is_empty() {
         let what = "is only for a server without clients, expected the key at a client with the scope operate";
         problems.add("console.keys", None, what);

@@ -9,7 +9,7 @@ use super::{
     addresses::check_url,
     credentials::{check_file, read_ca_certificates},
     providers::{check_aws_keys, check_secret, is_region},
-    reader::{EnumValue, MINUTE, Problems, SECOND, millis, section},
+    reader::{EnumValue, MINUTE, SECOND, SettingsProblems, millis, section},
 };
 
 section! {
@@ -67,7 +67,7 @@ impl EnumValue for WhenUnavailable {
     const WORDS: &'static [(Self, &'static str)] = &[(Self::Database, "database"), (Self::Refuse, "refuse")];
 }
 
-pub(super) fn check(settings: &Settings, problems: &mut Problems) {
+pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     let store = &settings.content_store;
     let Some(bucket) = &store.bucket else {
         let set_path = ["region", "url", "access_key_id", "role"]
@@ -106,7 +106,7 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
     }
 }
 
-fn check_address(store: &ContentStoreSettings, problems: &mut Problems) {
+fn check_address(store: &ContentStoreSettings, problems: &mut SettingsProblems) {
     match &store.region {
         Some(region) => {
             let what = "expected the name of a region, such as \"eu-central-1\"";

@@ -7,7 +7,7 @@ use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
 use subtle::ConstantTimeEq as _;
 
 use super::{
-    reader::{Problems, RawValue, Value},
+    reader::{RawValue, SettingsProblems, Value},
     text_file::decode_text,
 };
 use crate::sha256;
@@ -94,7 +94,7 @@ pub(super) fn check_file<T>(
     path: &str,
     file: Option<&Path>,
     read: fn(&Path) -> Result<T, CertificateError>,
-    problems: &mut Problems,
+    problems: &mut SettingsProblems,
 ) {
     let Some(file) = file else { return };
     if let Err(error) = read(file) {
@@ -103,7 +103,12 @@ pub(super) fn check_file<T>(
 }
 
 /// Checks the files of a certificate and its private key: each one, that both are given, and that they belong together.
-pub(super) fn check_identity(path: &str, certificate: Option<&Path>, key: Option<&Path>, problems: &mut Problems) {
+pub(super) fn check_identity(
+    path: &str,
+    certificate: Option<&Path>,
+    key: Option<&Path>,
+    problems: &mut SettingsProblems,
+) {
     let (certificate_path, key_path) = (format!("{path}.certificate_file"), format!("{path}.key_file"));
     check_file(&certificate_path, certificate, read_certificates, problems);
     check_file(&key_path, key, read_private_key, problems);

@@ -6,7 +6,7 @@ use secrecy::{ExposeSecret, SecretString};
 
 use super::{
     DatabaseUrl, Settings,
-    reader::{DAY, EnumValue, MINUTE, Problems, SECOND, YEAR, millis, section},
+    reader::{DAY, EnumValue, MINUTE, SECOND, SettingsProblems, YEAR, millis, section},
 };
 
 section! {
@@ -47,7 +47,7 @@ impl EnumValue for Pooling {
     const WORDS: &'static [(Self, &'static str)] = &[(Self::Session, "session"), (Self::Transaction, "transaction")];
 }
 
-pub(super) fn check(settings: &Settings, problems: &mut Problems) {
+pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     let database = &settings.database;
     match &database.url {
         None if !problems.has_secret("database.url") => {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{
     Settings,
-    reader::{DAY, EnumValue, HOUR, MINUTE, Problems, SECOND, Value, millis, section},
+    reader::{DAY, EnumValue, HOUR, MINUTE, SECOND, SettingsProblems, Value, millis, section},
 };
 
 section! {
@@ -72,7 +72,7 @@ impl EnumValue for Growth {
 }
 
 /// Checks that the times of the dispatcher and of retries fit together.
-pub(super) fn check(Settings { dispatch, retry, .. }: &Settings, problems: &mut Problems) {
+pub(super) fn check(Settings { dispatch, retry, .. }: &Settings, problems: &mut SettingsProblems) {
     let Dispatch { poll_shortest, poll_longest, lease, lease_renewal, .. } = *dispatch;
     problems.require_at_most(("dispatch.poll_shortest", poll_shortest), ("dispatch.poll_longest", poll_longest));
     let what = format!("expected less than half of dispatch.lease ({}), so that one renewal may fail", lease.show());

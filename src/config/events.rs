@@ -4,7 +4,7 @@ use std::{net::SocketAddr, time::Duration};
 
 use super::{
     Webhook,
-    reader::{DAY, EnumValue, HOUR, MINUTE, Problems, SECOND, YEAR, section},
+    reader::{DAY, EnumValue, HOUR, MINUTE, SECOND, SettingsProblems, YEAR, section},
 };
 
 section! {
@@ -55,7 +55,7 @@ impl EnumValue for ComplaintScope {
     const WORDS: &'static [(Self, &'static str)] = &[(Self::Client, "client"), (Self::All, "all")];
 }
 
-pub(super) fn check(events: &Events, problems: &mut Problems) {
+pub(super) fn check(events: &Events, problems: &mut SettingsProblems) {
     let slow_after = &events.slow_after;
     let what = "expected \"1s\" at least, or \"0s\" for no demotion";
     problems.require(slow_after.is_zero() || *slow_after >= SECOND, &["events.slow_after"], slow_after, what);

@@ -80,7 +80,7 @@ pub(crate) use text_file::{EncodingError, decode_text, find_typographic};
 pub use webhook::Webhook;
 pub use webhook_secret::WebhookSecret;
 
-use reader::{Problems, SettingsReader, Table, section, source, source::Environment};
+use reader::{SettingsProblems, SettingsReader, Table, section, source, source::Environment};
 
 /// The chain of messages that match no route.
 pub(crate) const DEFAULT_CHAIN: &str = "default";
@@ -155,7 +155,7 @@ impl Settings {
     }
 
     /// Applies the environment to the tables of the file, reads them into settings, and checks the result.
-    fn read(mut tree: Table, file: Option<&Path>, environment: &Environment, problems: &mut Problems) -> Self {
+    fn read(mut tree: Table, file: Option<&Path>, environment: &Environment, problems: &mut SettingsProblems) -> Self {
         environment.overlay(&mut tree, problems);
         reader::paths::locate_files(&mut tree, file, problems);
         let settings = SettingsReader::read(String::new(), tree, Self::default(), problems);
@@ -165,7 +165,7 @@ impl Settings {
     }
 
     /// Checks what the type of a value does not cover, and compares settings with each other.
-    fn check(&self, problems: &mut Problems) {
+    fn check(&self, problems: &mut SettingsProblems) {
         server::check(self, problems);
         submission::check(self, problems);
         clients::check(self, problems);
@@ -246,7 +246,7 @@ fn load_tables<K: Into<OsString>, V: Into<OsString>>(
     file: Option<&Path>,
     environment: impl IntoIterator<Item = (K, V)>,
 ) -> Result<Settings, SettingsErrors> {
-    let mut problems = Problems::default();
+    let mut problems = SettingsProblems::default();
     let environment = Environment::new(environment, &mut problems);
     let file = environment.locate(file, directory);
     let tree: Table = file.as_ref().map(|file| source::read_file(file, &mut problems)).unwrap_or_default();

@@ -4,7 +4,7 @@ use std::{env, ops::RangeInclusive};
 
 use super::{
     Settings,
-    reader::{DOMAIN_PATTERN, GIB, Problems, is_domain_pattern, section},
+    reader::{DOMAIN_PATTERN, GIB, SettingsProblems, is_domain_pattern, section},
 };
 
 const RECIPIENTS: RangeInclusive<usize> = 1..=10_000;
@@ -136,7 +136,7 @@ fn policies(settings: &Settings) -> impl Iterator<Item = (String, Policy)> {
 }
 
 /// Checks the general policy and those of the clients.
-pub(super) fn check(settings: &Settings, problems: &mut Problems) {
+pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     for (path, policy) in policies(settings) {
         let at = |key: &str| format!("{path}.{key}");
         let what = "expected up to 64 of A-Z, 0-9 and _";

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, fmt, net::SocketAddr, str::FromStr, time::Durat
 
 use super::{
     log_filter::read_log_filter,
-    reader::{EnumValue, MINUTE, Problems, RawValue, SECOND, Section, Value, ValueRule, Visitor, section},
+    reader::{EnumValue, MINUTE, RawValue, SECOND, Section, SettingsProblems, Value, ValueRule, Visitor, section},
 };
 
 /// What this process does.
@@ -109,7 +109,7 @@ impl EnumValue for LogFormat {
     const WORDS: &'static [(Self, &'static str)] = &[(Self::Human, "human"), (Self::Json, "json")];
 }
 
-pub(super) fn check_telemetry(telemetry: &Telemetry, problems: &mut Problems) {
+pub(super) fn check_telemetry(telemetry: &Telemetry, problems: &mut SettingsProblems) {
     if let Err(what) = read_log_filter(&telemetry.log_level) {
         problems.require(false, &["telemetry.log_level"], &telemetry.log_level, &what);
     }

@@ -7,7 +7,7 @@ use secrecy::SecretString;
 
 use super::{
     SettingsErrors,
-    reader::{Problems, RawValue, SettingsReader, Table, section, source},
+    reader::{RawValue, SettingsProblems, SettingsReader, Table, section, source},
 };
 
 section! {
@@ -39,7 +39,7 @@ impl Profile {
     ///
     /// The error lists all problems, and contains no secret.
     pub(crate) fn load(file: &Path, name: &str, home: Option<&Path>) -> Result<Option<Self>, SettingsErrors> {
-        let mut problems = Problems::default();
+        let mut problems = SettingsProblems::default();
         let mut tree = source::read_file(file, &mut problems);
         let profile = match tree.remove(name).map(|node| node.value) {
             Some(RawValue::Table(mut table)) => {

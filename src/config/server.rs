@@ -9,7 +9,7 @@ use std::{
 use super::{
     Role, Settings,
     credentials::{check_file, check_identity, read_ca_certificates},
-    reader::{EnumValue, GIB, MINUTE, Problems, SECOND, Value, YEAR, millis, section},
+    reader::{EnumValue, GIB, MINUTE, SECOND, SettingsProblems, Value, YEAR, millis, section},
     server_verifier,
 };
 
@@ -59,7 +59,7 @@ impl EnumValue for PlainText {
 }
 
 /// Checks that callers from other machines are authenticated, and that no secret is sent unencrypted by mistake.
-pub(super) fn check(settings: &Settings, problems: &mut Problems) {
+pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     check_ports(settings, problems);
     check_listen(settings, problems);
     check_tls(&settings.server.tls, problems);
@@ -73,7 +73,7 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
 }
 
 /// Checks that the API server does not take the port of metrics and probes.
-fn check_ports(settings: &Settings, problems: &mut Problems) {
+fn check_ports(settings: &Settings, problems: &mut SettingsProblems) {
     let (server, Some(web)) = (settings.server.listen, settings.web.listen) else { return };
     let what = format!("expected another port than that of server.listen ({})", server.show());
     problems.require(!addresses_conflict(server, web), &["web.listen", "server.listen"], &web, &what);
@@ -91,7 +91,7 @@ fn covers(wildcard: IpAddr, ip: IpAddr) -> bool {
 }
 
 /// A process without the role `api` serves only health checks, which need no protection.
-fn check_listen(settings: &Settings, problems: &mut Problems) {
+fn check_listen(settings: &Settings, problems: &mut SettingsProblems) {
     let server = &settings.server;
     if server.listen.ip().is_loopback() || !settings.process.roles.has(Role::Api) {
         return;
@@ -104,7 +104,7 @@ fn check_listen(settings: &Settings, problems: &mut Problems) {
     problems.require(is_protected, &["server.listen", "server.plain_text", "server.tls"], &server.listen, what);
 }
 
-fn check_tls(tls: &ServerTls, problems: &mut Problems) {
+fn check_tls(tls: &ServerTls, problems: &mut SettingsProblems) {
     let [certificate, ca, required] =
         ["certificate_file", "client_ca_file", "require_client_certificate"].map(|key| format!("server.tls.{key}"));
     check_identity("server.tls", tls.certificate_file.as_deref(), tls.key_file.as_deref(), problems);

@@ -9,7 +9,7 @@ use secrecy::{ExposeSecret as _, SecretString};
 
 use super::{
     ClientScope, Database, DatabaseUrl, Pooling, Settings, is_client_name,
-    reader::{DAY, EnumValue, MINUTE, Problems, SECOND, check_distinct, millis, section},
+    reader::{DAY, EnumValue, MINUTE, SECOND, SettingsProblems, check_distinct, millis, section},
 };
 
 section! {
@@ -63,7 +63,7 @@ impl IntakeSource {
     }
 }
 
-pub(super) fn check(settings: &Settings, problems: &mut Problems) {
+pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     for (name, source) in &settings.intake {
         let expected = "expected a name of up to 64 letters, digits, \".\", \"_\" and \"-\"";
         if !is_client_name(name) {

@@ -4,7 +4,7 @@ use std::{net::SocketAddr, time::Duration};
 
 use super::{
     PlainText, Role, Settings,
-    reader::{DAY, MINUTE, Problems, Value, is_domain, millis, section},
+    reader::{DAY, MINUTE, SettingsProblems, Value, is_domain, millis, section},
     server::addresses_conflict,
 };
 
@@ -42,7 +42,7 @@ fn machine_name() -> Option<String> {
 }
 
 /// Checks that clients from other machines log in, and that no key is sent unencrypted by mistake.
-pub(super) fn check(settings: &Settings, problems: &mut Problems) {
+pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     let submission = &settings.submission;
     if let Some(name) = &submission.hostname {
         let what = "expected a host name such as \"mail.example.com\"";
@@ -76,7 +76,7 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
     check_tls(settings, problems);
 }
 
-fn check_tls(settings: &Settings, problems: &mut Problems) {
+fn check_tls(settings: &Settings, problems: &mut SettingsProblems) {
     let (submission, tls) = (&settings.submission, &settings.server.tls);
     if submission.listen_tls.is_some() && tls.certificate_file.is_none() {
         problems.add_missing("server.tls.certificate_file", "submission.listen_tls");

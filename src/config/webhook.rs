@@ -10,7 +10,7 @@ use super::{
     addresses::{address, check_url, is_public},
     credentials::check_file,
     read_ca_certificates,
-    reader::{DAY, HOUR, MINUTE, Problems, SECOND, YEAR, millis, section},
+    reader::{DAY, HOUR, MINUTE, SECOND, SettingsProblems, YEAR, millis, section},
 };
 
 /// The names of the kinds of status events, which are posted only if `kinds` names them.
@@ -62,7 +62,7 @@ impl fmt::Debug for Webhook {
     }
 }
 
-pub(super) fn check(settings: &Settings, problems: &mut Problems) {
+pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     for (name, client) in &settings.clients {
         check_webhook(&format!("clients.{name}.webhook"), &client.webhook, settings, problems);
     }
@@ -76,7 +76,7 @@ fn is_kind(kind: &str) -> bool {
     DELIVERY_KINDS.contains(&kind) || STATUS_KINDS.contains(&kind)
 }
 
-fn check_webhook(path: &str, webhook: &Webhook, settings: &Settings, problems: &mut Problems) {
+fn check_webhook(path: &str, webhook: &Webhook, settings: &Settings, problems: &mut SettingsProblems) {
     let at = |key: &str| format!("{path}.{key}");
     let Some(url) = &webhook.url else {
         if webhook.secret.is_some() {

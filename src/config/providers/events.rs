@@ -7,7 +7,7 @@ use super::{AwsPartition, Kind, ProviderKind, is_region};
 use crate::config::{
     WebhookSecret,
     addresses::check_url,
-    reader::{Problems, Section, Visitor, is_domain},
+    reader::{Section, SettingsProblems, Visitor, is_domain},
 };
 
 /// The shortest password or signing key. Anyone on the internet can try to guess it.
@@ -116,7 +116,7 @@ pub(super) fn visit(kind: Kind, events: Option<ProviderEvents>, v: &mut impl Vis
     is_set.then_some(events)
 }
 
-pub(super) fn check(path: &str, kind: Kind, events: &ProviderEvents, problems: &mut Problems) {
+pub(super) fn check(path: &str, kind: Kind, events: &ProviderEvents, problems: &mut SettingsProblems) {
     let at = |key: &str| format!("{path}.events.{key}");
     let what = "expected verification keys as SendGrid shows them: base64 that begins with MFkw";
     problems.require_each(&at("public_keys"), &events.public_keys, |key| public_point(key).is_some(), what);

@@ -9,7 +9,9 @@ use super::{
     events::Authentication::{self, PublicKeys, Secret, SnsTopics, StandardWebhooks},
     is_region, oauth,
 };
-use crate::config::reader::{EnumValue, Problems, RawValue, Section, Value, Visitor, is_domain, one_of, section};
+use crate::config::reader::{
+    EnumValue, RawValue, Section, SettingsProblems, Value, Visitor, is_domain, one_of, section,
+};
 
 /// The name of a kind, how its delivery events are authenticated, and its settings before any is read.
 type KindRow = (&'static str, Authentication, fn() -> ProviderKind);
@@ -258,7 +260,7 @@ impl ApiService {
         !matches!(self, Self::Graph(_))
     }
 
-    pub(super) fn check(&self, path: &str, problems: &mut Problems) {
+    pub(super) fn check(&self, path: &str, problems: &mut SettingsProblems) {
         match self {
             Self::Mailgun { domain: Some(domain), .. } => {
                 problems.require(is_domain(domain), &[&format!("{path}.domain")], domain, "expected a domain name");
@@ -270,7 +272,7 @@ impl ApiService {
     }
 }
 
-fn check_graph(path: &str, account: &GraphAccount, problems: &mut Problems) {
+fn check_graph(path: &str, account: &GraphAccount, problems: &mut SettingsProblems) {
     oauth::check(path, &account.oauth, problems);
     let Some(mailbox) = &account.mailbox else { return };
     let is_principal_name = mailbox.split_once('@').is_some_and(|(name, domain)| {
@@ -281,7 +283,7 @@ fn check_graph(path: &str, account: &GraphAccount, problems: &mut Problems) {
     problems.require(is_valid, &[&format!("{path}.mailbox")], mailbox, what);
 }
 
-fn check_ses(path: &str, ses: &SesAccount, problems: &mut Problems) {
+fn check_ses(path: &str, ses: &SesAccount, problems: &mut SettingsProblems) {
     let at = |key: &str| format!("{path}.{key}");
     let what = "expected the name of an AWS region, such as \"eu-central-1\"";
     problems.require(is_region(&ses.region), &[&at("region")], &ses.region, what);
@@ -298,7 +300,7 @@ pub(in crate::config) fn check_aws_keys(
     access_key_id: Option<&String>,
     session_token: Option<&SecretString>,
     role: Option<AwsRole>,
-    problems: &mut Problems,
+    problems: &mut SettingsProblems,
 ) {
     let at = |key: &str| format!("{path}.{key}");
     check_secret(&at("session_token"), session_token, problems);

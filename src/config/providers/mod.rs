@@ -18,7 +18,8 @@ use super::{
     addresses::{check_url, is_loopback},
     credentials::{check_file, read_ca_certificates},
     reader::{
-        DAY, EnumValue, HOUR, MINUTE, Problems, SECOND, Section, Value, ValueRule, Visitor, check_name, millis, section,
+        DAY, EnumValue, HOUR, MINUTE, SECOND, Section, SettingsProblems, Value, ValueRule, Visitor, check_name, millis,
+        section,
     },
 };
 pub(crate) use aws_partition::AwsPartition;
@@ -161,7 +162,7 @@ impl Section for Provider {
     }
 }
 
-pub(super) fn check(settings: &Settings, problems: &mut Problems) {
+pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     for (name, provider) in &settings.providers {
         let path = format!("providers.{name}");
         check_name("providers", name, &settings.providers, problems);
@@ -203,7 +204,7 @@ pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     warnings
 }
 
-fn check_http(path: &str, http: &HttpProvider, problems: &mut Problems) {
+fn check_http(path: &str, http: &HttpProvider, problems: &mut SettingsProblems) {
     let url_path = format!("{path}.url");
     check_secret(&format!("{path}.token"), http.token.as_ref(), problems);
     check_file(&format!("{path}.ca_file"), http.ca_file.as_deref(), read_ca_certificates, problems);
@@ -213,7 +214,7 @@ fn check_http(path: &str, http: &HttpProvider, problems: &mut Problems) {
     }
 }
 
-fn check_api(path: &str, api: &ApiProvider, problems: &mut Problems) {
+fn check_api(path: &str, api: &ApiProvider, problems: &mut SettingsProblems) {
     let at = |key: &str| format!("{path}.{key}");
     let has_role = matches!(&api.service, ApiService::Ses(SesAccount { role: Some(_), .. }));
     if api.key.is_none() && !problems.has_secret(&at("key")) && !has_role && api.service.has_key() {
@@ -228,7 +229,7 @@ fn check_api(path: &str, api: &ApiProvider, problems: &mut Problems) {
 }
 
 /// Checks a secret that is sent in a header.
-pub(super) fn check_secret(path: &str, secret: Option<&SecretString>, problems: &mut Problems) {
+pub(super) fn check_secret(path: &str, secret: Option<&SecretString>, problems: &mut SettingsProblems) {
     let Some(secret) = secret else { return };
     if !secret.expose_secret().chars().all(|c| c.is_ascii_graphic()) {
         problems.add(path, None, "expected printable ASCII without spaces, as it goes into a header");
@@ -241,7 +242,7 @@ pub(super) fn is_region(name: &str) -> bool {
 
 /// Checks that the adapter's own timeouts expire before the round times out. Only the adapter can tell how far an
 /// attempt got.
-fn check_timeouts(path: &str, provider: &Provider, attempt_timeout: Duration, problems: &mut Problems) {
+fn check_timeouts(path: &str, provider: &Provider, attempt_timeout: Duration, problems: &mut SettingsProblems) {
     let (keys, sum): (&[&str], Duration) = match &provider.kind {
         ProviderKind::Http(http) => (&["connect_timeout", "timeout"], http.connect_timeout + http.timeout),
         ProviderKind::Api(api) => (&["connect_timeout", "timeout"], api.connect_timeout + api.timeout),

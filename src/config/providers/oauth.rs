@@ -7,7 +7,7 @@ use url::Url;
 
 use crate::config::{
     addresses::{check_url, is_loopback},
-    reader::{Problems, section},
+    reader::{SettingsProblems, section},
 };
 
 section! {
@@ -34,13 +34,13 @@ impl fmt::Debug for OAuth {
 }
 
 /// Whether the provider at `path` has any of these settings.
-pub(super) fn is_given(path: &str, problems: &Problems) -> bool {
+pub(super) fn is_given(path: &str, problems: &SettingsProblems) -> bool {
     let keys = ["token_url", "client_id", "scope", "client_secret", "refresh_token"];
     keys.into_iter().any(|key| problems.has_secret(&format!("{path}.oauth.{key}")))
 }
 
 /// Checks that the provider at `path` has the URL, the id and the secret.
-pub(super) fn check(path: &str, oauth: &OAuth, problems: &mut Problems) {
+pub(super) fn check(path: &str, oauth: &OAuth, problems: &mut SettingsProblems) {
     let at = |key: &str| format!("{path}.oauth.{key}");
     for (key, what) in [
         ("token_url", "the URL of the token endpoint"),

@@ -9,7 +9,7 @@ use super::{Provider, ProviderKind};
 use crate::config::{
     SmtpTls,
     addresses::check_url,
-    reader::{Problems, section},
+    reader::{SettingsProblems, section},
 };
 
 section! {
@@ -31,7 +31,7 @@ impl fmt::Debug for Proxy {
     }
 }
 
-pub(super) fn check(path: &str, provider: &Provider, problems: &mut Problems) {
+pub(super) fn check(path: &str, provider: &Provider, problems: &mut SettingsProblems) {
     let (proxy, provider_url) = match &provider.kind {
         ProviderKind::Http(http) => (&http.proxy, Some(&http.url)),
         ProviderKind::Api(api) => (&api.proxy, api.url.as_ref()),
@@ -55,7 +55,7 @@ pub(super) fn check(path: &str, provider: &Provider, problems: &mut Problems) {
     }
 }
 
-fn check_table(path: &str, proxy: &Proxy, problems: &mut Problems) {
+fn check_table(path: &str, proxy: &Proxy, problems: &mut SettingsProblems) {
     let [url_path, username_path, password_path] = ["url", "username", "password"].map(|key| format!("{path}.{key}"));
     if let Some(url) = &proxy.url {
         check_url(&url_path, url, "username and a password", problems);

@@ -8,7 +8,7 @@ use super::{OAuth, Proxy, oauth};
 use crate::config::{
     addresses::{address, is_loopback},
     credentials::{check_file, check_identity, read_ca_certificates, read_private_key},
-    reader::{DAY, EnumValue, HOUR, MINUTE, Problems, SECOND, is_domain, millis, section},
+    reader::{DAY, EnumValue, HOUR, MINUTE, SECOND, SettingsProblems, is_domain, millis, section},
 };
 
 section! {
@@ -146,7 +146,7 @@ impl Dkim {
     }
 }
 
-pub(super) fn check(path: &str, smtp: &SmtpProvider, problems: &mut Problems) {
+pub(super) fn check(path: &str, smtp: &SmtpProvider, problems: &mut SettingsProblems) {
     let at = |key: &str| format!("{path}.{key}");
     let what = "expected a host name or an IP address, without a port";
     problems.require(address(&smtp.host).is_some() || is_domain(&smtp.host), &[&at("host")], &smtp.host, what);
@@ -166,7 +166,7 @@ pub(super) fn check(path: &str, smtp: &SmtpProvider, problems: &mut Problems) {
     }
 }
 
-fn check_credentials(path: &str, smtp: &SmtpProvider, problems: &mut Problems) {
+fn check_credentials(path: &str, smtp: &SmtpProvider, problems: &mut SettingsProblems) {
     let at = |key: &str| format!("{path}.{key}");
     let has_password = problems.has_secret(&at("password"));
     let has_token = check_oauth(path, smtp, problems);
@@ -195,7 +195,7 @@ fn check_credentials(path: &str, smtp: &SmtpProvider, problems: &mut Problems) {
 
 /// Checks the OAuth settings, and returns whether OAuth is used. It needs the token URL, the client ID, the client
 /// secret, and a mechanism that takes a token.
-fn check_oauth(path: &str, smtp: &SmtpProvider, problems: &mut Problems) -> bool {
+fn check_oauth(path: &str, smtp: &SmtpProvider, problems: &mut SettingsProblems) -> bool {
     let auth_path = format!("{path}.auth");
     if !oauth::is_given(path, problems) {
         if let Some(auth) = smtp.auth.filter(|auth| auth.is_by_token()) {
@@ -216,7 +216,7 @@ fn check_oauth(path: &str, smtp: &SmtpProvider, problems: &mut Problems) -> bool
     true
 }
 
-fn check_dkim(path: &str, dkim: &Dkim, problems: &mut Problems) {
+fn check_dkim(path: &str, dkim: &Dkim, problems: &mut SettingsProblems) {
     let at = |key: &str| format!("{path}.{key}");
     problems.require(is_domain(&dkim.domain), &[&at("domain")], &dkim.domain, "expected a domain");
     let what = "expected the part of the key's name in the DNS that precedes ._domainkey";

@@ -24,12 +24,12 @@ pub(super) struct SettingsReader<'a> {
     path: String,
     table: Table,
     known: Vec<String>,
-    problems: &'a mut Problems,
+    problems: &'a mut SettingsProblems,
 }
 
 impl<'a> SettingsReader<'a> {
     /// Reads a table into a section, starting from its defaults. `path` is empty, or ends with a dot.
-    pub(super) fn read<S: Section>(path: String, table: Table, defaults: S, problems: &'a mut Problems) -> S {
+    pub(super) fn read<S: Section>(path: String, table: Table, defaults: S, problems: &'a mut SettingsProblems) -> S {
         let mut reader = Self { path, table, known: Vec::new(), problems };
         let section = defaults.visit(&mut reader);
         for (key, node) in &reader.table {

@@ -2,11 +2,11 @@
 
 use std::path::{self, Path, PathBuf};
 
-use super::{Problems, RawValue, Table};
+use super::{RawValue, SettingsProblems, Table};
 
 /// Rewrites each relative path whose file exists beside the settings file but not in the working directory. For the
 /// other relative paths, it records in `problems` which full paths were tried.
-pub(crate) fn locate_files(tree: &mut Table, settings_file: Option<&Path>, problems: &mut Problems) {
+pub(crate) fn locate_files(tree: &mut Table, settings_file: Option<&Path>, problems: &mut SettingsProblems) {
     let settings_file = settings_file.and_then(|file| path::absolute(file).ok());
     // The keys of `chains` are names that the user chose, so one that ends in `_file` is not a path.
     for (name, node) in tree.iter_mut().filter(|(name, _)| *name != "chains") {
@@ -14,7 +14,7 @@ pub(crate) fn locate_files(tree: &mut Table, settings_file: Option<&Path>, probl
     }
 }
 
-fn locate_below(setting: &str, value: &mut RawValue, folder: Option<&Path>, problems: &mut Problems) {
+fn locate_below(setting: &str, value: &mut RawValue, folder: Option<&Path>, problems: &mut SettingsProblems) {
     match value {
         RawValue::Table(table) => {
             for (key, node) in table {

@@ -14,7 +14,7 @@ pub(crate) const DOMAIN_PATTERN: &str =
 
 /// Checks the name of a provider or a chain, which is used in logs, metrics and environment variables. `all` holds
 /// every entry of its section.
-pub(crate) fn check_name<T>(section: &str, name: &str, all: &BTreeMap<String, T>, problems: &mut Problems) {
+pub(crate) fn check_name<T>(section: &str, name: &str, all: &BTreeMap<String, T>, problems: &mut SettingsProblems) {
     let has_valid_words =
         name.split(['-', '_']).all(|word| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphanumeric()));
     if !has_valid_words || name.len() > 40 {
@@ -25,7 +25,7 @@ pub(crate) fn check_name<T>(section: &str, name: &str, all: &BTreeMap<String, T>
 }
 
 /// Checks that the environment variables of two names in a section cannot be confused.
-pub(crate) fn check_distinct<T>(section: &str, name: &str, all: &BTreeMap<String, T>, problems: &mut Problems) {
+pub(crate) fn check_distinct<T>(section: &str, name: &str, all: &BTreeMap<String, T>, problems: &mut SettingsProblems) {
     if let Some(other) = all.keys().take_while(|other| *other != name).find(|other| same_name(other, name)) {
         let what = format!("differs from {section}.{other} only by case, - or _: expected another name");
         problems.add(&format!("{section}.{name}"), None, &what);
@@ -78,22 +78,22 @@ impl fmt::Display for SettingsErrors {
 /// The problems found so far, the source of each setting, and the files that settings name. It never holds a secret
 /// value.
 #[derive(Default)]
-pub(crate) struct Problems {
-    found: Vec<Problem>,
+pub(crate) struct SettingsProblems {
+    found: Vec<SettingsProblem>,
     origins: BTreeMap<String, ValueOrigin>,
     /// For each setting with a relative path, the full paths at which its file was looked for.
     tried: BTreeMap<String, Vec<PathBuf>>,
     files: BTreeSet<PathBuf>,
 }
 
-struct Problem {
+struct SettingsProblem {
     /// The first part of the path; empty for a problem of the whole file.
     table: String,
     path: String,
     line: String,
 }
 
-impl Problems {
+impl SettingsProblems {
     /// Remembers the source of a setting, for later problem messages.
     pub(crate) fn set_origin(&mut self, path: &str, origin: &ValueOrigin) {
         self.origins.insert(path.to_owned(), origin.clone());
@@ -128,7 +128,11 @@ impl Problems {
         let value = value.map(|value| format!(" = {value}")).unwrap_or_default();
         let origin_text = self.origins.get(path).map(|origin| format!(" ({origin})")).unwrap_or_default();
         let table = path.split(['.', '[']).next().unwrap_or_default().to_owned();
-        self.found.push(Problem { table, path: path.to_owned(), line: format!("{path}{value}: {what}{origin_text}") });
+        self.found.push(SettingsProblem {
+            table,
+            path: path.to_owned(),
+            line: format!("{path}{value}: {what}{origin_text}"),
+        });
     }
 
     /// Adds a problem of the file that a setting names. For a relative path, it says which full paths were tried.
@@ -165,7 +169,7 @@ impl Problems {
 
     /// Adds a problem of a whole table, or of the whole file if `table` is empty.
     pub(crate) fn add_line(&mut self, table: &str, line: String) {
-        self.found.push(Problem { table: table.to_owned(), path: String::new(), line });
+        self.found.push(SettingsProblem { table: table.to_owned(), path: String::new(), line });
     }
 
     /// Whether the setting and everything below it is free of problems. Only then can it be compared with others.
@@ -219,7 +223,7 @@ mod tests {
 
     #[test]
     fn a_problem_below_a_path_makes_the_path_invalid() {
-        let mut problems = Problems::default();
+        let mut problems = SettingsProblems::default();
         problems.add("providers.a.url", None, "missing");
         assert!(!problems.is_valid("providers.a"));
         assert!(problems.is_valid("providers.a.kind"));

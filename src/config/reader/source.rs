@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use secrecy::SecretString;
 use toml::de::{DeTable, DeValue};
 
-use super::{Node, Problems, RawValue, Table, ValueOrigin, same_name, section::SettingEntry};
+use super::{Node, RawValue, SettingsProblems, Table, ValueOrigin, same_name, section::SettingEntry};
 use crate::config::text_file::{find_typographic, read_text};
 
 const FILE_VARIABLE: &str = "POSTRIDER_CONFIG";
@@ -40,7 +40,7 @@ pub(crate) struct Environment(BTreeMap<String, String>);
 
 impl Environment {
     /// Keeps the variables with the prefix. An empty variable counts as not set.
-    pub(crate) fn new<K, V>(variables: impl IntoIterator<Item = (K, V)>, problems: &mut Problems) -> Self
+    pub(crate) fn new<K, V>(variables: impl IntoIterator<Item = (K, V)>, problems: &mut SettingsProblems) -> Self
     where
         K: Into<OsString>,
         V: Into<OsString>,
@@ -77,7 +77,7 @@ impl Environment {
 
     /// Overrides the tree with the variables. Names of providers, chains and clients match those in the file regardless
     /// of case, and with `-` equal to `_`, since variable names cannot express either.
-    pub(crate) fn overlay(&self, tree: &mut Table, problems: &mut Problems) {
+    pub(crate) fn overlay(&self, tree: &mut Table, problems: &mut SettingsProblems) {
         if self.0.contains_key(ROUTES_VARIABLE) {
             let what = "routes cannot be set by a variable, expected each under [[routes]] in the file";
             problems.add_line("routes", format!("{ROUTES_VARIABLE}: {what}"));
@@ -107,7 +107,7 @@ impl Environment {
     pub(crate) fn find_single_underscores<'a>(
         &self,
         known: impl IntoIterator<Item = &'a SettingEntry>,
-        problems: &mut Problems,
+        problems: &mut SettingsProblems,
     ) {
         for SettingEntry { table, key, .. } in known {
             let intended = format!("{table}.{key}").replace('-', "_").to_uppercase();
@@ -149,7 +149,14 @@ fn table_warning(table: &str) -> Option<String> {
 }
 
 /// Sets the value of a variable at `path`, and creates the tables on the way. `parent` is the path of `table`.
-fn insert(table: &mut Table, path: &[String], parent: &str, variable: &str, value: &str, problems: &mut Problems) {
+fn insert(
+    table: &mut Table,
+    path: &[String],
+    parent: &str,
+    variable: &str,
+    value: &str,
+    problems: &mut SettingsProblems,
+) {
     let [first, rest @ ..] = path else { return };
     let origin = ValueOrigin::Variable(variable.to_owned());
     if rest.is_empty() {
@@ -169,7 +176,7 @@ fn insert(table: &mut Table, path: &[String], parent: &str, variable: &str, valu
 }
 
 /// Parses the file. Syntax errors become problems that do not quote the file, since it may hold secrets.
-pub(crate) fn read_file(path: &Path, problems: &mut Problems) -> Table {
+pub(crate) fn read_file(path: &Path, problems: &mut SettingsProblems) -> Table {
     let text = match read_caching_pipes(path) {
         Ok(text) => text,
         Err(error) => {

@@ -14,7 +14,7 @@ use std::{
 
 use super::{
     Role, Settings, SettingsErrors,
-    reader::{Problems, Table, source, source::Environment},
+    reader::{SettingsProblems, Table, source, source::Environment},
 };
 pub(crate) use account::AccountFingerprint;
 pub(crate) use fingerprint::{Changes, Fingerprint};
@@ -80,20 +80,20 @@ impl SettingsSource {
         file: Option<&Path>,
         environment: impl IntoIterator<Item = (K, V)>,
     ) -> Result<Self, SettingsErrors> {
-        let mut problems = Problems::default();
+        let mut problems = SettingsProblems::default();
         let environment = Environment::new(environment, &mut problems);
         Self::from_file(environment.locate(file, Path::new(".")), environment, problems)
     }
 
     /// Reads the same file again.
     pub(crate) fn read_again(&self) -> Result<Self, SettingsErrors> {
-        Self::from_file(self.file.clone(), self.environment.clone(), Problems::default())
+        Self::from_file(self.file.clone(), self.environment.clone(), SettingsProblems::default())
     }
 
     fn from_file(
         file: Option<PathBuf>,
         environment: Environment,
-        mut problems: Problems,
+        mut problems: SettingsProblems,
     ) -> Result<Self, SettingsErrors> {
         let tree = file.as_ref().map(|file| source::read_file(file, &mut problems)).unwrap_or_default();
         if problems.is_empty() { Ok(Self { file, environment, tree }) } else { Err(problems.into_errors(file)) }
@@ -155,7 +155,7 @@ impl SettingsSource {
         if changed.is_empty() {
             return Ok(reloaded);
         }
-        let (edits, mut problems) = (self.edits(), Problems::default());
+        let (edits, mut problems) = (self.edits(), SettingsProblems::default());
         for path in changed.iter().filter(|path| edits.affect(table_of(path))) {
             let table = table_of(path);
             let line =
@@ -177,7 +177,7 @@ impl SettingsSource {
     }
 
     fn fingerprint(&self) -> Fingerprint {
-        let problems = &mut Problems::default();
+        let problems = &mut SettingsProblems::default();
         Fingerprint::from_settings(&Settings::read(
             self.tree.clone(),
             self.file.as_deref(),
@@ -186,10 +186,10 @@ impl SettingsSource {
         ))
     }
 
-    /// Reads and checks the settings. The returned `Problems` has no errors, only each setting's origin and the named
+    /// Reads and checks the settings. The returned `SettingsProblems` has no errors, only each setting's origin and the named
     /// files.
-    fn check(&self) -> Result<(Settings, Problems), SettingsErrors> {
-        let mut problems = Problems::default();
+    fn check(&self) -> Result<(Settings, SettingsProblems), SettingsErrors> {
+        let mut problems = SettingsProblems::default();
         let settings = Settings::read(self.tree.clone(), self.file.as_deref(), &self.environment, &mut problems);
         if problems.is_empty() { Ok((settings, problems)) } else { Err(problems.into_errors(self.file.clone())) }
     }
