@@ -41,7 +41,11 @@ pub(crate) fn resume_button(context: &PageContext, lane: &ProblemSubject) -> Mar
     let [client, chain, priority] =
         [&lane.client, &lane.chain, &lane.priority].map(|name| name.as_deref().unwrap_or_default());
     let pairs = [("client", client), ("chain", chain), ("priority", priority), ("mode", verb(LaneMode::Open))];
-    html! { @if context.may(Access::Operate) { a.button href=(Parameters::from_pairs(&pairs).link("lane-mode")) { "Resume…" } } }
+    html! {
+        @if context.may(Access::Operate) {
+            a.button href=(Parameters::from_pairs(&pairs).link("lane-mode")) { "Resume…" }
+        }
+    }
 }
 
 /// The URL of the list of a lane's messages with this status.
