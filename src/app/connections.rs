@@ -109,7 +109,7 @@ async fn test_content_store(settings: &Settings, store: Option<&Store>) -> Vec<C
     };
     let Some(Store { outbox, .. }) = store else { return content_store.check().await };
     let identity = outbox.identity().await.ok().flatten().unwrap_or_default();
-    content_store.of_outbox(identity, outbox.clock().clone()).check().await
+    content_store.for_outbox(identity, outbox.clock().clone()).check().await
 }
 
 async fn test_database(settings: &Settings) -> (Vec<CheckStep>, Option<Store>) {

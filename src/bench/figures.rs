@@ -90,7 +90,7 @@ impl Figure {
     }
 
     /// Combines the rates of steps that run one after the other on the same machine, by adding their times per item.
-    pub(crate) fn of_steps(name: &'static str, steps: &[Figure]) -> Self {
+    pub(crate) fn from_steps(name: &'static str, steps: &[Figure]) -> Self {
         let time: f64 = steps.iter().map(|step| 1.0 / step.value).sum();
         Self::per_second(name, 1.0 / time)
     }
@@ -181,7 +181,7 @@ mod tests {
     fn times_of_steps_add_up() {
         for (rates, together) in [(vec![100.0], 100.0), (vec![100.0, 100.0], 50.0), (vec![1_000_000.0, 10.0], 10.0)] {
             let steps: Vec<Figure> = rates.into_iter().map(|rate| Figure::per_second("step", rate)).collect();
-            assert!((Figure::of_steps("floor", &steps).value - together).abs() < 0.001);
+            assert!((Figure::from_steps("floor", &steps).value - together).abs() < 0.001);
         }
     }
 }

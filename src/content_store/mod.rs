@@ -148,7 +148,7 @@ impl ContentStore {
     }
 
     /// Binds the store to the outbox with this identity and clock.
-    pub(crate) fn of_outbox(self, outbox: Uuid, clock: Clock) -> Self {
+    pub(crate) fn for_outbox(self, outbox: Uuid, clock: Clock) -> Self {
         Self { outbox, clock, ..self }
     }
 

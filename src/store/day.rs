@@ -8,14 +8,14 @@ use uuid::Uuid;
 pub(super) struct Day(Date);
 
 impl Day {
-    pub(super) fn of(time: OffsetDateTime) -> Self {
+    pub(super) fn from_time(time: OffsetDateTime) -> Self {
         Self(time.to_utc().date())
     }
 
     /// The day of a message's id, which begins with the milliseconds since 1970.
-    pub(super) fn of_id(id: Uuid) -> Self {
+    pub(super) fn from_id(id: Uuid) -> Self {
         let ms = i128::try_from(id.as_u128() >> 80).unwrap_or(0);
-        Self::of(OffsetDateTime::from_unix_timestamp_nanos(ms * 1_000_000).unwrap_or(OffsetDateTime::UNIX_EPOCH))
+        Self::from_time(OffsetDateTime::from_unix_timestamp_nanos(ms * 1_000_000).unwrap_or(OffsetDateTime::UNIX_EPOCH))
     }
 
     pub(super) fn plus(self, days: i64) -> Self {
@@ -82,19 +82,19 @@ mod tests {
 
     #[test]
     fn the_ids_of_a_day_lie_between_its_bounds() {
-        let day = Day::of(datetime!(2026-12-01 11:38 UTC));
+        let day = Day::from_time(datetime!(2026-12-01 11:38 UTC));
         let id_at = |time| MessageId::new_at(time).as_uuid();
         let first = id_at(datetime!(2026-12-01 00:00 UTC));
         let last = id_at(datetime!(2026-12-01 23:59:59.999 UTC));
         assert!(day.first_id() <= first && last < day.plus(1).first_id());
         assert!(id_at(datetime!(2026-11-30 23:59:59.999 UTC)) < day.first_id());
         assert!(id_at(datetime!(2026-12-02 00:00 UTC)) >= day.plus(1).first_id());
-        assert_eq!((Day::of_id(first), Day::of_id(last)), (day, day));
+        assert_eq!((Day::from_id(first), Day::from_id(last)), (day, day));
     }
 
     #[test]
     fn the_name_of_a_partition_contains_its_day() {
-        let day = Day::of(datetime!(2026-12-01 11:38 UTC));
+        let day = Day::from_time(datetime!(2026-12-01 11:38 UTC));
         assert_eq!(day.table("message"), "message_20261201");
         assert_eq!(Day::parse("message", "message_20261201"), Some(day));
         assert_eq!(Day::parse("message", "message_copy"), None);
@@ -104,6 +104,6 @@ mod tests {
     #[test]
     fn days_are_in_utc() {
         let evening = datetime!(2026-12-01 23:30 -02:00);
-        assert_eq!(Day::of(evening), Day::of(datetime!(2026-12-02 01:30 UTC)));
+        assert_eq!(Day::from_time(evening), Day::from_time(datetime!(2026-12-02 01:30 UTC)));
     }
 }

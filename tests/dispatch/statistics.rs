@@ -16,7 +16,7 @@ use crate::support::{
 /// Accepted messages, failures of `primary`, and attempts of `backup`.
 async fn totals(database: &Database) -> [u64; 3] {
     let all = database.store.statistics.read(1).await.unwrap();
-    [all.accepted.iter().sum(), all.of_provider("primary").failures, all.of_provider("backup").attempts]
+    [all.accepted.iter().sum(), all.provider_totals("primary").failures, all.provider_totals("backup").attempts]
 }
 
 #[tokio::test]

@@ -28,7 +28,7 @@ async fn accepted_and_attempts(db: &Database, hours: u32) -> (u64, u64) {
     let statistics = db.store.statistics.read(hours).await.unwrap();
     let accepted = statistics.accepted.iter().sum();
     assert_eq!(accepted_by_clients(db, hours).await, accepted);
-    (accepted, statistics.of_provider("primary").attempts)
+    (accepted, statistics.provider_totals("primary").attempts)
 }
 
 async fn accepted_by_clients(db: &Database, hours: u32) -> u64 {
@@ -63,9 +63,9 @@ async fn counts_and_histograms_of_processes_are_added_up() {
         assert_eq!((statistics.accepted.len(), statistics.step.as_secs()), (intervals, minutes * 60));
         assert_eq!(statistics.accepted.iter().sum::<u64>(), 7);
         assert_eq!(accepted_by_clients(&db, hours).await, 7);
-        let ProviderTotals { attempts, failures, median, p95 } = statistics.of_provider("primary");
+        let ProviderTotals { attempts, failures, median, p95 } = statistics.provider_totals("primary");
         assert_eq!((attempts, failures, median.unwrap().as_millis(), p95.unwrap().as_millis()), (3, 1, 12, 2124));
-        assert_eq!(statistics.of_provider("unknown"), ProviderTotals::default());
+        assert_eq!(statistics.provider_totals("unknown"), ProviderTotals::default());
     }
 }
 

@@ -107,7 +107,7 @@ async fn statistics_are_written_and_read_behind_a_transaction_pooler() {
     store.statistics.count_attempt(MessageId::new_at(OffsetDateTime::now_utc()), &ended);
     StatisticsWriter::new(store.statistics.clone()).write().await.unwrap();
     let statistics = store.statistics.read(1).await.unwrap();
-    assert_eq!((statistics.accepted.iter().sum::<u64>(), statistics.of_provider("gateway").attempts), (2, 1));
+    assert_eq!((statistics.accepted.iter().sum::<u64>(), statistics.provider_totals("gateway").attempts), (2, 1));
 }
 
 #[tokio::test]

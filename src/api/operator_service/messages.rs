@@ -205,7 +205,7 @@ fn read_cause(value: i32) -> Option<EventCause> {
 }
 
 /// The first byte of a page token is its `Phase`: this value or `EXACT`.
-const REST: u8 = 1;
+const REMAINING: u8 = 1;
 const EXACT: u8 = 2;
 
 /// The length of the hash that binds a page token to its query.
@@ -214,7 +214,7 @@ const QUERY_HASH_BYTES: usize = 8;
 /// Builds the token for the next page. It is valid only with the same `filter`, `search` and `delivery`.
 pub(super) fn write_token(list: &pb::ListMessagesRequest, cursor: PageCursor) -> String {
     let (phase, below) = cursor.into_parts();
-    let first = if phase == Phase::Exact { EXACT } else { REST };
+    let first = if phase == Phase::Exact { EXACT } else { REMAINING };
     URL_SAFE_NO_PAD.encode([&[first][..], &below, &query_hash(list)].concat())
 }
 
@@ -225,7 +225,7 @@ pub(super) fn read_token(list: &pb::ListMessagesRequest, token: &str) -> Result<
     }
     let bytes = URL_SAFE_NO_PAD.decode(token).map_err(|_| unknown_token())?;
     let (phase, rest) = match bytes.split_first() {
-        Some((&REST, rest)) => (Phase::Rest, rest),
+        Some((&REMAINING, rest)) => (Phase::Remaining, rest),
         Some((&EXACT, rest)) => (Phase::Exact, rest),
         _ => return Err(unknown_token()),
     };
@@ -267,7 +267,7 @@ mod tests {
 
     #[test]
     fn a_token_is_valid_only_for_the_same_list() {
-        for phase in [Phase::Exact, Phase::Rest] {
+        for phase in [Phase::Exact, Phase::Remaining] {
             let cursor = PageCursor::from_parts(phase, [7; 16]);
             let token = write_token(&list("shop", "a"), cursor);
             assert_eq!(read_token(&list("shop", "a"), &token).unwrap(), Some(cursor));
@@ -282,7 +282,7 @@ mod tests {
     #[test]
     fn invalid_tokens_are_refused() {
         let all = list("", "");
-        let token = write_token(&all, PageCursor::from_parts(Phase::Rest, [7; 16]));
+        let token = write_token(&all, PageCursor::from_parts(Phase::Remaining, [7; 16]));
         let cut_off = &token[..token.len() - 2];
         let of_another_form = URL_SAFE_NO_PAD.encode([&[3][..], &[7; 16], &query_hash(&all)].concat());
         for wrong in ["x", "not base64!", cut_off, &format!("{token}AA"), &of_another_form] {

@@ -63,7 +63,7 @@ pub(super) async fn call_and_insert(
     let insert = async |n| Ok([sql::accept_in_batches(&outbox, 0..n, clients, callers / clients).await?]);
     let [insert] = testbed.medians("statement baseline", messages, insert).await?;
     let echo = echo(testbed, callers, messages).await?;
-    Ok(Figure::of_steps("call_and_insert", &[Figure::per_second("echo", echo), Figure::per_second("insert", insert)]))
+    Ok(Figure::from_steps("call_and_insert", &[Figure::per_second("echo", echo), Figure::per_second("insert", insert)]))
 }
 
 /// Measures each step of an email's path separately: the gRPC call, accept, claim, settle, and the send over

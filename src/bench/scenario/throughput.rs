@@ -104,7 +104,7 @@ fn with_cost([rate, wal, commits]: [f64; 3]) -> Vec<Figure> {
 
 /// Compares a rate with that of these steps together. They share the same cores, so their times are added.
 fn compare_with_steps(case: &str, measured: Vec<Figure>, steps: &[Figure]) -> ReportRow {
-    ReportRow::compare(case, measured, [&[Figure::of_steps("floor", steps)], steps].concat())
+    ReportRow::compare(case, measured, [&[Figure::from_steps("floor", steps)], steps].concat())
 }
 
 /// Messages per second from the gRPC call to SUCCESS_SENT, compared with the baselines of all steps together.

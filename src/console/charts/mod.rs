@@ -181,7 +181,7 @@ fn providers(statistics: &Statistics) -> Vec<ProviderLines<'_>> {
         name,
         class: line_class(index),
         intervals,
-        totals: statistics.of_provider(name),
+        totals: statistics.provider_totals(name),
     });
     all.filter(|provider| provider.totals.attempts > 0).collect()
 }

@@ -27,7 +27,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
     let mut cards = Vec::new();
     for view in &providers {
         let name = &view.provider.name;
-        let totals = statistics.of_provider(name);
+        let totals = statistics.provider_totals(name);
         let failed_attempts = context.store().checks.failed_attempts(name).await?;
         cards.push(card(context, view, &totals, &failed_attempts));
     }

@@ -180,7 +180,7 @@ fn slow_provider(
 /// Reports a high bounce rate. Bounced messages keep the status `SUCCESS_SENT`, so no other problem shows them.
 fn high_bounce_rate(bounces: &RecentBounces, last_hour: &Statistics) -> Option<Problem> {
     let RecentBounces { client, provider, count, events, reason, since, example } = bounces;
-    let totals = last_hour.of_provider(provider);
+    let totals = last_hour.provider_totals(provider);
     if count * 100 < events.unwrap_or(totals.attempts - totals.failures) * BOUNCE_PERCENT {
         return None;
     }

@@ -23,10 +23,10 @@ impl AuditRetention {
 
     /// Removes the entries of whole days, in batches. It runs no statement until another day has passed retention.
     pub async fn run_once(&mut self) -> Result<(), StoreError> {
-        if self.done_until == Some(Day::of(self.log.database.clock.now() - self.settings.audit_log)) {
+        if self.done_until == Some(Day::from_time(self.log.database.clock.now() - self.settings.audit_log)) {
             return Ok(());
         }
-        let until = Day::of(self.log.database.read_time().await? - self.settings.audit_log);
+        let until = Day::from_time(self.log.database.read_time().await? - self.settings.audit_log);
         let database = &self.log.database.slow;
         let batch = self.settings.batch;
         let statement = || {

@@ -26,7 +26,7 @@ use crate::{
 const REFUSED_FOR_TLS: [&str; 2] = ["28000", "08P01"];
 
 /// One server, and how to log in to it.
-pub(super) struct Endpoint {
+pub(super) struct ServerEndpoint {
     /// Its host and port, or its socket.
     pub(super) name: String,
     /// The options from the URL, apart from TLS.
@@ -41,7 +41,7 @@ pub(super) struct Endpoint {
     tunnel: Option<TlsTunnel>,
 }
 
-impl Endpoint {
+impl ServerEndpoint {
     /// Creates the endpoint for one of [`DatabaseUrl::servers`](crate::config::DatabaseUrl::servers). Does not connect.
     pub(super) fn new(url: &SecretString, tls: &DatabaseTls) -> Result<Self, String> {
         let (options, address) = parse(url).ok_or("a parameter is invalid")?;
@@ -112,7 +112,7 @@ impl Endpoint {
         is_same_database.then_some(options)
     }
 
-    /// Uses options that [`Endpoint::options_if_same_database`] gave.
+    /// Uses options that [`ServerEndpoint::options_if_same_database`] gave.
     pub(super) fn replace(&self, options: PgConnectOptions) {
         *self.options.lock() = options;
     }

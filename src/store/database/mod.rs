@@ -34,7 +34,7 @@ pub(super) use self::{
     transaction::{Plans, Tx, quoted},
 };
 use self::{
-    pool::{Pool, QueryResults, no_answer},
+    pool::{ConnectionPool, QueryResults, no_answer},
     transaction::{BEGIN, session_settings_sql, transaction_settings_sql},
 };
 use super::{
@@ -79,7 +79,7 @@ pub struct Database {
 /// and the settings are sent with each transaction, so nothing is left behind in a session.
 #[derive(Clone)]
 pub(super) struct Runner {
-    pool: Pool,
+    pool: ConnectionPool,
     /// This is in an `Arc` because every message being sent holds a clone of the runner.
     servers: Arc<Servers>,
     pooling: Pooling,
@@ -99,7 +99,7 @@ impl Runner {
         };
         let at_connect: Arc<str> = at_connect.into();
         Self {
-            pool: Pool::new(servers.clone(), at_connect.clone(), connections, settings.acquire_timeout),
+            pool: ConnectionPool::new(servers.clone(), at_connect.clone(), connections, settings.acquire_timeout),
             servers: servers.clone(),
             pooling: settings.pooling,
             at_connect,

@@ -143,12 +143,12 @@ pub(in crate::store) async fn close_connection(connection: PgConnection) {
 }
 
 #[derive(Clone)]
-pub(super) struct Pool {
+pub(super) struct ConnectionPool {
     connections: managed::Pool<Connector>,
     acquire_timeout: Duration,
 }
 
-impl Pool {
+impl ConnectionPool {
     /// Creates the pool without connecting.
     pub(super) fn new(
         servers: Arc<Servers>,

@@ -13,7 +13,7 @@ use secrecy::{ExposeSecret as _, SecretString};
 use sqlx::{AssertSqlSafe, PgConnection, Row as _, postgres::PgConnectOptions};
 use tokio::{sync::watch, task::spawn_blocking, time::sleep};
 
-use super::endpoint::Endpoint;
+use super::endpoint::ServerEndpoint;
 use crate::{
     config::{DatabaseUrl, Target, read_secret},
     store::{StoreError, error::ConnectError},
@@ -44,7 +44,7 @@ pub(crate) struct Servers {
 }
 
 struct Server {
-    endpoint: Endpoint,
+    endpoint: ServerEndpoint,
     /// When the server was last found to be read-only.
     read_only_at: Mutex<Option<Instant>>,
 }
@@ -62,7 +62,7 @@ impl Servers {
             DatabaseUrl::parse(url.expose_secret()).map_err(invalid_url)?;
         let mut servers = Vec::new();
         for server_url in &urls {
-            let endpoint = Endpoint::new(server_url, &tls).map_err(invalid_url)?;
+            let endpoint = ServerEndpoint::new(server_url, &tls).map_err(invalid_url)?;
             servers.push(Server { endpoint, read_only_at: Mutex::default() });
         }
         Ok(Self {

@@ -196,7 +196,7 @@ struct FoundMessage {
 async fn find_messages(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<HashMap<Uuid, FoundMessage>> {
     let mut days: BTreeMap<Day, Vec<Uuid>> = BTreeMap::new();
     for id in events.iter().filter_map(|incoming| incoming.message_id).map(MessageId::as_uuid) {
-        days.entry(Day::of_id(id)).or_default().push(id);
+        days.entry(Day::from_id(id)).or_default().push(id);
     }
     let mut messages = HashMap::with_capacity(events.len());
     for mut ids in days.into_values() {

@@ -33,10 +33,10 @@ impl EventRetention {
     pub async fn run_once(&mut self) -> Result<(), StoreError> {
         self.log.publish_status_events().await?;
         let age = self.kept_for.max(self.messages.finished);
-        if self.done_until == Some(Day::of(self.log.database.clock.now() - age)) {
+        if self.done_until == Some(Day::from_time(self.log.database.clock.now() - age)) {
             return Ok(());
         }
-        let until = Day::of(self.log.database.read_time().await? - age);
+        let until = Day::from_time(self.log.database.read_time().await? - age);
 
         let database = &self.log.database.slow;
         let batch = i64::from(self.messages.batch);
@@ -72,7 +72,7 @@ impl EventLog {
             )
             .fetch_optional(&self.database.slow)
         };
-        Ok(self.database.slow.with_retries("erase", statement).await?.map(Day::of_id))
+        Ok(self.database.slow.with_retries("erase", statement).await?.map(Day::from_id))
     }
 
     /// Erases an address from the events of removed messages with ids in that range.

@@ -81,9 +81,9 @@ impl Outbox {
         let tables = self.day_tables().await?;
         let exists = |day| Partition::are_attached(&tables, day);
         let now = self.database.clock.now();
-        let ahead = (1..).take_while(|&n| exists(Day::of(now).plus(n))).count();
+        let ahead = (1..).take_while(|&n| exists(Day::from_time(now).plus(n))).count();
         Ok(PartitionStatus {
-            is_ready_for_intake: exists(Day::of(now)) && exists(Day::of(now + time::Duration::HOUR)),
+            is_ready_for_intake: exists(Day::from_time(now)) && exists(Day::from_time(now + time::Duration::HOUR)),
             ahead: u32::try_from(ahead).unwrap_or(u32::MAX),
         })
     }
@@ -94,7 +94,7 @@ impl Outbox {
     /// A table is created and then attached, which waits for no reader and blocks nobody. `create table … partition of`
     /// would wait for every open transaction that has read the outbox, and everybody else would wait behind it.
     pub async fn create_partitions(&self, days_ahead: u32) -> Result<usize, StoreError> {
-        let today = Day::of(self.database.clock.now());
+        let today = Day::from_time(self.database.clock.now());
         let tables = self.day_tables().await?;
         let days = (-1..=i64::from(days_ahead)).map(|n| today.plus(n));
         let mut created = 0;
@@ -107,8 +107,8 @@ impl Outbox {
     /// Creates the missing partitions for ids that were made long ago, or by another clock. Runs no statement if all
     /// ids are from today.
     pub(crate) async fn create_partitions_for(&self, ids: &[MessageId]) -> Result<(), StoreError> {
-        let today = Day::of(self.database.clock.now());
-        let days: BTreeSet<Day> = ids.iter().map(|id| Day::of(id.time())).filter(|&day| day != today).collect();
+        let today = Day::from_time(self.database.clock.now());
+        let days: BTreeSet<Day> = ids.iter().map(|id| Day::from_time(id.time())).filter(|&day| day != today).collect();
         if days.is_empty() {
             return Ok(());
         }

@@ -180,7 +180,7 @@ impl StatisticsStore {
 
     fn add_to_client(&self, client: &ClientId, reason: &'static str, minute: i64, counts: ClientCounts) {
         let now = self.database.clock.now();
-        let client = self.counters.clients.lock().name_of(client, Day::of(now));
+        let client = self.counters.clients.lock().name_of(client, Day::from_time(now));
         // An SQL request is timed by the caller's database, whose clock may be ahead.
         let minute = minute.min(minute_of(now));
         self.counters.update(minute, |all| all.clients.entry((client, reason)).or_default().add(counts));
@@ -193,7 +193,7 @@ mod tests {
 
     #[test]
     fn clients_beyond_the_limit_share_one_name_until_the_next_day() {
-        let (mut counted, today) = (CountedClients::default(), Day::of(OffsetDateTime::UNIX_EPOCH));
+        let (mut counted, today) = (CountedClients::default(), Day::from_time(OffsetDateTime::UNIX_EPOCH));
         let mut name_of = |name: &str, day| counted.name_of(&ClientId::new(name), day).to_string();
         for name in (0..MAX_CLIENTS).map(|index| index.to_string()) {
             assert_eq!(name_of(&name, today), name);

@@ -116,5 +116,5 @@ impl StatisticsStore {
 
 /// The first of the 7 days that end with today (UTC).
 pub(in crate::store) fn first_day_of_week(now: OffsetDateTime) -> Day {
-    Day::of(now).plus(1 - DAYS)
+    Day::from_time(now).plus(1 - DAYS)
 }

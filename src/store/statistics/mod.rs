@@ -78,7 +78,7 @@ impl Statistics {
     pub(crate) const MAX_HOURS: u32 = 24;
 
     /// The totals of a provider; zero if it is unknown.
-    pub fn of_provider(&self, name: &str) -> ProviderTotals {
+    pub fn provider_totals(&self, name: &str) -> ProviderTotals {
         let mut total = AttemptCounts::default();
         for counts in self.providers.get(name).into_iter().flatten() {
             total.add(counts);

@@ -59,7 +59,7 @@ fn parse_without_body(version: i16, content: Vec<u8>) -> Option<Email> {
     if version > NEWEST_VERSION {
         return None;
     }
-    into_email_without_body(content, ContentKind::of_version(version), None).ok()
+    into_email_without_body(content, ContentKind::from_version(version), None).ok()
 }
 
 /// Encodes an email with the flags of its message. The document type has a column of its own.

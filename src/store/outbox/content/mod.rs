@@ -64,7 +64,7 @@ impl ContentKind {
         self.plain_version() + 2
     }
 
-    pub(super) fn of_version(version: i16) -> Self {
+    pub(super) fn from_version(version: i16) -> Self {
         let mime_versions = [Self::Mime.plain_version(), Self::Mime.packed_version()];
         if mime_versions.contains(&version) { Self::Mime } else { Self::Fields }
     }
@@ -214,13 +214,13 @@ impl ContentRow {
         if content.is_body_removed && reader == Reader::Provider {
             return Err(StoreError::Erased);
         }
-        let is_packed = self.content_version == ContentKind::of_version(self.content_version).packed_version();
+        let is_packed = self.content_version == ContentKind::from_version(self.content_version).packed_version();
         let frame = std::mem::take(&mut content.compressed_body);
         let body = match (is_packed, &content.location, frame.is_empty()) {
             _ if reader == Reader::HeadOnly || (reader == Reader::Person && content.sensitive) => Body::NotWanted,
             (false, None, true) => Body::Plain,
             (true, None, false) => Body::Compressed(frame),
-            (true, Some(location), true) => Body::InStore(into_location(location, Day::of_id(self.id))?),
+            (true, Some(location), true) => Body::InStore(into_location(location, Day::from_id(self.id))?),
             _ => return Err(unreadable("its body does not match its version")),
         };
         Ok(ParsedRow { row: self, content, body })
@@ -274,7 +274,7 @@ impl ContentRow {
             content.expire_at_us.map(|us| OffsetDateTime::from_unix_timestamp_nanos(i128::from(us) * 1_000));
         let expire_at = expire_at.transpose().map_err(unreadable)?;
         let not_through = content.not_through.take();
-        let kind = ContentKind::of_version(self.content_version);
+        let kind = ContentKind::from_version(self.content_version);
         let email = match body {
             Body::NotWanted => encoding::into_email_without_body(content, kind, self.document_type)?,
             _ if kind == ContentKind::Mime && content.original.is_empty() => {

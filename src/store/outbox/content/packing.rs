@@ -89,7 +89,7 @@ impl RowContent {
     /// Whether this content can be stored under that id. An uploaded body must be in the folder of the id's day,
     /// because retention looks for it there.
     pub(crate) fn is_valid_for(&self, id: MessageId) -> bool {
-        self.uploaded_for.is_none_or(|day| day == Day::of(id.time()))
+        self.uploaded_for.is_none_or(|day| day == Day::from_time(id.time()))
     }
 }
 
@@ -113,7 +113,7 @@ impl Outbox {
             };
             self.database.general.with_retries("query", statement).await?;
         };
-        self.packing.store = Some(Arc::new(store.of_outbox(identity, self.clock().clone())));
+        self.packing.store = Some(Arc::new(store.for_outbox(identity, self.clock().clone())));
         Ok(self)
     }
 
@@ -155,7 +155,7 @@ impl Outbox {
             return Ok(plain.into());
         }
         if let Some(store) = store.as_ref().filter(|store| store.should_store(size_bytes)) {
-            let day = Day::of(id.time());
+            let day = Day::from_time(id.time());
             let uploaded;
             (plain, uploaded) = upload(store, day.date(), plain).await;
             match uploaded {

@@ -120,7 +120,7 @@ async fn packed_content_is_read_back_and_has_its_addresses_and_subject_in_its_he
 
         let head_length = u32::from_be_bytes(content.bytes[2..6].try_into().unwrap()) as usize;
         let head = parse(Bytes::copy_from_slice(&content.bytes[..head_length])).unwrap();
-        let shown = encoding::into_email_without_body(head, ContentKind::of_version(version), Some("INVOICE".into()));
+        let shown = encoding::into_email_without_body(head, ContentKind::from_version(version), Some("INVOICE".into()));
         assert!(shown.unwrap() == email.without_body());
     }
 }

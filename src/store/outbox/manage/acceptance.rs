@@ -61,7 +61,7 @@ impl Outbox {
         Ok(Some(Acceptance {
             idempotency_key: row.idempotency_key,
             priority: read_priority(&row.priority)?,
-            is_submitted: ContentKind::of_version(row.content_version) == ContentKind::Mime,
+            is_submitted: ContentKind::from_version(row.content_version) == ContentKind::Mime,
         }))
     }
 }

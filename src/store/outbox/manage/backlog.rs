@@ -296,7 +296,7 @@ impl BacklogCache {
 
     async fn count(&self) -> Result<Backlog, StoreError> {
         let Database { slow, clock, .. } = &*self.outbox.database;
-        let yesterday = Day::of(clock.now()).plus(-1).first_id();
+        let yesterday = Day::from_time(clock.now()).plus(-1).first_id();
         let week = first_day_of_week(clock.now()).first_id();
         let statement =
             || sqlx::query_file_as!(BacklogRow, "src/store/outbox/manage/backlog.sql", yesterday, week).fetch_all(slow);

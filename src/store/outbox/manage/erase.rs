@@ -118,13 +118,13 @@ impl Outbox {
             count: 0,
             as_sender: candidates.to_erase.iter().filter(|id| candidates.from_address.contains(id)).count() as u64,
             to_be_sent: candidates.to_be_sent,
-            next: Some(PageCursor { phase: Phase::Rest, below: end }),
+            next: Some(PageCursor { phase: Phase::Remaining, below: end }),
         };
 
         // Erase the linked messages first: they can be found only while the others still contain the address.
         let mut batches: Vec<(Day, &[Uuid])> = Vec::new();
         for id in &candidates.linked {
-            batches.push((Day::of_id(*id), std::slice::from_ref(id)));
+            batches.push((Day::from_id(*id), std::slice::from_ref(id)));
         }
         for ids in candidates.to_erase.chunks(BATCH) {
             batches.push((day, ids));

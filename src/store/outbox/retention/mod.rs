@@ -103,7 +103,7 @@ impl RetentionJob {
     pub async fn run_at(&mut self, now: OffsetDateTime) -> Result<RetentionResult, StoreError> {
         self.ran_at = Some(now);
         let mut removed = RetentionResult { unresolved: self.remove_unresolved().await?, ..RetentionResult::default() };
-        let kept_since = Day::of(now - self.settings.finished);
+        let kept_since = Day::from_time(now - self.settings.finished);
         let mut days: BTreeMap<Day, Vec<Partition>> = BTreeMap::new();
         let tables = self.outbox.day_tables().await?;
         self.oldest = tables.iter().map(|table| table.day).min();

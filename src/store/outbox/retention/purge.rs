@@ -192,7 +192,7 @@ impl Outbox {
             return Ok(0);
         }
         let (min_id, max_id) = id_range(ids);
-        let days: BTreeSet<Day> = ids.iter().map(|id| Day::of_id(*id)).collect();
+        let days: BTreeSet<Day> = ids.iter().map(|id| Day::from_id(*id)).collect();
         let statement = || async {
             let mut tx = self.begin_with_content_locks(days.iter().copied()).await?;
             let dropped = sqlx::query!(

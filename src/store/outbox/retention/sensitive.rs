@@ -37,7 +37,7 @@ impl Outbox {
     /// replace.
     async fn remove_bodies(&self, ids: &[Uuid]) -> sqlx::Result<u64> {
         let (min_id, max_id) = id_range(ids);
-        let days: BTreeSet<Day> = ids.iter().map(|id| Day::of_id(*id)).collect();
+        let days: BTreeSet<Day> = ids.iter().map(|id| Day::from_id(*id)).collect();
         let mut tx = self.begin_with_content_locks(days).await?;
         // An erasure takes the same locks, so it runs before the content is read or after it is written.
         lock_messages(&mut tx, ids).await?;

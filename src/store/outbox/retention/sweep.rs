@@ -23,7 +23,7 @@ impl RetentionJob {
             return Ok(0);
         }
         let Some(now) = self.ran_at else { return Ok(0) };
-        let kept_since = Day::of(now - self.settings.finished);
+        let kept_since = Day::from_time(now - self.settings.finished);
         self.swept.retain(|_, applied| *applied == kept_since);
         let days = store.days().await?.into_iter().map(Day::from);
         let mut days: Vec<Day> = days.filter(|day| *day < kept_since && !self.swept.contains_key(day)).collect();

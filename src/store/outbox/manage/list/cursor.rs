@@ -14,7 +14,7 @@ pub(crate) enum Phase {
     /// The exact matches of a search.
     Exact,
     /// The partial matches of a search, or all messages of a list without a search.
-    Rest,
+    Remaining,
 }
 
 /// A position in a list. Still to be listed are the messages of this phase with lower ids, and all of a later phase.
@@ -39,7 +39,7 @@ impl PageCursor {
     pub fn token(self) -> String {
         match self.phase {
             Phase::Exact => format!("{EXACT}{}", self.below),
-            Phase::Rest => self.below.to_string(),
+            Phase::Remaining => self.below.to_string(),
         }
     }
 
@@ -47,7 +47,7 @@ impl PageCursor {
     pub fn parse(token: &str) -> Option<Self> {
         let (phase, id) = match token.strip_prefix(EXACT) {
             Some(id) => (Phase::Exact, id),
-            None => (Phase::Rest, token),
+            None => (Phase::Remaining, token),
         };
         Some(Self { phase, below: Uuid::parse_str(id).ok()? })
     }
@@ -66,6 +66,6 @@ impl PageCursor {
 
 impl From<MessageId> for PageCursor {
     fn from(id: MessageId) -> Self {
-        Self { phase: Phase::Rest, below: id.as_uuid() }
+        Self { phase: Phase::Remaining, below: id.as_uuid() }
     }
 }

@@ -114,7 +114,7 @@ impl Outbox {
         // A search by message ID skips the subject scan.
         let searched_id = exact.ids.first();
         if searched_id.is_none() {
-            phases.push((Phase::Rest, filter_lookup.as_ref()));
+            phases.push((Phase::Remaining, filter_lookup.as_ref()));
         }
 
         let (min_id, below) = query.filter.ids();
@@ -125,7 +125,7 @@ impl Outbox {
                 let lookup = if without_indexes.contains(&day) { None } else { lookup };
                 let (first, next) = match (searched_id, lookup) {
                     // A search by message ID also skips the scan of a day that lacks its indexes.
-                    (Some(id), None) if Day::of_id(*id) == day => (*id, Uuid::from_u128(id.as_u128() + 1)),
+                    (Some(id), None) if Day::from_id(*id) == day => (*id, Uuid::from_u128(id.as_u128() + 1)),
                     (Some(_), None) => continue,
                     _ => day.ids(),
                 };

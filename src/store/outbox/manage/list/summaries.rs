@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use super::{
     DeliveryFilter, LastProvider, ListQuery, Phase, texts,
-    window::{Lookup, Window, sql_limit},
+    window::{IdWindow, Lookup, sql_limit},
 };
 use crate::{
     delivery::{DeliveryEvent, EventCause, OutcomeClass, ProviderName, Status},
@@ -112,9 +112,9 @@ impl Outbox {
     pub(super) async fn examine(
         &self,
         criteria: Criteria<'_>,
-        window: Window,
+        window: IdWindow,
         wanted: usize,
-    ) -> Result<(Vec<Summary>, Window), StoreError> {
+    ) -> Result<(Vec<Summary>, IdWindow), StoreError> {
         if window.ids.is_empty() {
             return Ok((Vec::new(), window));
         }
@@ -125,7 +125,7 @@ impl Outbox {
             let mut message_texts = Vec::new();
 
             // Partial matches are found by comparing the texts here, not in SQL.
-            if let (Some(search), Phase::Rest) = (&criteria.query.search, criteria.phase) {
+            if let (Some(search), Phase::Remaining) = (&criteria.query.search, criteria.phase) {
                 window.truncate_to_read_limit(|_| true);
                 message_texts = texts::read(&mut tx, window.ids.clone()).await?;
                 message_texts.retain(|message| search.matches(message));

@@ -66,7 +66,7 @@ pub(super) struct Bounds {
 
 /// The messages that are examined together.
 #[derive(Clone)]
-pub(super) struct Window {
+pub(super) struct IdWindow {
     /// Newest first.
     pub ids: Vec<Uuid>,
     /// The content size of each message in `ids`.
@@ -77,7 +77,7 @@ pub(super) struct Window {
     pub is_last: bool,
 }
 
-impl Window {
+impl IdWindow {
     fn new(ids: Vec<Uuid>, sizes: Vec<i64>, bounds: Bounds) -> Self {
         Self { is_last: ids.len() < bounds.size, ids, sizes, read_work: 0 }
     }
@@ -103,11 +103,11 @@ impl Window {
 impl Outbox {
     /// Finds the next window through the indexes; `None` if they cannot give a complete answer. The day must have its
     /// indexes. One transaction.
-    pub(super) async fn find_by_index(&self, lookup: &Lookup, bounds: Bounds) -> Result<Option<Window>, StoreError> {
+    pub(super) async fn find_by_index(&self, lookup: &Lookup, bounds: Bounds) -> Result<Option<IdWindow>, StoreError> {
         let Some(spellings) = lookup.address.as_ref().map_or(Some(Vec::new()), AddressPattern::index_spellings) else {
             return Ok(None);
         };
-        let day = Day::of_id(bounds.min_id);
+        let day = Day::from_id(bounds.min_id);
         let sql = include_str!("find_by_index.sql").replace("MESSAGES", &day.table("message"));
         let sql = sql.replace("EVENTS", &day.table("event"));
         let statement = || async {
@@ -130,14 +130,14 @@ impl Outbox {
                 found => found?,
             };
             tx.commit().await?;
-            Ok(is_complete.then(|| Window::new(ids, sizes, bounds)))
+            Ok(is_complete.then(|| IdWindow::new(ids, sizes, bounds)))
         };
         self.database.slow.with_retries("examine", statement).await
     }
 
     /// The next messages of the day. If the filter selects only unfinished ones, finished ones are not read, however
     /// many there are. One transaction.
-    pub(super) async fn scan(&self, filter: &Filter, bounds: Bounds) -> Result<Window, StoreError> {
+    pub(super) async fn scan(&self, filter: &Filter, bounds: Bounds) -> Result<IdWindow, StoreError> {
         let has_statuses = !filter.statuses.is_empty();
         let only_unfinished =
             filter.lane.is_some() || (has_statuses && filter.statuses.iter().all(|status| !status.is_finished()));
@@ -155,7 +155,7 @@ impl Outbox {
             .fetch_one(&mut tx)
             .await?;
             tx.commit().await?;
-            Ok(Window::new(found.ids, found.sizes, bounds))
+            Ok(IdWindow::new(found.ids, found.sizes, bounds))
         };
         self.database.slow.with_retries("examine", statement).await
     }
