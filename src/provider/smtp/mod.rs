@@ -4,8 +4,8 @@
 //! connection whose send was dropped halfway, after which each message gets the reply to the previous one. Its errors
 //! do not tell the stage of a failure, which decides whether the message may have been sent. And it has no pipelining.
 //!
-//! Here a send owns its `ClientSession`. A session returns to the pool only if every command has its reply, so a send that
-//! is dropped closes the connection.
+//! Here a send owns its `ClientSession`. A session returns to the pool only if every command has its reply, so a send
+//! that is dropped closes the connection.
 
 mod check;
 mod classify;
