@@ -168,7 +168,7 @@ impl Bucket {
         self.request("delete", 0, deleted.try_collect::<()>()).await
     }
 
-    /// The timeout of a request that carries this many bytes.
+    /// The timeout of a request that transfers this many bytes.
     pub(super) fn time_limit(&self, bytes: u64) -> Duration {
         self.timeout + Duration::from_secs(bytes / 1_000_000)
     }

@@ -1,7 +1,7 @@
 //! Accepts emails that callers send by a SQL function, inside their own transactions.
 //!
-//! A **source** is a caller's database. There `install.sql` checks a request (`check.sql`), gives it an ID, and writes it
-//! to a table or to the write-ahead log. `table_reader.rs` and `log_reader.rs` pass each request at least once to
+//! A **source** is a caller's database. There `install.sql` checks a request (`check.sql`), gives it an ID, and writes
+//! it to a table or to the write-ahead log. `table_reader.rs` and `log_reader.rs` pass each request at least once to
 //! `accept.rs`, which makes one message for each ID.
 
 mod accept;

@@ -1,5 +1,5 @@
-//! Everything that is stored in Postgres. Each group of tables has a type that is cheap to clone, so a caller holds only
-//! what it uses. Only the benchmark, and the SQL intake for the databases of callers, have SQL of their own.
+//! Everything that is stored in Postgres. Each group of tables has a type that is cheap to clone, so a caller holds
+//! only what it uses. Only the benchmark, and the SQL intake for the databases of callers, have SQL of their own.
 //!
 //! The docs of each call say how many statements or transactions it makes. All are committed when it returns.
 

@@ -26,8 +26,8 @@ use crate::{
 /// How many events a client has received.
 type Received = watch::Sender<u64>;
 
-/// Messages per second from the call to SUCCESS_SENT, and CPU per message until its event has arrived: by a stream, by a
-/// webhook, and without status events.
+/// Messages per second from the call to SUCCESS_SENT, and CPU per message until its event has arrived: by a stream, by
+/// a webhook, and without status events.
 pub(super) async fn status_events(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
     let streamed = Received::default();

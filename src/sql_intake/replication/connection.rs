@@ -1,5 +1,5 @@
-//! A connection in replication mode: TLS and login. It uses the options, the sockets and the TLS of sqlx, so a URL means
-//! the same here as for every other connection.
+//! A connection in replication mode: TLS and login. It uses the options, the sockets and the TLS of sqlx, so a URL
+//! means the same here as for every other connection.
 
 use std::{io, time::Duration};
 

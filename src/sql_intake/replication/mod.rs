@@ -35,8 +35,8 @@ pub(super) struct LogStream {
 }
 
 impl LogStream {
-    /// Reads the slot from its confirmed position; `None` if another process reads it. The server releases the slot if it
-    /// gets no heartbeat for `timeout`.
+    /// Reads the slot from its confirmed position; `None` if another process reads it. The server releases the slot if
+    /// it gets no heartbeat for `timeout`.
     pub(crate) async fn start(options: &PgConnectOptions, slot: &str, timeout: Duration) -> sqlx::Result<Option<Self>> {
         let command = format!(
             "START_REPLICATION SLOT {slot} LOGICAL 0/0 \

@@ -1,4 +1,5 @@
--- Returns up to $5 entries with ids below $4, newest first. If given, $1 selects a client, $2 an action and $3 a message.
+-- Returns up to $5 entries with ids below $4, newest first. If given, $1 selects a client, $2 an action and $3 a
+-- message.
 --
 -- It is planned for each call, so Postgres sees only one branch of the `case`. Each branch fits exactly one index.
 select

@@ -183,8 +183,8 @@ impl CheckStore {
         Ok(())
     }
 
-    /// Saves the account that a process has used since `since`, in place of `previous`. If it differs from `previous` or
-    /// from the stored account, earlier successes and failures stop counting. One statement.
+    /// Saves the account that a process has used since `since`, in place of `previous`. If it differs from `previous`
+    /// or from the stored account, earlier successes and failures stop counting. One statement.
     pub(crate) async fn save_account(
         &self,
         provider: &ProviderName,

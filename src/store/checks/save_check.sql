@@ -5,7 +5,8 @@
 --  $4, $5  the cause and the reply, if it failed
 --  $6      whether it was the first one with the settings of its process
 --  $7      the step, if it failed
---  $8      when the next check is due, if the credentials lack the permission for checks. Earlier passes are then cleared
+--  $8      when the next check is due, if the credentials lack the permission for checks. Earlier passes are then
+--          cleared
 --  $9      whether the account is a sandbox
 insert into provider_check as known (
     provider, checked_at, result, cause, reply, failed_step, passed_at, failed_at, first_passed_at, next_check_at,

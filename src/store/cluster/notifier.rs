@@ -110,7 +110,7 @@ impl Notifier {
     /// Tells only this process's dispatcher that a message is due in that lane.
     pub(crate) fn add_due(&self, lane: LaneId, due_at: OffsetDateTime) {
         let now = self.shared.clock.now();
-        // A notification from another process carries no time if the message is due immediately.
+        // A notification from another process has no time if the message is due immediately.
         let due_at = if due_at == OffsetDateTime::UNIX_EPOCH { now } else { due_at };
         let mut unread_due_work = self.shared.due_work.lock();
         let UnreadDueWork { due_work, since } = &mut *unread_due_work;

@@ -1,8 +1,8 @@
 -- Saves what a process has observed of a provider, and returns the provider's whole state. The parts that the process
 -- does not report are left unchanged. A cooldown is never shortened, since other processes may know of a longer one.
 --
--- Nothing is saved if an operator has set the provider to `on` since the process last read the state: the problem may have
--- been fixed, and if not, it will be observed again.
+-- Nothing is saved if an operator has set the provider to `on` since the process last read the state: the problem may
+-- have been fixed, and if not, it will be observed again.
 --
 --  $1       the provider
 --  $2 … $4  whether the circuit has changed; until when it is open (null if closed); how often it has reopened

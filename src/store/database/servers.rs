@@ -55,8 +55,8 @@ pub(super) struct ServerConnection {
 }
 
 impl Servers {
-    /// Parses the URL, which was read from `url_file` if there is one. Errors quote none of it, since it may contain the
-    /// password. Needs a runtime.
+    /// Parses the URL, which was read from `url_file` if there is one. Errors quote none of it, since it may contain
+    /// the password. Needs a runtime.
     pub(crate) fn parse(url: &SecretString, url_file: Option<&Path>) -> Result<Self, StoreError> {
         let DatabaseUrl { servers: urls, target, tls, .. } =
             DatabaseUrl::parse(url.expose_secret()).map_err(invalid_url)?;

@@ -1,28 +1,28 @@
--- Returns the bounds of streams, in input order. `to_subscribe` and `to_publish` say whether the caller must first renew
--- the subscription or publish staged events, and then read the bounds again.
+-- Returns the bounds of streams, in input order. `to_subscribe` and `to_publish` say whether the caller must first
+-- renew the subscription or publish staged events, and then read the bounds again.
 --
 --  $1, $2  the client of each stream, and whether the stream includes status events
 --  $3      the minimum remaining time of a subscription that needs no renewal
 --  $4      the number of kinds of status events
 select
     coalesce(removed.position, 0) as "removed!",
-    greatest((select max(position) from delivery_event where client = asked.client), removed.position, 0) as "newest!",
+    greatest((select max(position) from delivery_event where client = input.client), removed.position, 0) as "newest!",
     coalesce(status.removed, 0) as "status_removed!",
     greatest(status.newest, status.removed, 0) as "status_newest!",
     status.since as "subscription?",
     coalesce(status.lasting_kinds < $4, false) as "to_subscribe!",
-    asked.has_status and (select min(ordinal) from status_event_staged) is not null as "to_publish!"
-from unnest($1::text[], $2::boolean[]) with ordinality as asked (client, has_status, stream_index)
+    input.has_status and (select min(ordinal) from status_event_staged) is not null as "to_publish!"
+from unnest($1::text[], $2::boolean[]) with ordinality as input (client, has_status, stream_index)
 left join delivery_event_removed as removed
-    on removed.client = asked.client
+    on removed.client = input.client
 left join lateral (
     select
-        (select position from delivery_event_removed where client = status_log(asked.client)) as removed,
-        (select max(position) from status_event where client = asked.client) as newest,
+        (select position from delivery_event_removed where client = status_log(input.client)) as removed,
+        (select max(position) from status_event where client = input.client) as newest,
         (extract(epoch from max(since)) * 1000000)::bigint as since,
         count(*) filter (where expires_at > now() + $3::interval) as lasting_kinds
     from status_subscription
-    where client = asked.client
-    having asked.has_status
+    where client = input.client
+    having input.has_status
 ) as status on true
-order by asked.stream_index
+order by input.stream_index

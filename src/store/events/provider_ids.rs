@@ -1,4 +1,4 @@
-//! Finds messages by the id that a provider gave them, for events that do not carry our id.
+//! Finds messages by the id that a provider gave them, for events that lack our id.
 //! `outbox/indexes.rs` has the index for that.
 
 use std::{collections::HashMap, time::Duration};

@@ -1,5 +1,5 @@
--- Stores delivery events, and adds the suppressions that result from them. For each provider, kind and bounce reason, it
--- returns how many events were stored, how many of them are about a stored message, and the message of each bounce.
+-- Stores delivery events, and adds the suppressions that result from them. For each provider, kind and bounce reason,
+-- it returns how many events were stored, how many of them are about a stored message, and the message of each bounce.
 --
 -- A duplicate event changes nothing: an operator may have removed its address from the list meanwhile.
 --

@@ -229,13 +229,13 @@ impl Outbox {
         let statement = || {
             sqlx::query!(
                 r#"
-            select asked.lane as "lane!", next.due_at as "due_at!"
-            from unnest($1::integer[], $2::timestamptz[]) as asked (lane, after)
+            select input.lane as "lane!", next.due_at as "due_at!"
+            from unnest($1::integer[], $2::timestamptz[]) as input (lane, after)
             cross join lateral (
                 select pending.due_at
                 from pending
-                where pending.lane = asked.lane
-                    and pending.due_at > asked.after
+                where pending.lane = input.lane
+                    and pending.due_at > input.after
                 order by pending.due_at
                 limit 1
             ) as next

@@ -94,8 +94,8 @@ impl Outbox {
         &self.statistics
     }
 
-    /// Prevents an outage from causing messages to be given up. An overdue message that was never tried is still claimed
-    /// as soon as its chain is available, and may then wait for `longest_wait` once more.
+    /// Prevents an outage from causing messages to be given up. An overdue message that was never tried is still
+    /// claimed as soon as its chain is available, and may then wait for `longest_wait` once more.
     pub(crate) fn with_longest_wait(self, longest_wait: Duration) -> Self {
         Self { longest_wait: Some(longest_wait), ..self }
     }

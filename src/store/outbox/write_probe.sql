@@ -1,5 +1,5 @@
--- Stores a message in the same tables as `accept.sql`, and rolls that back. It has no parameters, so that all of it is one
--- round trip.
+-- Stores a message in the same tables as `accept.sql`, and rolls that back. It has no parameters, so that all of it is
+-- one round trip.
 savepoint before;
 with stored as (
     insert into message (

@@ -71,7 +71,8 @@ impl StatisticsStore {
         });
     }
 
-    /// Records that a provider has reported events of this kind, and counts those of them that are about stored messages.
+    /// Records that a provider has reported events of this kind, and counts those of them that are about stored
+    /// messages.
     pub(in crate::store) fn count_events(&self, provider: ProviderName, kind: DeliveryEventKind, with_message: u64) {
         let now = self.database.clock.now();
         self.counters.update(minute_of(now), |minute| {

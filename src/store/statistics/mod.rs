@@ -1,6 +1,6 @@
-//! What all processes accepted and sent in the last 24 hours, also by client (`clients.rs`), and what providers reported
-//! in the last 7 days (`deliveries.rs`). Each process counts in memory (`counters.rs`), and adds its counts to the tables
-//! every few seconds (`writer.rs`).
+//! What all processes accepted and sent in the last 24 hours, also by client (`clients.rs`), and what providers
+//! reported in the last 7 days (`deliveries.rs`). Each process counts in memory (`counters.rs`), and adds its counts to
+//! the tables every few seconds (`writer.rs`).
 
 mod attempts;
 mod clients;

@@ -195,8 +195,8 @@ impl SuppressionList {
         Ok(self.database.general.with_retries("suppression", statement).await?.unsigned_abs())
     }
 
-    /// Clears the text and the message ID in the entries of an address, and in those that quote it. The entries stay, so
-    /// that the address still gets no email. One statement.
+    /// Clears the text and the message ID in the entries of an address, and in those that quote it. The entries stay,
+    /// so that the address still gets no email. One statement.
     pub(crate) async fn erase_suppression_details(&self, address: &EmailAddress) -> Result<(), StoreError> {
         let pattern = AddressPattern::new(address.as_str());
         let statement = || {

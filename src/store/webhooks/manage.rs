@@ -139,15 +139,15 @@ impl WebhookQueue {
         let statement = || {
             sqlx::query!(
                 r#"select
-                    asked.client as "client!",
+                    input.client as "client!",
                     count(due_at) as "waiting!",
                     count(position) - count(due_at) as "given_up!",
                     greatest(extract(epoch from now() - min(queued_at) filter (where due_at is not null)), 0)::bigint
                         as "oldest_seconds!"
-                from unnest($1::text[]) as asked (client)
+                from unnest($1::text[]) as input (client)
                 left join webhook_queue as queue
-                    on queue.client = any(array[asked.client, status_log(asked.client)])
-                group by asked.client"#,
+                    on queue.client = any(array[input.client, status_log(input.client)])
+                group by input.client"#,
                 &clients as _
             )
             .fetch_all(&self.database.slow)
@@ -162,7 +162,8 @@ impl WebhookQueue {
         Ok(backlogs.collect())
     }
 
-    /// Removes the webhooks whose events retention has removed, of all clients, and returns their number. One statement.
+    /// Removes the webhooks whose events retention has removed, of all clients, and returns their number. One
+    /// statement.
     pub async fn remove_orphaned_webhooks(&self) -> Result<u64, StoreError> {
         let statement = || {
             sqlx::query!(

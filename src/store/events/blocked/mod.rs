@@ -1,7 +1,7 @@
 //! The queue of recipients whose email was blocked (it bounced with a known cause), for `policy.resend_blocked`.
 //!
-//! A cursor over the delivery events fills it. So receiving an event takes no further work, and the work of a run does not
-//! depend on how many events are stored.
+//! A cursor over the delivery events fills it. So receiving an event takes no further work, and the work of a run does
+//! not depend on how many events are stored.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -80,7 +80,8 @@ impl EventLog {
         Ok(self.database.slow.with_retries("resend_blocked", statement).await?.rows_affected() > 0)
     }
 
-    /// Adds the recipients of the bounces that have arrived since the last call. One statement for each batch of events.
+    /// Adds the recipients of the bounces that have arrived since the last call. One statement for each batch of
+    /// events.
     pub(crate) async fn queue_blocked(&self, clients: &ResendingClients<'_>) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query_file_scalar!(

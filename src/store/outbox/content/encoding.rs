@@ -14,7 +14,8 @@ use crate::{
     store::{StoreError, error::unreadable},
 };
 
-/// The first byte of the fields `text` and `html` of [`stored::Content`]: the field number, and the wire type of strings.
+/// The first byte of the fields `text` and `html` of [`stored::Content`]: the field number, and the wire type of
+/// strings.
 const TEXT_KEY: u8 = 7 << 3 | 2;
 const HTML_KEY: u8 = 8 << 3 | 2;
 

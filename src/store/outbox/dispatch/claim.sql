@@ -14,18 +14,18 @@
 with found as materialized (
     select
         row_number() over () as ordinal,
-        asked.ordinal as lane_ordinal,
+        input.ordinal as lane_ordinal,
         due.row_address, due.id, due.due_at, due.status, due.rounds, due.attempts, due.open_recipients,
         due.accepted_before, due.unknown_since, due.unknown_provider, due.deferred_by, due.deferrals, due.expire_at,
         due.give_up_at, due.hold, due.ask_first,
-        case when due.ask_first then due.provider else asked.provider end as provider,
+        case when due.ask_first then due.provider else input.provider end as provider,
         due.size_bytes,
         due.status = 'IN_PROCESS'
             or due.cancel_requested
             or due.give_up_at <= now()
             or coalesce(due.expire_at <= now(), false) as needs_reclaim
     from unnest($1::integer[], $2::timestamptz[], $3::integer[], $4::text[])
-        with ordinality as asked (lane, since, size, provider, ordinal)
+        with ordinality as input (lane, since, size, provider, ordinal)
     cross join lateral (
         select
             pending.ctid as row_address,
@@ -35,14 +35,14 @@ with found as materialized (
             pending.deferred_by, pending.deferrals, pending.expire_at, pending.give_up_at, pending.hold,
             pending.ask_first, pending.provider, pending.size_bytes, pending.cancel_requested
         from pending
-        where pending.lane = asked.lane
-            and pending.due_at >= asked.since
+        where pending.lane = input.lane
+            and pending.due_at >= input.since
             and pending.due_at <= now()
             and ($8 or pending.status <> 'IN_PROCESS')
             -- Not a join, which could change the order of the lanes.
-            and not (select lane.paused from lane where lane.id = asked.lane)
+            and not (select lane.paused from lane where lane.id = input.lane)
         order by pending.due_at
-        limit asked.size
+        limit input.size
         for update of pending skip locked
     ) as due
     limit $5

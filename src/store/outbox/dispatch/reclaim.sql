@@ -10,11 +10,11 @@
 --  $6      whether a message that was never tried may wait once more after `retry.longest_wait`
 select
     now() as "now!",
-    asked.ordinal as "lane_ordinal!",
+    input.ordinal as "lane_ordinal!",
     due.id, due.version as "version!", due.rounds, due.accepted_before, due.unknown_since, due.cancel_requested,
     due.expire_at, due.give_up_at, due.hold, due.begun_at, due.provider,
     $6 and not due.waits_again as "may_wait_again!"
-from unnest($1::integer[], $2::timestamptz[]) with ordinality as asked (lane, since, ordinal)
+from unnest($1::integer[], $2::timestamptz[]) with ordinality as input (lane, since, ordinal)
 cross join lateral (
     select
         pending.id,
@@ -22,8 +22,8 @@ cross join lateral (
         pending.rounds, pending.accepted_before, pending.unknown_since, pending.cancel_requested, pending.expire_at,
         pending.give_up_at, pending.hold, pending.begun_at, pending.provider, pending.waits_again
     from pending
-    where pending.lane = asked.lane
-        and pending.due_at >= asked.since
+    where pending.lane = input.lane
+        and pending.due_at >= input.since
         and pending.due_at <= now()
         and (
             pending.cancel_requested
@@ -36,7 +36,7 @@ cross join lateral (
             or (not $4 and pending.status = 'IN_PROCESS')
         )
         and ($5 or pending.status <> 'IN_PROCESS')
-        and ($4 or not (select lane.paused from lane where lane.id = asked.lane))
+        and ($4 or not (select lane.paused from lane where lane.id = input.lane))
     order by pending.due_at
     limit $3
     for update of pending skip locked

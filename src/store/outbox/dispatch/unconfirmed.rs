@@ -99,11 +99,11 @@ impl Outbox {
             sqlx::query!(
                 r#"
                 select held.id as "id!", held.token as "token!"
-                from unnest($1::integer[]) as asked (lane)
+                from unnest($1::integer[]) as input (lane)
                 cross join lateral (
                     select pending.id, pending.token
                     from pending
-                    where pending.lane = asked.lane
+                    where pending.lane = input.lane
                         and pending.due_at between $2 and now() + $3::interval
                         and pending.token = any ($4::bigint[])
                 ) as held

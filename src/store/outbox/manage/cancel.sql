@@ -10,7 +10,7 @@
 --  $2      the client that sent them; null: any
 --  $3, $4  the first and the last of the ids
 --  $5      whether to change nothing, and only return the result
-with asked as materialized (
+with input as materialized (
     select wanted.id
     from unnest($1::uuid[]) as wanted (id)
     cross join lateral (
@@ -30,14 +30,14 @@ locked as materialized (
         found.id, found.status, found.rounds, found.attempts, found.unknown_since, found.accepted_before,
         found.cancel_requested, found.last_attempt_at, found.last_class, found.last_provider, found.last_code,
         found.provider_message_id
-    from asked
+    from input
     cross join lateral (
         select
             pending.id, pending.status, pending.rounds, pending.attempts, pending.unknown_since,
             pending.accepted_before, pending.cancel_requested, pending.last_attempt_at, pending.last_class,
             pending.last_provider, pending.last_code, pending.provider_message_id
         from pending
-        where pending.id = asked.id
+        where pending.id = input.id
         limit 1
         for update
     ) as found

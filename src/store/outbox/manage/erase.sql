@@ -13,7 +13,7 @@
 --  $4      the pattern of the address
 --  $5      its replacement
 --  $6      the pattern of a text that contains it
-with asked as materialized (
+with input as materialized (
     select
         wanted.id,
         exists (
@@ -26,7 +26,7 @@ with asked as materialized (
 ),
 candidates as materialized (
     select id
-    from asked
+    from input
     where not is_to_be_sent
 ),
 erased as (
@@ -105,4 +105,4 @@ deleted_key as (
 )
 select
     (select count(*) from erased) as "erased!",
-    (select count(*) from asked where is_to_be_sent) as "to_be_sent!"
+    (select count(*) from input where is_to_be_sent) as "to_be_sent!"

@@ -23,8 +23,8 @@ impl Outbox {
     /// priority and client. Does nothing while no process sends for the default chain. Returns how many messages it
     /// moved.
     ///
-    /// One statement if there is nothing to move. Leased messages are left alone until their lease expires, and those of
-    /// a paused lane until it is resumed.
+    /// One statement if there is nothing to move. Leased messages are left alone until their lease expires, and those
+    /// of a paused lane until it is resumed.
     pub async fn requeue_orphans(&self) -> Result<u64, StoreError> {
         let mut moved = 0;
         for (orphan, priority, client) in self.orphaned_lanes().await? {

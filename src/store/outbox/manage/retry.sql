@@ -1,8 +1,8 @@
 -- Requeues failed messages with a fresh count of rounds, and returns how many there are in each lane. Each message is
 -- sent to its open recipients.
 --
--- It skips canceled messages and those past their `expire_at`, which must not be sent. It skips messages with an unknown
--- outcome unless $2 is true. `count_matching.sql` and `backlog.sql` have the same conditions.
+-- It skips canceled messages and those past their `expire_at`, which must not be sent. It skips messages with an
+-- unknown outcome unless $2 is true. `count_matching.sql` and `backlog.sql` have the same conditions.
 --
 -- A message with an unknown outcome goes first to the provider that may have it, which may deduplicate it by its key.
 -- The operator who retries it accepts a duplicate, so HOLD is turned off.
@@ -14,7 +14,7 @@
 --  $3  how long they may wait from now on
 --  $4  whether to only count them
 --  $5  how many to retry at most, lowest ids first; null: all
-with asked as materialized (
+with input as materialized (
     select distinct id
     from unnest($1::uuid[]) as wanted (id)
     order by id
@@ -22,14 +22,14 @@ with asked as materialized (
 -- Finds each row by its id, whatever the planner expects of the size of the table.
 locked as materialized (
     select found.id, found.lane, found.status, found.is_untried, found.may_be_sent
-    from asked
+    from input
     cross join lateral (
         select
             pending.id, pending.lane, pending.status,
             pending.attempts = 0 as is_untried,
             coalesce(pending.last_class = 'OUTCOME_UNKNOWN', false) as may_be_sent
         from pending
-        where pending.id = asked.id
+        where pending.id = input.id
             and pending.failed_at is not null
             and (pending.status <> 'FAILED_OUTCOME_UNKNOWN' or $2)
             and not pending.cancel_requested

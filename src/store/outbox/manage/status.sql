@@ -1,7 +1,7 @@
 -- Reads messages with their history: one row for each entry, or a single row for a message without entries.
 --
--- Only the partitions between the first and the last id are opened, because these bounds are known when the statement is
--- planned. So it never waits for a change of another day's tables.
+-- Only the partitions between the first and the last id are opened, because these bounds are known when the statement
+-- is planned. So it never waits for a change of another day's tables.
 --
 -- Messages that have not changed since the given version are left out. The version contains the status and the length
 -- of the history. It leaves out the end of a lease, so that a renewal does not count as a change.

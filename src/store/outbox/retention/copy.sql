@@ -1,5 +1,6 @@
--- Copies the messages of a day that must be kept. This is the slowest step, so it runs before the partitions are locked.
--- The copies stay valid: the only change to a message is the removal of its content, which waits for this transaction.
+-- Copies the messages of a day that must be kept. This is the slowest step, so it runs before the partitions are
+-- locked. The copies stay valid: the only change to a message is the removal of its content, which waits for this
+-- transaction.
 --
 -- The placeholders in capitals stand for the two partitions of the day, the first ids of this day and the next, and
 -- the time since when finished messages are kept. `day.*` includes the columns of later migrations.

@@ -138,7 +138,8 @@ pub(in crate::store) enum ExpiryResult {
 
 impl Outbox {
     /// Removes the messages of a day that were finished before `kept_since`, provided that at most half of the day's
-    /// messages, or at most `batch`, must be kept. One transaction, which blocks other sessions only for a limited time.
+    /// messages, or at most `batch`, must be kept. One transaction, which blocks other sessions only for a limited
+    /// time.
     pub(in crate::store) async fn expire_day(
         &self,
         day: Day,

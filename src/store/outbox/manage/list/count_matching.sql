@@ -1,7 +1,7 @@
 -- Counts how many of the messages that match a filter would be retried or canceled. It locks nothing.
 --
--- The filter is that of `summaries.sql`, without the conditions on delivery events. The conditions of the counts are those
--- of `retry.sql` and `cancel.sql`.
+-- The filter is that of `summaries.sql`, without the conditions on delivery events. The conditions of the counts are
+-- those of `retry.sql` and `cancel.sql`.
 --
 --  $1, $2  the range of ids; the end is exclusive
 --  $3      the statuses

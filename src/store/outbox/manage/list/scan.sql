@@ -1,4 +1,5 @@
--- Returns the newest messages of one day below an id, with the sizes of their contents. It reads the index on their ids.
+-- Returns the newest messages of one day below an id, with the sizes of their contents. It reads the index on their
+-- ids.
 --
 --  $1, $2  the range of ids, within one day; the end is exclusive
 --  $3      the maximum number of messages

@@ -1,7 +1,7 @@
 //! The text of a search, and which messages match it.
 //!
-//! An exact match is one that an index finds: `find_by_index.sql` finds it, and `summaries.sql` recognizes it. All other
-//! matches are partial ones. They are decided here, so letter case does not depend on the locale of the database.
+//! An exact match is one that an index finds: `find_by_index.sql` finds it, and `summaries.sql` recognizes it. All
+//! other matches are partial ones. They are decided here, so letter case does not depend on the locale of the database.
 
 use unicode_normalization::UnicodeNormalization as _;
 
