@@ -103,7 +103,7 @@ impl FailoverRound {
         let has_sandbox = capable.iter().any(|provider| self.chain.excludes(provider));
         self.round.block_reason = Some(BlockReason {
             chain: self.chain.name().to_owned(),
-            bound_to: if self.offer.only_first { self.offer.ask_first.clone() } else { None },
+            bound_to: if self.offer.only_first { self.offer.try_first.clone() } else { None },
             incapable,
             sender_domain: (is_about_domain || has_sandbox).then(|| domain.to_owned()),
         });
@@ -131,7 +131,7 @@ impl FailoverRound {
     /// fails for every message. Such a message waits like those that were not offered.
     fn is_provider_fault(&self, attempt: &Attempt) -> bool {
         attempt.outcome.verdicts.iter().all(|(_, verdict)| {
-            !verdict.spends_round() || (verdict.class == OutcomeClass::Unavailable && self.is_provider_down(attempt))
+            !verdict.counts_as_round() || (verdict.class == OutcomeClass::Unavailable && self.is_provider_down(attempt))
         })
     }
 
@@ -151,7 +151,7 @@ impl FailoverRound {
             let unavailable = match provider.health.admits(self.call_context(provider)) {
                 Err(unavailable) => unavailable,
                 // A healthy provider is waited for only because this process has no slot for it.
-                Ok(()) => Unavailable::ask_again_at(Instant::now(), UnavailableReason::ConcurrencyLimit),
+                Ok(()) => Unavailable::recheck_at(Instant::now(), UnavailableReason::ConcurrencyLimit),
             };
             self.skip_unavailable(provider, &unavailable);
         }
@@ -225,9 +225,9 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_message_bound_to_a_provider_waits_for_it_until_it_leaves_the_chain() {
-        let test = TestChain::of(["a", "b"]);
+        let test = TestChain::with_names(["a", "b"]);
         test.set_mode("a", ProviderMode::Off, 1);
-        let bound = Offer { ask_first: Some(name("a")), only_first: true, ..offer(1) };
+        let bound = Offer { try_first: Some(name("a")), only_first: true, ..offer(1) };
         let block_reason = test.send(bound).await.block_reason.unwrap();
         assert_eq!((block_reason.bound_to.clone(), block_reason.sender_domain.clone()), (Some(name("a")), None));
         assert_eq!(test.chain.check_block(&block_reason), BlockState::Blocked);

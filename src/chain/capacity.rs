@@ -5,7 +5,7 @@ use tokio::time::Instant;
 use super::{
     Chain, ChainPosition,
     managed_provider::{ManagedProvider, health_tracker::CallContext},
-    reservations::Reservation,
+    reservations::CapacityReservation,
 };
 use crate::{
     config::WhenBusy,
@@ -107,9 +107,9 @@ impl Chain {
 
     /// Counts a claimed message for a provider until the reservation is dropped. Drop it when the message is offered,
     /// since the provider's admission counts it from then on.
-    pub(crate) fn reserve(&self, provider: &ProviderName, priority: Priority) -> Option<Reservation> {
+    pub(crate) fn reserve(&self, provider: &ProviderName, priority: Priority) -> Option<CapacityReservation> {
         let provider = self.provider(provider)?;
-        Some(provider.admission.reservations.of(priority).add_one())
+        Some(provider.admission.reservations.for_priority(priority).add_one())
     }
 }
 

@@ -41,7 +41,7 @@ impl FailoverRound {
 
     /// Makes the message the trial of a demoted provider, if one is due and the message suits it.
     pub(super) async fn start_trial(&mut self) {
-        if self.offer.ask_first.is_some() || self.offer.ask_last.is_some() {
+        if self.offer.try_first.is_some() || self.offer.try_last.is_some() {
             return;
         }
         for (provider, demotion) in self.demoted.clone().0 {

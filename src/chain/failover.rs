@@ -90,14 +90,14 @@ impl FailoverRound {
 
     async fn run(mut self) -> Round {
         // The provider to ask first may have left the chain.
-        if let Some(first) = self.offer.ask_first.clone()
+        if let Some(first) = self.offer.try_first.clone()
             && self.chain.providers().all(|provider| *provider.name() != first)
         {
             self.skip(&first, "not in this chain", SkipEnd::Never);
         }
 
         self.start_trial().await;
-        if let NextStep::NextProvider = self.ask_in_order().await {
+        if let NextStep::NextProvider = self.try_in_order().await {
             self.wait_for_busy_providers().await;
         }
 
@@ -107,7 +107,7 @@ impl FailoverRound {
         self.round
     }
 
-    async fn ask_in_order(&mut self) -> NextStep {
+    async fn try_in_order(&mut self) -> NextStep {
         for provider in self.provider_order.clone() {
             // Our own limits are no reason to use a demoted provider.
             if self.is_last_resort(provider.name())
@@ -151,7 +151,7 @@ impl FailoverRound {
 
         let wait_until = if skips_if_busy { Instant::now() } else { self.offer.deadline };
         match provider.admission.admit(self.call_context(provider), wait_until).await {
-            Ok(permits) => self.ask(provider, permits).await,
+            Ok(permits) => self.make_attempt(provider, permits).await,
             Err(unavailable) => {
                 if skips_if_busy && unavailable.reason.is_our_limit() {
                     self.busy.push(provider.clone());
@@ -167,7 +167,7 @@ impl FailoverRound {
     /// this provider's trial, or if the next provider is demoted.
     fn skips_when_busy(&self, provider: &ManagedProvider) -> bool {
         let name = provider.name();
-        let is_preferred = self.offer.ask_first.as_ref() == Some(name) || self.trial_of.as_ref() == Some(name);
+        let is_preferred = self.offer.try_first.as_ref() == Some(name) || self.trial_of.as_ref() == Some(name);
         provider.when_busy() == WhenBusy::Next && !is_preferred && !self.is_last_before_demoted(name)
     }
 
@@ -193,7 +193,7 @@ impl FailoverRound {
         missing.map(|missing| missing.to_string())
     }
 
-    async fn ask(&mut self, provider: &Arc<ManagedProvider>, permits: Permits) -> NextStep {
+    async fn make_attempt(&mut self, provider: &Arc<ManagedProvider>, permits: Permits) -> NextStep {
         self.record_demotions_before(provider.name());
         let open = self.round.still_open(&self.offer.open);
         let skipped = self.round.skipped_since_last_attempt().to_vec();
@@ -293,8 +293,8 @@ impl FailoverRound {
 
     /// What the provider's admission needs to know of this message.
     pub(super) fn call_context(&self, provider: &ManagedProvider) -> CallContext<'_> {
-        let is_retry = self.offer.ask_first.as_ref() == Some(provider.name());
-        CallContext { is_retry, ..CallContext::of(&self.offer.message) }
+        let is_retry = self.offer.try_first.as_ref() == Some(provider.name());
+        CallContext { is_retry, ..CallContext::for_message(&self.offer.message) }
     }
 
     pub(super) fn skip(&mut self, provider: &ProviderName, reason: impl ToString, until: SkipEnd) {
@@ -329,7 +329,7 @@ impl FailoverRound {
         while !self.busy.is_empty() {
             let Some((provider, permits)) = self.first_available().await else { break };
             self.busy.retain(|busy| busy.name() != provider.name());
-            match self.ask(&provider, permits).await {
+            match self.make_attempt(&provider, permits).await {
                 NextStep::SameProvider => self.busy.insert(0, provider),
                 NextStep::NextProvider => {}
                 NextStep::EndRound => return NextStep::EndRound,
@@ -348,7 +348,7 @@ impl FailoverRound {
         let mut admissions = FuturesUnordered::new();
         for provider in &with_slots {
             let provider = provider.clone();
-            let call = CallContext::of(&message);
+            let call = CallContext::for_message(&message);
             admissions.push(async move { (provider.admission.admit(call, deadline).await, provider) });
         }
         self.busy = with_slots.iter().cloned().chain(without_slots).collect();
@@ -413,20 +413,20 @@ fn is_provider_failure(attempt: &Attempt) -> bool {
     verdicts.iter().any(|(_, verdict)| verdict.class.fails_over() && verdict.class != OutcomeClass::Declined)
 }
 
-/// The order in which the providers are asked, each at most once: `ask_first`, then the chain's order for this message
-/// with the demoted providers at its end. With `ask_last` that order starts after the named provider, so that every
+/// The order in which the providers are asked, each at most once: `try_first`, then the chain's order for this message
+/// with the demoted providers at its end. With `try_last` that order starts after the named provider, so that every
 /// provider is asked in some round even if two of them keep failing.
 fn provider_order(chain: &Chain, offer: &Offer, demoted: &DemotedProviders) -> Vec<Arc<ManagedProvider>> {
     let mut order: Vec<Arc<ManagedProvider>> = chain.provider_order(offer.message.id).cloned().collect();
     order.sort_by_key(|provider| demoted.get(provider.name()).is_some());
-    if let Some(last) = order.iter().position(|provider| offer.ask_last.as_ref() == Some(provider.name())) {
+    if let Some(last) = order.iter().position(|provider| offer.try_last.as_ref() == Some(provider.name())) {
         order.rotate_left(last + 1);
     }
 
     if offer.only_first {
-        order.retain(|provider| offer.ask_first.as_ref() == Some(provider.name()));
+        order.retain(|provider| offer.try_first.as_ref() == Some(provider.name()));
     } else {
-        order.sort_by_key(|provider| offer.ask_first.as_ref() != Some(provider.name()));
+        order.sort_by_key(|provider| offer.try_first.as_ref() != Some(provider.name()));
     }
     order
 }

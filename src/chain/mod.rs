@@ -35,7 +35,7 @@ use managed_provider::ManagedProvider;
 pub use managed_provider::ManagedProviders;
 pub(crate) use managed_provider::ProviderInUse;
 pub(crate) use reload::ConfiguredProvider;
-pub(crate) use reservations::Reservation;
+pub(crate) use reservations::CapacityReservation;
 
 /// The chains of a process, by name.
 pub type Chains = BTreeMap<String, Chain>;
@@ -154,11 +154,11 @@ pub struct Offer {
     pub accepted_before: bool,
     /// The provider to ask before the others, if it is available: it deferred the message or may have it. If it is
     /// busy, it is waited for, whatever its settings say.
-    pub ask_first: Option<ProviderName>,
+    pub try_first: Option<ProviderName>,
     /// The provider to ask after the others: it may have the message and did not say so when it was asked again, or it
     /// deferred the message repeatedly. The order starts with the provider after it.
-    pub ask_last: Option<ProviderName>,
-    /// Whether only `ask_first` may be asked: it may have the message, and the client does not want to risk a
+    pub try_last: Option<ProviderName>,
+    /// Whether only `try_first` may be asked: it may have the message, and the client does not want to risk a
     /// duplicate.
     pub only_first: bool,
     /// Whether the message has an `expire_at`.
@@ -260,7 +260,7 @@ mod order_tests {
 
     #[tokio::test]
     async fn each_provider_is_first_and_second_as_often_as_its_weight_says() {
-        let test = TestChain::of(["a", "b", "c"]);
+        let test = TestChain::with_names(["a", "b", "c"]);
         let position = position(&test, [("a", 6), ("b", 3), ("c", 1)]);
         let mut counts: BTreeMap<Vec<String>, u32> = BTreeMap::new();
         for id in ids(20_000) {
@@ -284,7 +284,7 @@ mod order_tests {
 
     #[tokio::test]
     async fn the_order_is_stable_when_a_provider_is_added_or_removed() {
-        let test = TestChain::of(["a", "b", "c"]);
+        let test = TestChain::with_names(["a", "b", "c"]);
         let all = position(&test, [("a", 2), ("b", 1), ("c", 1)]);
         let other_order = position(&test, [("c", 1), ("b", 1), ("a", 2)]);
         let without = position(&test, [("a", 2), ("b", 1)]);

@@ -12,12 +12,12 @@ use crate::message::Priority;
 pub(super) struct Counter(Arc<AtomicUsize>);
 
 /// Counts one message until it is dropped.
-pub(crate) struct Reservation(Counter);
+pub(crate) struct CapacityReservation(Counter);
 
 impl Counter {
-    pub(super) fn add_one(&self) -> Reservation {
+    pub(super) fn add_one(&self) -> CapacityReservation {
         self.0.fetch_add(1, Ordering::Relaxed);
-        Reservation(self.clone())
+        CapacityReservation(self.clone())
     }
 
     pub(super) fn get(&self) -> usize {
@@ -25,7 +25,7 @@ impl Counter {
     }
 }
 
-impl Drop for Reservation {
+impl Drop for CapacityReservation {
     fn drop(&mut self) {
         self.0.0.fetch_sub(1, Ordering::Relaxed);
     }
@@ -40,7 +40,7 @@ pub(super) struct Reservations {
 }
 
 impl Reservations {
-    pub(super) fn of(&self, priority: Priority) -> &Counter {
+    pub(super) fn for_priority(&self, priority: Priority) -> &Counter {
         match priority {
             Priority::High => &self.high,
             Priority::Normal => &self.normal,

@@ -93,7 +93,7 @@ mod tests {
 
         test.set_mode("b", ProviderMode::Off, 1);
         let block_reason = test.send(offer(1)).await.block_reason.unwrap();
-        assert!(!block_reason.is_of_whole_chain(), "the message would be claimed again and again");
+        assert!(!block_reason.blocks_whole_chain(), "the message would be claimed again and again");
         record_finding(&test, false, -1);
         assert_eq!((test.chain.check_block(&block_reason), test.mock("a").calls()), (BlockState::Blocked, 0));
         record_finding(&test, false, 1);

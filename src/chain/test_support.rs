@@ -220,7 +220,7 @@ impl TestChain {
         Self::with_settings(mocks.into_iter().map(|mock| (mock, settings())))
     }
 
-    pub(super) fn of<const N: usize>(names: [&str; N]) -> Self {
+    pub(super) fn with_names<const N: usize>(names: [&str; N]) -> Self {
         Self::new(names.map(MockProvider::new))
     }
 
@@ -346,8 +346,8 @@ pub(super) fn offer_of(message: Message) -> Offer {
         open: message.email.recipients().map(|(recipient, _)| recipient).collect(),
         message: Arc::new(message),
         accepted_before: false,
-        ask_first: None,
-        ask_last: None,
+        try_first: None,
+        try_last: None,
         only_first: false,
         expires: false,
         deadline: Instant::now() + Duration::from_secs(3600),

@@ -181,7 +181,7 @@ pub(super) async fn send(
 fn result_of(outcome: Outcome) -> TestEmailResult {
     let verdict = outcome.overall_verdict();
     let reply = verdict.map(|verdict| format!("{} {}", verdict.code, verdict.detail)).unwrap_or_default();
-    match (verdict.map(|verdict| verdict.class), FailureKind::of(&outcome)) {
+    match (verdict.map(|verdict| verdict.class), FailureKind::from_outcome(&outcome)) {
         (Some(OutcomeClass::Accepted), _) => TestEmailResult {
             step: CheckStep::new(EMAIL_STEP, StepResult::Passed, format!("accepted: {}", reply.trim())),
             answer: Some(TestEmailAnswer::Accepted {

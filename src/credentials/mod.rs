@@ -62,7 +62,7 @@ impl CredentialError {
     }
 
     fn new(signal: ProviderSignal, why: &str) -> Self {
-        let cause = HealthCause::of_code(why).unwrap_or(HealthCause::CREDENTIALS_REFUSED);
+        let cause = HealthCause::from_code(why).unwrap_or(HealthCause::CREDENTIALS_REFUSED);
         Self { signal, cause }
     }
 

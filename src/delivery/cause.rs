@@ -42,7 +42,7 @@ impl HealthCause {
     }
 
     /// A cause from a provider's code or from the database. `None` if the text could hold an address or a sentence.
-    pub fn of_code(code: &str) -> Option<Self> {
+    pub fn from_code(code: &str) -> Option<Self> {
         let has_valid_length = (1..=MAX_CODE_BYTES).contains(&code.len());
         let is_plain = code.bytes().all(|byte| byte.is_ascii_alphanumeric() || b" ,._-".contains(&byte));
         if has_valid_length && is_plain { Some(Self(Cow::Owned(code.to_owned()))) } else { None }
@@ -66,10 +66,10 @@ mod tests {
     #[test]
     fn a_code_that_could_hold_an_address_is_no_cause() {
         for code in ["550 5.7.1", "403 invalid_from_address", "connect", HealthCause::CERTIFICATE_EXPIRED.as_str()] {
-            assert_eq!(HealthCause::of_code(code).as_ref().map(HealthCause::as_str), Some(code));
+            assert_eq!(HealthCause::from_code(code).as_ref().map(HealthCause::as_str), Some(code));
         }
         for code in ["", "write to <anna@example.com>", "anna@example.com", "a\r\nb", "é", &"x".repeat(81)] {
-            assert_eq!(HealthCause::of_code(code), None, "{code:?}");
+            assert_eq!(HealthCause::from_code(code), None, "{code:?}");
         }
     }
 }

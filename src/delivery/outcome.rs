@@ -81,7 +81,7 @@ impl OutcomeClass {
 
     /// Whether an attempt with this outcome counts as a round. Problems with our account or the provider's capacity do
     /// not.
-    pub fn spends_round(self) -> bool {
+    pub fn counts_as_round(self) -> bool {
         !matches!(self, OutcomeClass::Throttled | OutcomeClass::QuotaUsedUp | OutcomeClass::Misconfigured)
     }
 }
@@ -157,8 +157,8 @@ impl Verdict {
 
     /// Whether an attempt with this verdict counts as a round. Even a refusal of our account counts if the provider
     /// accepts other messages, because the cause is then this message.
-    pub fn spends_round(&self) -> bool {
-        self.class.spends_round() || self.scope == OutcomeScope::MessageAtProvider
+    pub fn counts_as_round(&self) -> bool {
+        self.class.counts_as_round() || self.scope == OutcomeScope::MessageAtProvider
     }
 
     /// Marks the verdict as a rejection of the content.
@@ -267,7 +267,7 @@ impl Outcome {
     pub fn health_cause(&self) -> Option<HealthCause> {
         match &self.cause {
             Some(cause) => Some(cause.clone()),
-            None => HealthCause::of_code(&self.overall_verdict()?.code),
+            None => HealthCause::from_code(&self.overall_verdict()?.code),
         }
     }
 

@@ -29,7 +29,7 @@ pub(crate) struct RecordedVerdict<'a> {
 
 impl RecipientState {
     /// Derives the state from the recipient's effective verdict (see `latest_verdicts`) and the status of the message.
-    pub fn of(verdict: Option<&Verdict>, status: Status) -> Self {
+    pub fn from_verdict(verdict: Option<&Verdict>, status: Status) -> Self {
         match verdict.map(|verdict| verdict.class) {
             Some(OutcomeClass::Accepted) => Self::Accepted,
             Some(class) if class.is_final() => Self::Rejected,

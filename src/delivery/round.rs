@@ -94,7 +94,7 @@ impl Round {
     /// provider, even if another one was tried and declined it.
     pub fn counts(&self) -> bool {
         let mut verdicts = self.attempts.iter().flat_map(|attempt| &attempt.outcome.verdicts);
-        self.block_reason.is_none() && verdicts.any(|(_, verdict)| verdict.spends_round())
+        self.block_reason.is_none() && verdicts.any(|(_, verdict)| verdict.counts_as_round())
     }
 
     /// Whether any attempt left a recipient with an outcome of that class.
@@ -148,7 +148,7 @@ pub struct BlockReason {
 
 impl BlockReason {
     /// Whether it blocks all messages of the chain: none of its providers is available.
-    pub(crate) fn is_of_whole_chain(&self) -> bool {
+    pub(crate) fn blocks_whole_chain(&self) -> bool {
         self.bound_to.is_none() && self.incapable.is_empty() && self.sender_domain.is_none()
     }
 }

@@ -24,7 +24,7 @@ named_enum! {
 
 impl StatusEventKind {
     /// The kind of event for a message that ends with that status; `None` for a message that is still to be sent.
-    pub fn of(status: Status) -> Option<Self> {
+    pub fn from_status(status: Status) -> Option<Self> {
         match status {
             Status::SuccessSent => Some(Self::Sent),
             Status::Expired => Some(Self::Expired),
@@ -71,7 +71,7 @@ pub(crate) fn recipient_results<'a>(
 
     let mut results = Vec::with_capacity(addresses.len());
     for (address, recorded) in addresses.into_iter().zip(latest) {
-        let state = RecipientState::of(recorded.map(|recorded| recorded.verdict), status);
+        let state = RecipientState::from_verdict(recorded.map(|recorded| recorded.verdict), status);
         let mut result = RecipientResult { address, state, verdict: None, provider: None };
         if let Some(RecordedVerdict { verdict, provider, .. }) = recorded {
             let mut detail = "";

@@ -72,7 +72,7 @@ pub enum Next {
         open: Vec<RecipientIndex>,
         /// The provider to try first: the one that deferred the message, or one that may have it and was not yet tried
         /// again.
-        ask_first: Option<ProviderName>,
+        try_first: Option<ProviderName>,
         /// Which provider deferred it last, and for how many rounds; `None` if that has not changed.
         deferral: Option<Deferral>,
         /// What blocks this message but not its whole chain. The message is tried as soon as it is unblocked, and at
@@ -88,7 +88,7 @@ impl Next {
             status: Status::RequiredResend,
             due_at: now,
             open: open.to_vec(),
-            ask_first: Some(provider.clone()),
+            try_first: Some(provider.clone()),
             deferral: None,
             block_reason: None,
         }
@@ -197,20 +197,20 @@ pub fn next(
     }
 
     let deferral = if sent == Sent::Unknown { None } else { deferral_after(state, round, &open) };
-    let ask_first = if must_not_duplicate {
+    let try_first = if must_not_duplicate {
         provider_bound_to(round, &open)
     } else if deferral.as_ref().is_some_and(|deferral| deferral.is_exhausted(policy.max_deferral_retries)) {
         None
     } else {
-        provider_to_ask_first(state, round, &open)
+        provider_to_try_first(state, round, &open)
     };
     Next::Retry {
         status: if state.untried && round.attempts.is_empty() { Status::NotYetSent } else { Status::RequiredResend },
         due_at: due_at.min(state.give_up_at).min(state.expire_at.unwrap_or(due_at)),
-        ask_first,
+        try_first,
         open,
         deferral,
-        block_reason: round.block_reason.clone().filter(|block_reason| !block_reason.is_of_whole_chain()),
+        block_reason: round.block_reason.clone().filter(|block_reason| !block_reason.blocks_whole_chain()),
     }
 }
 
@@ -285,7 +285,7 @@ fn next_try_at(
     }
 
     match &round.block_reason {
-        Some(block_reason) if block_reason.is_of_whole_chain() => {
+        Some(block_reason) if block_reason.blocks_whole_chain() => {
             let latest = now + MAX_CHAIN_DELAY;
             round.ready_at.map_or(latest, |ready_at| ready_at.clamp(now, latest))
         }
@@ -317,7 +317,7 @@ impl DeliveryState {
 
     /// The provider to try after all others. It is either one that may have the message and whose outcome stayed
     /// unknown on a retry, or one that has deferred the message as often as allowed.
-    pub fn ask_last(&self, policy: &RetryPolicy) -> Option<&ProviderName> {
+    pub fn try_last(&self, policy: &RetryPolicy) -> Option<&ProviderName> {
         if let Some(provider) = &self.unknown_provider {
             return Some(provider);
         }
@@ -409,7 +409,7 @@ fn provider_bound_to(round: &Round, open: &[RecipientIndex]) -> Option<ProviderN
 /// A provider that may have the message is retried first only once. If the outcome is unknown again, it may never work
 /// for this message, although its circuit stays closed because other messages succeed or there are few of them. So
 /// after the backoff the next provider is tried first, and this one last.
-fn provider_to_ask_first(state: &DeliveryState, round: &Round, open: &[RecipientIndex]) -> Option<ProviderName> {
+fn provider_to_try_first(state: &DeliveryState, round: &Round, open: &[RecipientIndex]) -> Option<ProviderName> {
     let attempt = last_attempt(round, open, |attempt, class| match class {
         OutcomeClass::Deferred => true,
         OutcomeClass::OutcomeUnknown => state.unknown_provider != attempt.provider,

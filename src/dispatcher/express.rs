@@ -19,7 +19,7 @@ use super::{
     send::Sender,
 };
 use crate::{
-    chain::{Chain, ChainCapacity, Chains, ReadyChain, Reservation},
+    chain::{CapacityReservation, Chain, ChainCapacity, Chains, ReadyChain},
     config::{self, Reloadable},
     delivery::{ProviderName, SuppressedRecipients},
     message::Message,
@@ -55,7 +55,7 @@ pub struct ExpressMessage {
 
 struct ExpressPermits {
     slot: SendSlot,
-    reservation: Option<Reservation>,
+    reservation: Option<CapacityReservation>,
     memory: ContentMemoryPermit,
     over_capacity: Option<OwnedSemaphorePermit>,
 }

@@ -18,7 +18,7 @@ use super::{
     unread_content::UnreadableContent,
 };
 use crate::{
-    chain::{Chain, Chains, Offer, Reservation},
+    chain::{CapacityReservation, Chain, Chains, Offer},
     config::Reloadable,
     delivery::{self, Attempt, DeliveryState, Next, RetryPolicy, Round, Status, SuppressedRecipients},
     message::{Message, MessageId, Priority, RecipientIndex, UnknownOutcome},
@@ -61,7 +61,7 @@ pub(super) struct SendJob {
     /// Keeps the lease renewed from the claim on, even while the message waits.
     renewal: RenewalGuard,
     /// Reserves capacity of the provider until the message is offered to it.
-    reservation: Option<Reservation>,
+    reservation: Option<CapacityReservation>,
     slot: SendSlot,
 }
 
@@ -71,7 +71,7 @@ impl Sender {
         let reservation = self.chains.get().get(&claimed.chain).and_then(|chain| {
             // The claim names the chain's first provider. If several providers share that position in the chain, the
             // message's id decides which is first.
-            let first_provider = if claimed.ask_first { None } else { chain.first_for(claimed.lease.id) };
+            let first_provider = if claimed.try_first { None } else { chain.first_for(claimed.lease.id) };
             chain.reserve(first_provider.as_ref().unwrap_or(&claimed.provider), priority)
         });
         self.reserved_job(claimed, slot, reservation)
@@ -82,7 +82,7 @@ impl Sender {
         &self,
         claimed: ClaimedMessage,
         slot: SendSlot,
-        reservation: Option<Reservation>,
+        reservation: Option<CapacityReservation>,
     ) -> SendJob {
         let renewal = self.leases.hold(claimed.lease, claimed.leased_until);
         SendJob { claimed, renewal, reservation, slot }
@@ -184,8 +184,8 @@ impl Sender {
             message: message.clone(),
             open: recipients.allowed.clone(),
             accepted_before: claimed.state.accepted_before,
-            ask_first: claimed.ask_first.then(|| claimed.provider.clone()),
-            ask_last: claimed.state.ask_last(&self.retry).cloned(),
+            try_first: claimed.try_first.then(|| claimed.provider.clone()),
+            try_last: claimed.state.try_last(&self.retry).cloned(),
             only_first: must_not_duplicate(&claimed),
             expires: claimed.state.expire_at.is_some(),
             deadline: Instant::now() + self.round_timeout.min(window),

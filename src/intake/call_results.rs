@@ -43,11 +43,11 @@ struct Counts {
     /// The calls since the last sample.
     answered: AtomicU64,
     failed: AtomicU64,
-    window: Mutex<Window>,
+    window: Mutex<SampleWindow>,
 }
 
 #[derive(Default)]
-struct Window {
+struct SampleWindow {
     /// At most one sample per second, oldest first.
     samples: VecDeque<Sample>,
     /// When the present problem began.
@@ -80,7 +80,7 @@ impl CallResults {
     pub fn clear(&self) {
         self.0.answered.store(0, Relaxed);
         self.0.failed.store(0, Relaxed);
-        *self.0.window.lock() = Window::default();
+        *self.0.window.lock() = SampleWindow::default();
     }
 }
 
@@ -108,7 +108,7 @@ impl ProblemSource for CallResults {
     }
 }
 
-impl Window {
+impl SampleWindow {
     fn add(&mut self, sample: Sample) {
         self.samples.retain(|old| sample.at - old.at < WINDOW);
         if let Some(last) = self.samples.back_mut()

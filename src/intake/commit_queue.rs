@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot};
 use tokio_util::task::TaskTracker;
 
-use super::{Error, recipient_counts::Reservation};
+use super::{Error, recipient_counts::RecipientReservation};
 use crate::{
     byte_budget::{ByteBudget, ReservedBytes},
     dispatcher::ExpressPath,
@@ -95,7 +95,7 @@ pub(super) struct PendingCommit {
     pub(super) reserved: ReservedBytes,
     /// The reservation under the per-recipient limit. The queue holds it, so that a stored message is counted even if
     /// its caller has disconnected.
-    pub(super) recipients: Option<Reservation>,
+    pub(super) recipients: Option<RecipientReservation>,
     pub(super) answer: oneshot::Sender<Result<Receipt, StoreError>>,
 }
 
@@ -130,7 +130,7 @@ impl CommitQueue {
         &self,
         new: NewMessage,
         origin: IdOrigin,
-        recipients: Option<Reservation>,
+        recipients: Option<RecipientReservation>,
     ) -> Result<Receipt, Error> {
         let plain = encode_content(&new.message);
         let reserved = self.shared.reserve(plain.bytes.len())?;

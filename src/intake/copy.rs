@@ -10,7 +10,7 @@ use time::OffsetDateTime;
 
 use super::{
     Caller, Error, Intake, RequestParser,
-    fingerprint::{of_copy, of_copy_key},
+    fingerprint::{copy_fingerprint, hash_copy_key},
     parse_requests,
 };
 use crate::{
@@ -54,10 +54,10 @@ pub(crate) enum ProviderExclusion {
 /// duplicates if they name the same recipient. An empty `key` gives a random key each time.
 pub(crate) fn copy_key(first: MessageId, key: &str, to: Option<&EmailAddress>) -> IdempotencyKey {
     let key = if key.is_empty() { rand::random::<u128>().to_string() } else { key.to_owned() };
-    let hash = of_copy_key(first, &key);
+    let hash = hash_copy_key(first, &key);
     // The first byte is the version of the hash's format.
     let key = format!("copy:{}", hex::encode(&hash[1..17]));
-    IdempotencyKey { key, fingerprint: of_copy(to), ..IdempotencyKey::default() }
+    IdempotencyKey { key, fingerprint: copy_fingerprint(to), ..IdempotencyKey::default() }
 }
 
 impl Intake {

@@ -27,7 +27,7 @@ const VERSION: u8 = 1;
 
 /// Returns [`VERSION`], followed by the SHA-256 hash of the request.
 pub(super) fn fingerprint(request: &EmailRequest) -> Vec<u8> {
-    of_request(request, request.email.as_ref())
+    hash_request(request, request.email.as_ref())
 }
 
 /// The [`fingerprint`] of a sensitive request without its body; `None` for other requests.
@@ -46,10 +46,10 @@ pub(super) fn redacted(request: &EmailRequest) -> Option<Vec<u8>> {
         document_type: email.document_type.clone(),
         ..Draft::default()
     };
-    Some(of_request(request, Some(&visible)))
+    Some(hash_request(request, Some(&visible)))
 }
 
-fn of_request(request: &EmailRequest, email: Option<&Draft>) -> Vec<u8> {
+fn hash_request(request: &EmailRequest, email: Option<&Draft>) -> Vec<u8> {
     let EmailRequest {
         idempotency_key: _,
         email: _,
@@ -92,7 +92,7 @@ fn of_request(request: &EmailRequest, email: Option<&Draft>) -> Vec<u8> {
 /// The fingerprint of a MIME email with an idempotency key. Mail libraries generate different boundaries, dates, IDs
 /// and signatures on each retry, so it covers only the sender, the recipients, the subject, the decoded parts, and
 /// whether the email is sensitive.
-pub(super) fn of_parts(draft: &MimeDraft) -> Vec<u8> {
+pub(super) fn parts_fingerprint(draft: &MimeDraft) -> Vec<u8> {
     let mut hasher = hash_addresses(&draft.email);
     hasher.bytes(102, draft.email.subject.as_bytes());
     for part in draft.parts.iter().filter(|part| !part.is_forwarded && part.role != PartRole::Signature) {
@@ -108,8 +108,8 @@ pub(super) fn of_parts(draft: &MimeDraft) -> Vec<u8> {
     hasher.finish()
 }
 
-/// [`of_parts`] of a sensitive email without its parts; `None` for other emails.
-pub(super) fn redacted_of_parts(draft: &MimeDraft) -> Option<Vec<u8>> {
+/// [`parts_fingerprint`] of a sensitive email without its parts; `None` for other emails.
+pub(super) fn redacted_parts_fingerprint(draft: &MimeDraft) -> Option<Vec<u8>> {
     if !draft.request.sensitive {
         return None;
     }
@@ -121,21 +121,21 @@ pub(super) fn redacted_of_parts(draft: &MimeDraft) -> Option<Vec<u8>> {
 
 /// The fingerprint of a MIME email without an idempotency key. It covers the raw data, the recipients and the sender,
 /// which may come from `MAIL FROM`.
-pub(super) fn of_bytes(email: &Email, data: &[u8]) -> Vec<u8> {
+pub(super) fn data_fingerprint(email: &Email, data: &[u8]) -> Vec<u8> {
     let mut hasher = hash_addresses(email);
     hasher.bytes(104, data);
     hasher.finish()
 }
 
 /// The fingerprint of a copy. It covers only `to`, the address that replaces the recipients, or "all" without one.
-pub(super) fn of_copy(to: Option<&EmailAddress>) -> Vec<u8> {
+pub(super) fn copy_fingerprint(to: Option<&EmailAddress>) -> Vec<u8> {
     let mut hasher = FieldHasher::default();
     hasher.bytes(200, to.map_or("all".to_owned(), EmailAddress::key).as_bytes());
     hasher.finish()
 }
 
 /// Hashes the id of the first message and the operator's key. The idempotency key of a copy is derived from this hash.
-pub(super) fn of_copy_key(first: MessageId, key: &str) -> Vec<u8> {
+pub(super) fn hash_copy_key(first: MessageId, key: &str) -> Vec<u8> {
     let mut hasher = FieldHasher::default();
     hasher.bytes(201, first.as_uuid().as_bytes());
     hasher.bytes(202, key.as_bytes());

@@ -360,7 +360,7 @@ fn to_claimed_message(
         lane,
         chain: new.chain.clone(),
         provider: provider.clone(),
-        ask_first: false,
+        try_first: false,
         is_start_recorded: new.message.unknown_outcome != UnknownOutcome::Hold,
         open: None,
         state: DeliveryState::new(new.expire_at, new.give_up_at, new.message.unknown_outcome),

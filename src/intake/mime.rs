@@ -4,7 +4,7 @@ use std::{iter, time::Duration};
 
 use super::{
     Answer, Caller, Error, IdOrigin, Intake, ParsedRequest, RequestParser,
-    fingerprint::{of_bytes, of_parts, redacted_of_parts},
+    fingerprint::{data_fingerprint, parts_fingerprint, redacted_parts_fingerprint},
     parse_requests,
 };
 use crate::{
@@ -88,14 +88,14 @@ fn idempotency_key(draft: &MimeDraft, data: &[u8]) -> Option<IdempotencyKey> {
     }
     Some(IdempotencyKey {
         key: client_key.to_owned(),
-        fingerprint: of_parts(draft),
-        redacted_fingerprint: redacted_of_parts(draft),
+        fingerprint: parts_fingerprint(draft),
+        redacted_fingerprint: redacted_parts_fingerprint(draft),
         lifetime: None,
     })
 }
 
 fn derive_key(draft: &MimeDraft, data: &[u8]) -> IdempotencyKey {
-    let fingerprint = of_bytes(&draft.email, data);
+    let fingerprint = data_fingerprint(&draft.email, data);
     let key = format!("{DERIVED_KEY_PREFIX}{}", hex::encode(&fingerprint[1..]));
     IdempotencyKey { key, fingerprint, redacted_fingerprint: None, lifetime: Some(DERIVED_KEY_LIFETIME) }
 }

@@ -53,7 +53,7 @@ pub(super) struct RefusedEmail<'a> {
 
 #[derive(Default)]
 struct ClientResults {
-    window: Option<Window>,
+    window: Option<CountWindow>,
     accepted_at: Option<Instant>,
     streak: Option<Streak>,
     /// When the refusals last reached the `MANY_REFUSALS` threshold.
@@ -63,7 +63,7 @@ struct ClientResults {
     since: Option<OffsetDateTime>,
 }
 
-struct Window {
+struct CountWindow {
     began_at: Instant,
     accepted: u32,
     refused: u32,
@@ -138,9 +138,9 @@ impl RefusedEmail<'_> {
 }
 
 impl ClientResults {
-    fn window(&mut self, now: Instant) -> &mut Window {
+    fn window(&mut self, now: Instant) -> &mut CountWindow {
         self.window.take_if(|window| now - window.began_at >= WINDOW);
-        self.window.get_or_insert(Window { began_at: now, accepted: 0, refused: 0 })
+        self.window.get_or_insert(CountWindow { began_at: now, accepted: 0, refused: 0 })
     }
 
     fn add_refused(&mut self, refused: &RefusedEmail<'_>, now: Instant) {

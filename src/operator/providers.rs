@@ -115,7 +115,7 @@ fn reasons(state: &ProviderStatus, now: OffsetDateTime) -> Vec<String> {
     let health = &state.known;
     let mut reasons = Vec::new();
     if let Some(reason) = state.mode.unavailable_reason() {
-        reasons.push(reason.of(&state.provider));
+        reasons.push(reason.describe_for(&state.provider));
     }
     if let Some(circuit) = health.circuit
         && circuit.until > now
@@ -143,7 +143,7 @@ fn describe_reason(
     until: OffsetDateTime,
     now: OffsetDateTime,
 ) -> String {
-    let text = reason.of(&state.provider);
+    let text = reason.describe_for(&state.provider);
     let cause = state.known.causes.get(&reason);
     if until > now {
         with_cause(format!("{text} until {}", rfc3339::rounded_up(until)), cause)

@@ -223,7 +223,7 @@ fn proxy_failure(error: &TunnelError) -> ProxyFailure {
 /// The standard library's text for an I/O error, such as "connection refused".
 fn io_cause(error: &(dyn Error + 'static)) -> Option<HealthCause> {
     let kind = error.downcast_ref::<io::Error>()?.kind();
-    HealthCause::of_code(&kind.to_string())
+    HealthCause::from_code(&kind.to_string())
 }
 
 #[cfg(test)]

@@ -47,7 +47,7 @@ named_enum! {
 
 impl FailureKind {
     /// The kind of a failure that lies with the provider or our account; `None` for any other outcome.
-    pub fn of(outcome: &Outcome) -> Option<Self> {
+    pub fn from_outcome(outcome: &Outcome) -> Option<Self> {
         let refusals =
             [HealthCause::ACCOUNT_BLOCKED, HealthCause::ACCOUNT_IN_SANDBOX, HealthCause::SENDER_NOT_VERIFIED];
         let class = outcome.overall_verdict()?.class;
@@ -440,7 +440,7 @@ mod tests {
     fn a_used_up_quota_ends_with_an_accepted_email_and_not_with_a_check() {
         let verdict = Verdict::new(OutcomeClass::QuotaUsedUp, OutcomeScope::Account, "401", "Maximum credits exceeded");
         let outcome = Outcome::uniform(&[RecipientIndex(0)], &verdict, ProviderSignal::Cooldown { retry_after: None });
-        let refused = format!("email {}", FailureKind::of(&outcome).unwrap().as_str());
+        let refused = format!("email {}", FailureKind::from_outcome(&outcome).unwrap().as_str());
         assert_eq!(condition_after(&[(0, refused.as_str()), (900, "passed")]), Condition::Failing);
         assert_eq!(condition_after(&[(0, refused.as_str()), (900, "accepted")]), Condition::Working);
     }

@@ -342,7 +342,7 @@ impl UnavailableReason {
     }
 
     /// The reason as a clause about a provider: "circuit of provider primary is open".
-    pub fn of(&self, provider: &ProviderName) -> String {
+    pub fn describe_for(&self, provider: &ProviderName) -> String {
         match self {
             UnavailableReason::CircuitOpen => format!("circuit of provider {provider} is open"),
             UnavailableReason::QuotaUsedUp => format!("quota of provider {provider} is used up"),

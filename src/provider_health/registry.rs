@@ -85,10 +85,10 @@ impl ProviderRegistry {
         let states = self.states.read();
         let ProviderState { health, mode, .. } = states.get(provider)?;
         if let Some(reason) = mode.unavailable_reason() {
-            return Some(reason.of(provider));
+            return Some(reason.describe_for(provider));
         }
         let (reason, until) = health.unavailable(now)?;
-        let text = format!("{} until {}", reason.of(provider), rfc3339::rounded_up(until));
+        let text = format!("{} until {}", reason.describe_for(provider), rfc3339::rounded_up(until));
         Some(with_cause(text, health.causes.get(&reason)))
     }
 

@@ -75,7 +75,7 @@ pub(crate) fn recipients(message: &MessageStatus) -> Vec<Recipient<'_>> {
         let verdict = recorded.map(|recorded| recorded.verdict);
         recipients.push(Recipient {
             address,
-            state: RecipientState::of(verdict, message.status),
+            state: RecipientState::from_verdict(verdict, message.status),
             verdict,
             provider: recorded.and_then(|recorded| recorded.provider),
             delivery: latest_event(&message.delivery_events, RecipientIndex(index)),

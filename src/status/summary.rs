@@ -94,10 +94,10 @@ fn not_sent(message: &MessageStatus, all: &[Recipient<'_>], waiting_for: &str, d
     match all {
         [only] => match only.delivery {
             // A delivery event shows that an attempt with an unknown outcome did reach the provider.
-            Some(_) => format!("{text}; a provider has reported it as {}", Progress::of(only).as_text()),
+            Some(_) => format!("{text}; a provider has reported it as {}", Progress::from_recipient(only).as_text()),
             None => text,
         },
-        [first, ..] if all.iter().any(|other| Progress::of(other) != Progress::of(first)) => {
+        [first, ..] if all.iter().any(|other| Progress::from_recipient(other) != Progress::from_recipient(first)) => {
             format!("{text}; results for {}", describe_results(all, disclosure))
         }
         _ => text,
@@ -126,7 +126,7 @@ fn first_verdict<'a>(recipients: &[Recipient<'a>], state: RecipientState) -> Opt
 fn describe_results(all: &[Recipient<'_>], disclosure: Disclosure) -> String {
     let mut groups: BTreeMap<Progress, Vec<&Recipient<'_>>> = BTreeMap::new();
     for recipient in all {
-        groups.entry(Progress::of(recipient)).or_default().push(recipient);
+        groups.entry(Progress::from_recipient(recipient)).or_default().push(recipient);
     }
 
     let mut parts = Vec::new();
@@ -142,7 +142,7 @@ fn describe_results(all: &[Recipient<'_>], disclosure: Disclosure) -> String {
 }
 
 impl Progress {
-    fn of(recipient: &Recipient<'_>) -> Self {
+    fn from_recipient(recipient: &Recipient<'_>) -> Self {
         match (recipient.delivery.map(|event| event.kind), recipient.state) {
             (Some(DeliveryEventKind::Delivered), _) => Self::Delivered,
             (Some(DeliveryEventKind::Delayed), _) => Self::Delayed,

@@ -27,7 +27,7 @@ const POST_TIMEOUT: Duration = Duration::from_secs(15);
 const NOT_PUBLIC: &str = "the host has no public address, and allow_private_addresses is not set";
 
 /// Where the events of one client are posted.
-pub(super) struct Endpoint {
+pub(super) struct WebhookEndpoint {
     http: reqwest::Client,
     url: Url,
     secrets: Vec<WebhookSecret>,
@@ -68,7 +68,7 @@ impl FailureKind {
     }
 }
 
-impl Endpoint {
+impl WebhookEndpoint {
     /// Opens no connection. An error says what is wrong with the settings.
     pub(super) fn new(settings: &config::Webhook, clock: Clock) -> Result<Self, String> {
         let url = Url::parse(settings.url.as_deref().unwrap_or_default()).map_err(|error| format!("url: {error}"))?;

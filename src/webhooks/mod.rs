@@ -21,7 +21,7 @@ use crate::{
     store::{StoreError, WebhookQueue},
     telemetry::{self, WebhookGauges},
 };
-use endpoint::Endpoint;
+use endpoint::WebhookEndpoint;
 pub(crate) use endpoint::post_json;
 use worker::Worker;
 
@@ -97,7 +97,7 @@ impl Webhooks {
                 workers.push(existing.clone());
                 continue;
             }
-            let endpoint = Endpoint::new(webhook, self.queue.clock().clone());
+            let endpoint = WebhookEndpoint::new(webhook, self.queue.clock().clone());
             let endpoint = endpoint.map_err(|reason| WebhookSettingsError { client: client.to_owned(), reason })?;
             workers.push(Arc::new(Worker::new(ClientId::new(client), webhook.clone(), endpoint, self.queue.clone())));
         }

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     DATABASE_DELAY,
     backoff::{Throttle, retry_delay},
-    endpoint::{Endpoint, FailureKind, PostFailure},
+    endpoint::{FailureKind, PostFailure, WebhookEndpoint},
     log_failure,
 };
 use crate::{
@@ -31,7 +31,7 @@ pub(super) struct Worker {
     pub(super) settings: config::Webhook,
     /// Notified by each poll that finds something due.
     pub(super) due: Notify,
-    endpoint: Arc<Endpoint>,
+    endpoint: Arc<WebhookEndpoint>,
     queue: WebhookQueue,
 }
 
@@ -43,7 +43,12 @@ struct Attempt {
 }
 
 impl Worker {
-    pub(super) fn new(client: ClientId, settings: config::Webhook, endpoint: Endpoint, queue: WebhookQueue) -> Self {
+    pub(super) fn new(
+        client: ClientId,
+        settings: config::Webhook,
+        endpoint: WebhookEndpoint,
+        queue: WebhookQueue,
+    ) -> Self {
         Self { client, settings, due: Notify::new(), endpoint: Arc::new(endpoint), queue }
     }
 

@@ -102,7 +102,7 @@ fn late(setup: &Setup, world: &World, mut sender: Sender) -> Option<Sender> {
     sender.claimed.unknown_since = None;
     sender.claimed.unknown_at = None;
     sender.claimed.deferral = None;
-    sender.claimed.ask_first = false;
+    sender.claimed.try_first = false;
     sender.cancel_requested = false;
     sender.skipped.clear();
     sender.offered = Recipients::NONE;

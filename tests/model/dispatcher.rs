@@ -125,15 +125,15 @@ impl Sender {
     /// The provider to ask first, then the others in the order of the chain, then those that were asked again without a
     /// known outcome or deferred the message once more; each once.
     pub fn next_provider(&self, setup: &Setup) -> Option<Provider> {
-        let first = Some(self.claimed.provider).filter(|_| self.claimed.ask_first);
+        let first = Some(self.claimed.provider).filter(|_| self.claimed.try_first);
         let others = Provider::ALL.into_iter().filter(|_| !self.holds_unknown(setup));
-        let ask_last = self.ask_last(setup);
-        let (last, others): (Vec<_>, Vec<_>) = others.partition(|one| ask_last == Some(*one));
+        let try_last = self.try_last(setup);
+        let (last, others): (Vec<_>, Vec<_>) = others.partition(|one| try_last == Some(*one));
         let is_new = |one: &Provider| !self.skipped.contains(one) && self.tries.iter().all(|t| t.provider != *one);
         first.into_iter().chain(others).chain(last).find(is_new).filter(|_| !self.offered.is_empty())
     }
 
-    fn ask_last(&self, setup: &Setup) -> Option<Provider> {
+    fn try_last(&self, setup: &Setup) -> Option<Provider> {
         let Claimed { unknown_at, unknown_since, deferral, .. } = self.claimed;
         let is_given_up =
             |&(_, rounds): &Deferral| rounds > setup.max_deferral_retries && !setup.hold && unknown_since.is_none();

@@ -177,7 +177,7 @@ impl OutboxDriver<'_> {
         assert_eq!(claimed.lease.id, self.id);
         Claimed {
             provider: Provider::named(claimed.provider.as_str()).expect("one of ours"),
-            ask_first: claimed.ask_first,
+            try_first: claimed.try_first,
             is_start_recorded: claimed.is_start_recorded,
             untried: claimed.state.untried,
             rounds: u8::try_from(claimed.state.rounds).expect("few rounds"),
@@ -251,7 +251,7 @@ impl OutboxDriver<'_> {
             round: u32::from(outcome.round),
             attempts,
             skipped: Vec::new(),
-            round_spent: outcome.spends_round(),
+            round_spent: outcome.counts_as_round(),
             accepted: outcome.accepted,
             unknown_since: unknown.map(|index| started_at[index]),
             next: self.next(now, decision, is_untried),
@@ -262,11 +262,11 @@ impl OutboxDriver<'_> {
         match decision {
             Decision::Finished(status) => Next::Finished(status),
             Decision::Person { status, open } => Next::Failed { status, open: open.indices() },
-            Decision::Again { due_at, open, ask_first, deferral, .. } => Next::Retry {
+            Decision::Again { due_at, open, try_first, deferral, .. } => Next::Retry {
                 status: if is_untried { Status::NotYetSent } else { Status::RequiredResend },
                 due_at: self.time_of(now, due_at),
                 open: open.indices(),
-                ask_first: ask_first.map(Provider::name),
+                try_first: try_first.map(Provider::name),
                 deferral: deferral.map(values::deferral),
                 block_reason: None,
             },

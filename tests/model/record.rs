@@ -30,7 +30,7 @@ pub struct Row {
     pub last: Option<(Provider, OutcomeClass)>,
     pub deferral: Option<Deferral>,
     pub provider: Option<Provider>,
-    pub ask_first: bool,
+    pub try_first: bool,
     pub accepted_before: bool,
     pub cancel_requested: bool,
     pub open: Recipients,
@@ -61,7 +61,7 @@ pub struct Record {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Claimed {
     pub provider: Provider,
-    pub ask_first: bool,
+    pub try_first: bool,
     pub is_start_recorded: bool,
     pub untried: bool,
     pub rounds: u8,
@@ -100,7 +100,7 @@ impl Record {
             last: None,
             deferral: None,
             provider: None,
-            ask_first: false,
+            try_first: false,
             accepted_before: false,
             cancel_requested: false,
             open: Recipients::first(setup.recipients),
@@ -161,7 +161,7 @@ impl Record {
         row.due_at = Some(if row.cancel_requested { now } else { setup.until_the_end(now) });
         row.token = None;
         row.begun_at = None;
-        row.provider = row.provider.filter(|_| row.ask_first);
+        row.provider = row.provider.filter(|_| row.try_first);
         true
     }
 
@@ -196,7 +196,7 @@ impl Record {
         row.due_at = None;
         row.token = None;
         row.begun_at = None;
-        row.ask_first = false;
+        row.try_first = false;
         self.row = Some(row);
     }
 
@@ -253,7 +253,7 @@ impl Row {
         self.unknown_since = self.unknown_since.or(Some(begun_at));
         self.rounds += 1;
         self.attempts += 1;
-        self.ask_first = true;
+        self.try_first = true;
         self.last = self.provider.map(|provider| (provider, OutcomeClass::OutcomeUnknown));
         true
     }
@@ -308,13 +308,13 @@ impl Row {
         self.token = Some(token);
         // After a takeover the start is recorded before the first byte, as under HOLD.
         self.begun_at = (!setup.hold && !was_held).then_some(now);
-        self.provider = if self.ask_first { self.provider } else { Some(first) };
+        self.provider = if self.try_first { self.provider } else { Some(first) };
     }
 
     fn claimed(&self, provider: Provider) -> Claimed {
         Claimed {
             provider,
-            ask_first: self.ask_first,
+            try_first: self.try_first,
             is_start_recorded: self.begun_at.is_some(),
             untried: self.attempts == 0,
             rounds: self.rounds,
@@ -343,7 +343,7 @@ impl Row {
                 self.status != Status::NotYetSent || (!is_tried && self.rounds == 0 && self.unknown_since.is_none()),
             ),
             ("pending_tried_is_not_untried", self.status != Status::RequiredResend || is_tried),
-            ("pending_asks_somebody_first", !self.ask_first || self.provider.is_some()),
+            ("pending_asks_somebody_first", !self.try_first || self.provider.is_some()),
             ("pending_has_open_recipients", self.due_at.is_none() || !self.open.is_empty()),
             ("pending_remembers_its_last_attempt", is_tried == self.last.is_some()),
         ];

@@ -81,7 +81,7 @@ impl OutboxDriver<'_> {
             last: provider("last_provider").zip(text("last_class").and_then(OutcomeClass::parse)),
             deferral: provider("deferred_by").map(|by| (by, number("deferrals"))),
             provider: provider("provider"),
-            ask_first: flag("ask_first"),
+            try_first: flag("ask_first"),
             accepted_before: flag("accepted_before"),
             cancel_requested: flag("cancel_requested"),
             open: open.map_or(Recipients::first(self.setup.recipients), |open| Recipients::of(&open)),

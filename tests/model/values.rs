@@ -179,7 +179,7 @@ pub type Deferral = (Provider, u8);
 pub enum Decision {
     Finished(Status),
     Person { status: Status, open: Recipients },
-    Again { due_at: Tick, open: Recipients, round_spent: bool, ask_first: Option<Provider>, deferral: Option<Deferral> },
+    Again { due_at: Tick, open: Recipients, round_spent: bool, try_first: Option<Provider>, deferral: Option<Deferral> },
 }
 
 /// The settings of a message and its world.
@@ -300,11 +300,11 @@ pub fn decide(setup: &Setup, claimed_state: &ClaimedState, tries: &[Try], skippe
     match next(&standing, &claimed_state.open.indices(), &round, &setup.policy(), at(now), 0.5) {
         Next::Finished(status) => Decision::Finished(status),
         Next::Failed { status, open } => Decision::Person { status, open: Recipients::of(&open) },
-        Next::Retry { due_at, open, ask_first, deferral, .. } => Decision::Again {
+        Next::Retry { due_at, open, try_first, deferral, .. } => Decision::Again {
             due_at: tick(due_at),
             open: Recipients::of(&open),
             round_spent: round.counts(),
-            ask_first: ask_first.and_then(|name| Provider::named(name.as_str())),
+            try_first: try_first.and_then(|name| Provider::named(name.as_str())),
             deferral: deferral.as_ref().map(deferral_of),
         },
     }

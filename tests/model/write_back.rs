@@ -39,10 +39,10 @@ pub struct Outcome<'a> {
 }
 
 impl Outcome<'_> {
-    pub fn spends_round(&self) -> bool {
+    pub fn counts_as_round(&self) -> bool {
         match self.decision {
             Decision::Again { round_spent, .. } => round_spent,
-            _ => spends_round(self.tries),
+            _ => counts_as_round(self.tries),
         }
     }
 
@@ -52,8 +52,8 @@ impl Outcome<'_> {
     }
 }
 
-fn spends_round(tries: &[Try]) -> bool {
-    tries.iter().any(|one| !one.left(OutcomeClass::spends_round).is_empty())
+fn counts_as_round(tries: &[Try]) -> bool {
+    tries.iter().any(|one| !one.left(OutcomeClass::counts_as_round).is_empty())
 }
 
 fn accepted(tries: &[Try]) -> Recipients {
@@ -88,7 +88,7 @@ impl Record {
         row.unknown_since = row.unknown_since.or(unknown_since(step.tries));
         self.write_tries(&mut row, step.tries, step.round);
         row.open = step.open;
-        row.ask_first = row.ask_first && row.provider == Some(step.to);
+        row.try_first = row.try_first && row.provider == Some(step.to);
         row.begun_at = (!row.cancel_requested && !begins_unrecorded(setup)).then_some(now);
         row.provider = if row.cancel_requested { row.provider } else { Some(step.to) };
         self.row = Some(row);
@@ -103,7 +103,7 @@ impl Record {
             open: step.open,
             // The round goes on.
             round_spent: false,
-            ask_first: Some(step.to),
+            try_first: Some(step.to),
             deferral: None,
         };
         let (accepted, unknown_since) = (!accepted(step.tries).is_empty(), unknown_since(step.tries));
@@ -125,10 +125,10 @@ impl Record {
     fn settle_held(&mut self, setup: &Setup, now: Tick, before: Row, outcome: Outcome<'_>) {
         let mut row = before;
         let is_tried = self.write_tries(&mut row, outcome.tries, outcome.round);
-        let (status, due_at, next_open, ask_first) = match outcome.decision {
+        let (status, due_at, next_open, try_first) = match outcome.decision {
             Decision::Finished(status) => (status, None, Recipients::NONE, None),
             Decision::Person { status, open } => (status, None, open, None),
-            Decision::Again { due_at, open, ask_first, .. } => (Status::RequiredResend, Some(due_at), open, ask_first),
+            Decision::Again { due_at, open, try_first, .. } => (Status::RequiredResend, Some(due_at), open, try_first),
         };
         let opens_all = setup.is_broken(Broken::SettleOpensWhatWasAccepted);
         let open = if opens_all { next_open } else { next_open.and(before.open) };
@@ -142,16 +142,16 @@ impl Record {
         if let Decision::Again { deferral: Some(deferral), .. } = outcome.decision {
             row.deferral = Some(deferral);
         }
-        row.rounds += u8::from(outcome.spends_round());
+        row.rounds += u8::from(outcome.counts_as_round());
         row.open = open;
         row.accepted_before |= outcome.accepted;
         row.unknown_since = row.unknown_since.or(outcome.unknown_since);
         // An untried message keeps the provider that it waits for.
-        let keeps = !is_tried && before.ask_first;
-        row.ask_first = ask_first.is_some() || keeps;
+        let keeps = !is_tried && before.try_first;
+        row.try_first = try_first.is_some() || keeps;
         row.provider = match status {
             Status::FailedOutcomeUnknown => before.provider,
-            _ => ask_first.or(before.provider.filter(|_| keeps)),
+            _ => try_first.or(before.provider.filter(|_| keeps)),
         };
         if due_at.is_none() || is_sent {
             let is_last_word = is_tried && (outcome.is_closed() || is_sent);

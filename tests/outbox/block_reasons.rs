@@ -19,7 +19,7 @@ fn met(db: &Database, claimed: &ClaimedMessage, block_reason: Option<&BlockReaso
         status: Status::NotYetSent,
         due_at: db.outbox.clock().now() + super::HOUR,
         open: vec![RecipientIndex(0)],
-        ask_first: None,
+        try_first: None,
         deferral: None,
         block_reason: block_reason.cloned(),
     };

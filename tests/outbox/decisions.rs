@@ -93,7 +93,7 @@ async fn skipped_providers_of_a_round_without_an_attempt_are_in_the_row_and_the_
             status: Status::NotYetSent,
             due_at: db.outbox.clock().now() + Duration::from_secs(60),
             open: vec![RecipientIndex(0)],
-            ask_first: None,
+            try_first: None,
             deferral: None,
             block_reason: None,
         };

@@ -58,7 +58,7 @@ async fn provider_health_written_by_one_process_is_read_by_another() {
         domains: BTreeMap::from([("shop.example".to_owned(), later(40)), ("bank.example".to_owned(), later(50))]),
         causes: BTreeMap::from([
             (UnavailableReason::CircuitOpen, HealthCause::SLOW),
-            (UnavailableReason::Throttled, HealthCause::of_code("429").unwrap()),
+            (UnavailableReason::Throttled, HealthCause::from_code("429").unwrap()),
             (UnavailableReason::Misconfigured, HealthCause::CERTIFICATE_EXPIRED),
             (of_domain("shop.example"), HealthCause::SENDER_NOT_VERIFIED),
         ]),

@@ -92,7 +92,7 @@ async fn each_recipient_has_its_own_outcome() {
     let_delays_pass(&db).await;
     let again = claim(&db.outbox, 10).await.remove(0);
     assert_eq!((again.open.as_deref(), again.state.accepted_before), (Some(&[RecipientIndex(2)][..]), true));
-    assert_eq!((again.provider.as_str(), again.ask_first), ("primary", true));
+    assert_eq!((again.provider.as_str(), again.try_first), ("primary", true));
     let mut second = attempt("primary", &[OutcomeClass::RecipientRejected]);
     second.outcome.verdicts[0].0 = RecipientIndex(2);
     db.outbox.settle(&[settlement(&again, 3, vec![second.clone()])]).await.unwrap();
@@ -136,12 +136,12 @@ async fn an_untried_message_uses_no_round_and_keeps_its_provider() {
         .unwrap();
     let_delays_pass(&db).await;
     let third = claim(&db.outbox, 10).await.remove(0);
-    assert!(third.ask_first && third.state.unknown_since.is_some());
+    assert!(third.try_first && third.state.unknown_since.is_some());
     // The provider that may have it was not ready, so none was asked.
     db.outbox.settle(&[settlement(&third, 1, Vec::new())]).await.unwrap();
     let_delays_pass(&db).await;
     let fourth = claim(&db.outbox, 10).await.remove(0);
-    assert_eq!((fourth.provider.as_str(), fourth.ask_first, fourth.state.rounds), ("primary", true, 1));
+    assert_eq!((fourth.provider.as_str(), fourth.try_first, fourth.state.rounds), ("primary", true, 1));
 }
 
 #[tokio::test]
@@ -391,7 +391,7 @@ async fn no_other_provider_is_asked_for_recipients_accepted_late() {
 
         // The other recipients are due immediately, and continue where they were.
         let again = claim(&db.outbox, 10).await;
-        let asked: Vec<_> = again.iter().map(|one| (one.provider.as_str(), one.ask_first, one.open.clone())).collect();
+        let asked: Vec<_> = again.iter().map(|one| (one.provider.as_str(), one.try_first, one.open.clone())).collect();
         assert_eq!(asked, left.into_iter().map(|left| ("secondary", true, Some(left))).collect::<Vec<_>>());
         assert_eq!(db.outbox.settle(&[settlement(&second, 3, tried)]).await.unwrap(), [SettleResult::Done]);
         assert_eq!(status(&db, first.lease.id).await.events.len(), 3, "reported again, it is recorded once");
@@ -482,7 +482,7 @@ fn waits(db: &Database) -> Next {
         status: Status::NotYetSent,
         due_at: db.outbox.clock().now(),
         open: vec![RecipientIndex(0)],
-        ask_first: None,
+        try_first: None,
         deferral: None,
         block_reason: None,
     }

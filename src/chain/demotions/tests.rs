@@ -38,7 +38,7 @@ fn demote(test: &TestChain, provider: &str, scopes: &[(Option<&str>, Option<&str
 }
 
 fn demoted_for_all<const N: usize>(names: [&str; N], demoted: &[&str]) -> TestChain {
-    let test = TestChain::of(names);
+    let test = TestChain::with_names(names);
     demoted.iter().for_each(|provider| demote(&test, provider, &[(None, None)], 1));
     test
 }
@@ -100,7 +100,7 @@ async fn a_message_moves_if_the_demotion_covers_one_of_its_open_recipients() {
         ((our_domain, None), &[0][..], "b"),
         ((Some("other.example"), None), &[0, 1][..], "a"),
     ];
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     for ((scope, open, expected), version) in table.into_iter().zip(1..) {
         demote(&test, "a", &[scope], version);
         let open = open.iter().copied().map(RecipientIndex).collect();
@@ -112,9 +112,9 @@ async fn a_message_moves_if_the_demotion_covers_one_of_its_open_recipients() {
 #[tokio::test(start_paused = true)]
 async fn a_demoted_provider_keeps_its_retries_and_gets_those_that_another_cannot_finish() {
     let test = demoted_for_all(["a", "b"], &["a"]);
-    let deferred_by_a = Offer { ask_first: Some(ProviderName::new("a")), ..offer(1) };
+    let deferred_by_a = Offer { try_first: Some(ProviderName::new("a")), ..offer(1) };
     assert_eq!(summary(&test.send(deferred_by_a).await), "a:ACCEPTED");
-    let given_up_by_b = Offer { ask_last: Some(ProviderName::new("b")), ..offer(1) };
+    let given_up_by_b = Offer { try_last: Some(ProviderName::new("b")), ..offer(1) };
     assert_eq!(summary(&test.send(given_up_by_b).await), "a:ACCEPTED");
 }
 
@@ -168,7 +168,7 @@ async fn no_message_that_must_arrive_soon_is_moved_for_a_trial() {
         offer_of(Message { priority: Priority::High, ..message(1) }),
         offer_of(Message { sensitive: true, ..message(1) }),
         Offer { expires: true, ..offer(1) },
-        Offer { ask_first: Some(ProviderName::new("b")), ..offer(1) },
+        Offer { try_first: Some(ProviderName::new("b")), ..offer(1) },
         avoiding("c"),
     ];
     for offer in unsuited {
@@ -206,7 +206,7 @@ async fn a_copy_waits_for_other_providers_and_never_goes_through_the_one_that_it
     test.set_mode("b", ProviderMode::On, 3);
     assert!(matches!(test.chain.check_block(&block_reason), BlockState::Clear(_)));
 
-    let round = TestChain::of(["a"]).send(avoiding("a")).await;
+    let round = TestChain::with_names(["a"]).send(avoiding("a")).await;
     assert_eq!(summary(&round), skipped);
     assert!(matches!(next(&round), Next::Failed { status: Status::FailedNotRetryable, .. }));
 }

@@ -44,7 +44,7 @@ async fn the_outcome_class_decides_whether_the_next_provider_is_asked() {
         (OutcomeUnknown, failing, "a:OUTCOME_UNKNOWN"),
     ];
     for (class, health, expected) in table {
-        let test = TestChain::of(["a", "b"]);
+        let test = TestChain::with_names(["a", "b"]);
         test.mock("a").will([answer(class, health)]);
         assert_eq!(summary(&test.send(offer(1)).await), expected);
     }
@@ -61,7 +61,7 @@ async fn only_recipients_that_may_be_retried_go_to_the_next_provider() {
         (vec![Unavailable, MessageRejected], "", &nobody[..]),
     ];
     for (classes, next, offered) in table {
-        let test = TestChain::of(["a", "b"]);
+        let test = TestChain::with_names(["a", "b"]);
         let names: Vec<_> = classes.iter().map(|class| class.as_str()).collect();
         test.mock("a").will([MockAnswer::Each(classes.clone())]);
         let round = test.send(offer(classes.len() as u16)).await;
@@ -154,7 +154,7 @@ async fn recipients_refused_because_of_another_are_sent_to_the_same_provider_aga
 
 #[tokio::test(start_paused = true)]
 async fn a_provider_that_closes_no_recipient_is_asked_once() {
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     test.mock("a").will([refuses(7, &[0, 1])]);
     assert_eq!(summary(&test.send(offer(2)).await), "a:UNFIT_HERE,UNFIT_HERE b:ACCEPTED,ACCEPTED");
 }
@@ -204,7 +204,7 @@ async fn after_a_partial_deferral_only_providers_with_a_separate_envelope_are_as
 
 #[tokio::test(start_paused = true)]
 async fn each_round_starts_with_the_first_provider_and_asks_each_at_most_once() {
-    let test = TestChain::of(["a", "b", "c"]);
+    let test = TestChain::with_names(["a", "b", "c"]);
     for _ in 0..3 {
         test.mock("a").will([answer(Declined, HEALTHY)]);
         test.mock("b").will([answer(Declined, HEALTHY)]);
@@ -215,18 +215,18 @@ async fn each_round_starts_with_the_first_provider_and_asks_each_at_most_once() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_provider_to_ask_first_comes_before_the_chains_order() {
-    let test = TestChain::of(["a", "b", "c"]);
+async fn the_provider_to_try_first_comes_before_the_chains_order() {
+    let test = TestChain::with_names(["a", "b", "c"]);
     test.mock("c").will([answer(Declined, HEALTHY)]);
-    let first = Offer { ask_first: Some(ProviderName::new("c")), ..offer(1) };
+    let first = Offer { try_first: Some(ProviderName::new("c")), ..offer(1) };
     assert_eq!(summary(&test.send(first).await), "c:UNFIT_HERE a:ACCEPTED");
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_others_are_asked_if_the_first_is_unavailable_unless_only_it_may_be_asked() {
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     test.open_circuit("a").await;
-    let first = || Offer { ask_first: Some(ProviderName::new("a")), ..offer(1) };
+    let first = || Offer { try_first: Some(ProviderName::new("a")), ..offer(1) };
     assert_eq!(summary(&test.send(first()).await), "b:ACCEPTED a(circuit is open)");
 
     let b_before = test.mock("b").calls();
@@ -239,34 +239,34 @@ async fn the_others_are_asked_if_the_first_is_unavailable_unless_only_it_may_be_
 
 #[tokio::test(start_paused = true)]
 async fn with_only_first_no_other_provider_is_asked_after_a_failure() {
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     test.mock("a").will([down()]);
-    let only = |name| Offer { ask_first: Some(ProviderName::new(name)), only_first: true, ..offer(1) };
+    let only = |name| Offer { try_first: Some(ProviderName::new(name)), only_first: true, ..offer(1) };
     assert_eq!(summary(&test.send(only("a")).await), "a:UNAVAILABLE");
     assert_eq!(summary(&test.send(only("gone")).await), "gone(not in this chain)");
     assert_eq!(test.mock("b").calls(), 0);
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_provider_to_ask_last_is_asked_if_the_others_fail() {
-    let test = TestChain::of(["a", "b", "c"]);
-    let last = || Offer { ask_last: Some(ProviderName::new("a")), ..offer(1) };
+async fn the_provider_to_try_last_is_asked_if_the_others_fail() {
+    let test = TestChain::with_names(["a", "b", "c"]);
+    let last = || Offer { try_last: Some(ProviderName::new("a")), ..offer(1) };
     assert_eq!(summary(&test.send(last()).await), "b:ACCEPTED");
     test.mock("b").will([down()]);
     test.mock("c").will([down()]);
     assert_eq!(summary(&test.send(last()).await), "b:UNAVAILABLE c:UNAVAILABLE a:ACCEPTED");
     // The provider that deferred the message still goes first.
-    let both = Offer { ask_first: Some(ProviderName::new("c")), ..last() };
+    let both = Offer { try_first: Some(ProviderName::new("c")), ..last() };
     test.mock("c").will([down()]);
     test.mock("b").will([down()]);
     assert_eq!(summary(&test.send(both).await), "c:UNAVAILABLE b:UNAVAILABLE a:ACCEPTED");
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_order_starts_behind_the_provider_to_ask_last() {
-    let test = TestChain::of(["a", "b", "c"]);
+async fn the_order_starts_behind_the_provider_to_try_last() {
+    let test = TestChain::with_names(["a", "b", "c"]);
     for (last, first) in [("a", "b"), ("b", "c"), ("c", "a"), ("gone", "a")] {
-        let offer = Offer { ask_last: Some(ProviderName::new(last)), ..offer(1) };
+        let offer = Offer { try_last: Some(ProviderName::new(last)), ..offer(1) };
         assert_eq!(summary(&test.send(offer).await), format!("{first}:ACCEPTED"), "{last}");
     }
 }
@@ -277,7 +277,7 @@ fn sharing(test: &TestChain, positions: Vec<config::Position>) -> Chain {
 
 #[tokio::test(start_paused = true)]
 async fn all_providers_of_a_position_are_asked_before_the_next_position() {
-    let test = TestChain::of(["a", "b", "c"]);
+    let test = TestChain::with_names(["a", "b", "c"]);
     let chain = sharing(&test, vec![config::Position::new([("a", 1), ("b", 1)]), config::Position::new([("c", 1)])]);
     for _ in 0..20 {
         let offer = offer(1);
@@ -329,7 +329,7 @@ async fn each_attempt_lists_the_providers_skipped_since_the_previous_one() {
 
 #[tokio::test(start_paused = true)]
 async fn each_attempt_is_recorded_before_and_after() {
-    let test = TestChain::of(["a", "b", "c"]);
+    let test = TestChain::with_names(["a", "b", "c"]);
     let attempt_log = Arc::new(MockAttemptLog::default());
     test.mock("a").will([MockAnswer::Each(vec![Accepted, Deferred, Unavailable])]);
     test.mock("b").will([answer(Declined, HEALTHY)]);
@@ -341,7 +341,7 @@ async fn each_attempt_is_recorded_before_and_after() {
 
 #[tokio::test(start_paused = true)]
 async fn a_stop_ends_the_round_and_does_not_affect_the_provider() {
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     test.mock("a").will([down()]);
     let attempt_log = Arc::new(MockAttemptLog::stopping_before("b"));
     let round = test.send(Offer { attempt_log, ..offer(1) }).await;
@@ -353,7 +353,7 @@ async fn a_stop_ends_the_round_and_does_not_affect_the_provider() {
 
 #[tokio::test(start_paused = true)]
 async fn no_provider_is_asked_after_the_deadline() {
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     test.mock("a").will([MockAnswer::Answer(Unavailable, HEALTHY, Duration::from_secs(60))]);
     let short = Offer { deadline: Instant::now() + Duration::from_secs(60), ..offer(1) };
     assert_eq!(summary(&test.send(short).await), "a:UNAVAILABLE b(no time left in this round)");
@@ -362,7 +362,7 @@ async fn no_provider_is_asked_after_the_deadline() {
 
 #[tokio::test(start_paused = true)]
 async fn after_a_panic_the_outcome_is_unknown_and_the_adapter_stays_usable() {
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     test.mock("a").will([MockAnswer::Panic]);
     let round = test.send(offer(2)).await;
     assert_eq!(summary(&round), "a:OUTCOME_UNKNOWN,OUTCOME_UNKNOWN");
@@ -372,7 +372,7 @@ async fn after_a_panic_the_outcome_is_unknown_and_the_adapter_stays_usable() {
 
 #[tokio::test(start_paused = true)]
 async fn a_missing_verdict_becomes_an_unknown_outcome() {
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     let accepted = |recipient| (RecipientIndex(recipient), verdict(Accepted));
     let verdicts = vec![accepted(1), accepted(7)];
     let incomplete = Outcome { verdicts, provider_message_id: None, signal: HEALTHY, cause: None };
@@ -398,7 +398,7 @@ async fn chains_and_attempts_say_which_providers_recognize_idempotency_keys() {
 
 #[tokio::test(start_paused = true)]
 async fn an_attempt_has_the_duration_of_the_call() {
-    let test = TestChain::of(["a"]);
+    let test = TestChain::with_names(["a"]);
     test.mock("a").will([MockAnswer::Answer(Accepted, HEALTHY, Duration::from_secs(4)), accept()]);
     let round = test.send(offer(1)).await;
     assert_eq!(round.attempts[0].duration, Duration::from_secs(4));
@@ -406,7 +406,7 @@ async fn an_attempt_has_the_duration_of_the_call() {
 
 #[tokio::test(start_paused = true)]
 async fn an_open_circuit_gets_no_calls_and_recovers_by_itself() {
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     test.open_circuit("a").await;
     assert_eq!(first_ready(&test.chain), Some(ProviderName::new("b")));
     for _ in 0..20 {
@@ -424,7 +424,7 @@ async fn an_open_circuit_gets_no_calls_and_recovers_by_itself() {
 
 #[tokio::test(start_paused = true)]
 async fn errors_of_recipients_and_messages_do_not_open_the_circuit() {
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     for class in [RecipientRejected, MessageRejected, Declined, Deferred] {
         for _ in 0..20 {
             test.mock("a").will([answer(class, HEALTHY)]);
@@ -437,7 +437,7 @@ async fn errors_of_recipients_and_messages_do_not_open_the_circuit() {
 
 #[tokio::test(start_paused = true)]
 async fn a_misconfigured_provider_returns_after_a_probe_and_its_circuit_stays_closed() {
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     test.mock("a").will([answer(Misconfigured, ProviderSignal::Misconfigured)]);
     assert_eq!(summary(&test.send(offer(1)).await), "a:MISCONFIGURED b:ACCEPTED");
     assert_eq!(summary(&test.send(offer(1)).await), "b:ACCEPTED a(misconfigured)");
@@ -450,7 +450,7 @@ async fn a_misconfigured_provider_returns_after_a_probe_and_its_circuit_stays_cl
 
 #[tokio::test(start_paused = true)]
 async fn the_cause_is_shown_with_each_wait_and_shared_with_other_processes() {
-    let test = TestChain::of(["a"]);
+    let test = TestChain::with_names(["a"]);
     let expired = Outcome::uniform(&[RecipientIndex(0)], &verdict(Misconfigured), ProviderSignal::Misconfigured)
         .with_cause(HealthCause::CERTIFICATE_EXPIRED);
     test.mock("a").will([MockAnswer::Exactly(expired)]);
@@ -472,7 +472,7 @@ async fn the_cause_is_shown_with_each_wait_and_shared_with_other_processes() {
 
 #[tokio::test(start_paused = true)]
 async fn the_providers_code_is_the_cause_if_the_adapter_names_none() {
-    let test = TestChain::of(["a"]);
+    let test = TestChain::with_names(["a"]);
     let answers = |code: &str, health| {
         let verdict = Verdict::new(Unavailable, OutcomeScope::Provider, code, "not for the log");
         MockAnswer::Exactly(Outcome::uniform(&[RecipientIndex(0)], &verdict, health))
@@ -489,7 +489,7 @@ async fn the_providers_code_is_the_cause_if_the_adapter_names_none() {
 
 #[tokio::test(start_paused = true)]
 async fn a_misconfigured_sender_domain_affects_only_its_own_messages() {
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     test.mock("a").will([answer(Misconfigured, ProviderSignal::MisconfiguredForSenderDomain)]);
     test.send(offer(1)).await;
     assert_eq!(summary(&test.send(offer(1)).await), "b:ACCEPTED a(misconfigured for sender domain example.org)");
@@ -503,7 +503,7 @@ async fn a_misconfigured_sender_domain_affects_only_its_own_messages() {
 
 #[tokio::test(start_paused = true)]
 async fn a_round_without_attempts_says_why_and_until_when() {
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     test.mock("b").will(vec![down(); 4]);
     test.open_circuit("a").await;
     advance(Duration::from_secs(4)).await;
@@ -540,7 +540,7 @@ async fn each_circuit_stays_open_as_long_as_its_own_settings_say() {
 
 #[tokio::test(start_paused = true)]
 async fn the_retry_time_includes_cooldowns_found_in_the_round() {
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     test.mock("a").will([answer(Throttled, ProviderSignal::Cooldown { retry_after: None })]);
     test.mock("b").will([answer(Throttled, ProviderSignal::Cooldown { retry_after: Some(Duration::from_secs(3)) })]);
     let round = test.send(offer(1)).await;
@@ -550,14 +550,14 @@ async fn the_retry_time_includes_cooldowns_found_in_the_round() {
 
 #[tokio::test(start_paused = true)]
 async fn a_provider_that_declined_without_a_cooldown_sets_no_retry_time() {
-    let test = TestChain::of(["a"]);
+    let test = TestChain::with_names(["a"]);
     test.mock("a").will([answer(Throttled, HEALTHY)]);
     assert_eq!(test.send(offer(1)).await.ready_at, None);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_provider_in_several_chains_has_one_circuit() {
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     let bulk = Chain::new("bulk", &config::Chain::from_iter(["a"]), &test.providers).unwrap();
     test.open_circuit("a").await;
     assert_eq!(first_ready(&bulk), None);
@@ -571,7 +571,7 @@ async fn a_provider_in_several_chains_has_one_circuit() {
 
 #[tokio::test(start_paused = true)]
 async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without_counting_the_round() {
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     test.open_circuit("a").await;
     test.mock("b").will([answer(Declined, HEALTHY)]);
     let round = test.send(offer(1)).await;
@@ -584,7 +584,7 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
     assert_eq!(test.chain.check_block(&block_reason), BlockState::Probe(2));
 
     // The result is the same if the round itself discovers it.
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     test.mock("a").will([answer(QuotaUsedUp, ProviderSignal::Cooldown { retry_after: None })]);
     test.mock("b").will([answer(Declined, HEALTHY)]);
     let round = test.send(offer(1)).await;
@@ -597,7 +597,7 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
 
 #[tokio::test(start_paused = true)]
 async fn a_round_with_a_failure_counts_even_if_a_provider_was_unavailable() {
-    let test = TestChain::of(["a", "b", "c"]);
+    let test = TestChain::with_names(["a", "b", "c"]);
     test.open_circuit("a").await;
     test.mock("b").will([answer(Declined, HEALTHY)]);
     test.mock("c").will([down()]);
@@ -636,9 +636,9 @@ async fn a_message_that_starts_the_last_cooldown_waits_for_the_whole_chain() {
         (QuotaUsedUp, ProviderSignal::Cooldown { retry_after: None }),
         (Misconfigured, ProviderSignal::Misconfigured),
     ] {
-        let test = TestChain::of(["a"]);
+        let test = TestChain::with_names(["a"]);
         test.mock("a").will([answer(class, health)]);
         let block_reason = test.send(offer(1)).await.block_reason;
-        assert!(block_reason.is_some_and(|reason| reason.is_of_whole_chain()), "{class:?}");
+        assert!(block_reason.is_some_and(|reason| reason.blocks_whole_chain()), "{class:?}");
     }
 }

@@ -188,7 +188,7 @@ impl Admission {
                 permit = &mut limit => return Ok(permit),
                 // Cannot fail: `self.health` holds the sender.
                 _ = changes.changed() => {}
-                () = sleep_until(deadline) => return Err(Unavailable::ask_again_at(Instant::now(), reason)),
+                () = sleep_until(deadline) => return Err(Unavailable::recheck_at(Instant::now(), reason)),
             }
         }
     }

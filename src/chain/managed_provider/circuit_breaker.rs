@@ -91,7 +91,7 @@ pub(super) enum CallResult {
 impl CallResult {
     /// What an outcome means for the circuit breaker. Limits of our account and a wrong configuration are not failures
     /// of the provider.
-    pub(super) fn of(signal: ProviderSignal) -> Self {
+    pub(super) fn from_signal(signal: ProviderSignal) -> Self {
         match signal {
             ProviderSignal::Healthy => Self::Success,
             ProviderSignal::Failing { retry_after } => Self::Failure { retry_after: usable_retry_after(retry_after) },

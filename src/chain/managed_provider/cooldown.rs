@@ -99,7 +99,7 @@ pub(super) enum CallReport {
 impl CallReport {
     /// What an outcome means for the cooldowns. If a failing provider asks us to wait, we do, even if its circuit stays
     /// closed. `random`, from 0 to 1, determines the jitter.
-    pub(super) fn of(outcome: &Outcome, settings: &config::Provider, random: f64) -> Self {
+    pub(super) fn from_outcome(outcome: &Outcome, settings: &config::Provider, random: f64) -> Self {
         match outcome.signal {
             ProviderSignal::Healthy => Self::Works,
             ProviderSignal::Failing { retry_after } => match usable_retry_after(retry_after) {
@@ -411,7 +411,7 @@ impl Misconfiguration {
         if self.until > now {
             Some(Unavailable::ends_at(self.until, reason))
         } else {
-            self.probing.then(|| Unavailable::ask_again_at(now + PROBE_RECHECK_DELAY, reason))
+            self.probing.then(|| Unavailable::recheck_at(now + PROBE_RECHECK_DELAY, reason))
         }
     }
 }
@@ -443,12 +443,12 @@ impl Unavailable {
     }
 
     /// For a reason that lasts until something else happens, such as a probe or a command of an operator.
-    pub(in crate::chain) fn ask_again_at(until: Instant, reason: UnavailableReason) -> Self {
+    pub(in crate::chain) fn recheck_at(until: Instant, reason: UnavailableReason) -> Self {
         Self { reason, until, has_known_end: false }
     }
 
     pub(super) fn being_probed(now: Instant) -> Self {
-        Self::ask_again_at(now + PROBE_RECHECK_DELAY, UnavailableReason::BeingProbed)
+        Self::recheck_at(now + PROBE_RECHECK_DELAY, UnavailableReason::BeingProbed)
     }
 }
 

@@ -45,7 +45,7 @@ impl<'a> CallContext<'a> {
         Self { domain: None, client: None, priority: Priority::Normal, is_retry: false };
 
     /// The first call for a message.
-    pub(in crate::chain) fn of(message: &'a Message) -> Self {
+    pub(in crate::chain) fn for_message(message: &'a Message) -> Self {
         Self {
             domain: Some(message.email.from.address.domain()),
             client: Some(&message.client),

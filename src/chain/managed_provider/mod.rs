@@ -30,7 +30,7 @@ use self::{
     admission::{Admission, Permits},
     health_tracker::{CallContext, HealthTracker, TrackerContext},
     layers::{Call, ProviderStack},
-    refusal_log::RefusalLog,
+    refusal_log::ProviderRefusalLog,
 };
 use crate::{
     config::{self, Reloadable, WhenBusy},
@@ -127,7 +127,7 @@ pub(super) struct ManagedProvider {
     clock: Clock,
     pub(super) calls: AtomicU64,
     pub(super) sandbox: Mutex<Option<SandboxFinding>>,
-    refusals: RefusalLog,
+    refusals: ProviderRefusalLog,
 }
 
 impl ManagedProvider {
@@ -170,7 +170,7 @@ impl ManagedProvider {
             clock,
             calls: AtomicU64::new(0),
             sandbox: Mutex::default(),
-            refusals: RefusalLog::new(),
+            refusals: ProviderRefusalLog::new(),
             adapter: provider,
         }
     }

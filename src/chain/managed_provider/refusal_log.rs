@@ -24,9 +24,9 @@ const MAX_WORDS: usize = 40;
 const MAX_WORD_BYTES: usize = 40;
 
 /// The codes of one provider that were logged lately.
-pub(super) struct RefusalLog(DefaultKeyedRateLimiter<String>);
+pub(super) struct ProviderRefusalLog(DefaultKeyedRateLimiter<String>);
 
-impl RefusalLog {
+impl ProviderRefusalLog {
     pub(super) fn new() -> Self {
         Self(RateLimiter::keyed(LOG_QUOTA))
     }
@@ -167,7 +167,7 @@ mod tests {
 
     #[test]
     fn each_code_is_logged_once_and_the_number_of_codes_is_limited() {
-        let refusals = RefusalLog::new();
+        let refusals = ProviderRefusalLog::new();
         assert_eq!(["400", "400", "422 too_long"].map(|code| refusals.is_due(code)), [true, false, true]);
         assert!((0..10 * MAX_CODES).filter(|n| refusals.is_due(&n.to_string())).count() < MAX_CODES);
     }

@@ -174,7 +174,7 @@ mod tests {
             (different, different, "not verified: RCPT", Some(HealthCause::ACCOUNT_IN_SANDBOX), "a:ACCEPTED"),
         ];
         for (recipients, subjects, refusal, cause, expected) in table {
-            let test = TestChain::of(["a", "b"]);
+            let test = TestChain::with_names(["a", "b"]);
             for (recipient, subject) in recipients.into_iter().zip(subjects) {
                 let address = format!("{recipient}@example.net");
                 let detail = refusal.replace("RCPT", &address);
@@ -193,7 +193,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_message_refused_alone_uses_up_its_rounds_and_the_provider_stays_in_service() {
-        let test = TestChain::of(["a", "b"]);
+        let test = TestChain::with_names(["a", "b"]);
         let bad = distinct_offer();
         for (index, counts) in [false, true, true, true, true].into_iter().enumerate() {
             test.mock("a").will([refused()]);
@@ -211,7 +211,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn several_messages_refused_in_a_row_show_that_the_account_is_misconfigured() {
-        let test = TestChain::of(["a", "b"]);
+        let test = TestChain::with_names(["a", "b"]);
         test.mock("a").will(vec![refused(); 5]);
         let same = distinct_offer();
         for offer in [same.clone(), same.clone(), same, distinct_offer(), distinct_offer()] {
@@ -228,7 +228,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn messages_that_caused_a_cooldown_cause_the_next_one_only_if_no_other_is_accepted() {
         for others_wait in [true, false] {
-            let test = TestChain::of(["a", "b"]);
+            let test = TestChain::with_names(["a", "b"]);
             let bad = [distinct_offer(), distinct_offer(), distinct_offer()];
             for _ in 0..2 {
                 test.mock("a").will(vec![refused(); 3]);

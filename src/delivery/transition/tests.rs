@@ -60,12 +60,12 @@ fn summary(state: &DeliveryState, round: &Round) -> String {
     match next_after(state, round) {
         Next::Finished(status) => format!("{status}"),
         Next::Failed { status, open } => format!("{status} open={}", open.len()),
-        Next::Retry { status, due_at, open, ask_first, .. } => format!(
+        Next::Retry { status, due_at, open, try_first, .. } => format!(
             "{status} in={}s open={} spent={} first={}",
             (due_at - NOW).whole_seconds(),
             open.len(),
             round.counts(),
-            ask_first.as_ref().map_or("-", ProviderName::as_str)
+            try_first.as_ref().map_or("-", ProviderName::as_str)
         ),
     }
 }
@@ -134,9 +134,9 @@ fn after_a_failover_the_last_attempt_decides() {
 #[test]
 fn each_recipient_has_its_own_outcome() {
     let three = round_of(vec![attempt("b", &[Accepted, RecipientRejected, Deferred])]);
-    let Next::Retry { open, ask_first, .. } = next_after(&state(), &three) else { panic!("not tried again") };
+    let Next::Retry { open, try_first, .. } = next_after(&state(), &three) else { panic!("not tried again") };
     assert_eq!(open, [RecipientIndex(2)]);
-    assert_eq!(ask_first, Some(ProviderName::new("b")));
+    assert_eq!(try_first, Some(ProviderName::new("b")));
 
     let partly_sent = DeliveryState { accepted_before: true, rounds: 1, ..state() };
     let rejected = round(&[("b", RecipientRejected)]);
@@ -311,9 +311,9 @@ fn a_provider_that_keeps_deferring_is_tried_last() {
         ..state()
     };
     let summary_of = |state: &DeliveryState, round: &Round| {
-        let Next::Retry { ask_first, deferral, .. } = next_after(state, round) else { panic!("not tried again") };
+        let Next::Retry { try_first, deferral, .. } = next_after(state, round) else { panic!("not tried again") };
         let deferral = deferral.map(|deferral| format!("{}×{}", deferral.by, deferral.rounds));
-        format!("{} {}", ask_first.map_or("-".into(), |first| first.to_string()), deferral.unwrap_or("-".into()))
+        format!("{} {}", try_first.map_or("-".into(), |first| first.to_string()), deferral.unwrap_or("-".into()))
     };
     let defers = round(&[("a", Deferred)]);
     let maybe_sent = |state| DeliveryState { unknown_since: Some(NOW - MINUTE), ..state };
@@ -333,7 +333,7 @@ fn a_provider_that_keeps_deferring_is_tried_last() {
         (maybe_sent(deferring("a", 3)), &defers, "a -", None),
     ] {
         assert_eq!(summary_of(&state, round), expected, "{state:?}");
-        assert_eq!(state.ask_last(&policy()).map(ProviderName::as_str), last, "{state:?}");
+        assert_eq!(state.try_last(&policy()).map(ProviderName::as_str), last, "{state:?}");
     }
 }
 
@@ -344,10 +344,10 @@ fn only_open_recipients_count_for_a_deferral() {
     let mixed = round_of(vec![attempt("a", &[Deferred, Unavailable]), attempt("b", &[Deferred])]);
     let accepted_elsewhere = round_of(vec![attempt("a", &[Accepted, Deferred])]);
     for (round, open, first, by, rounds) in [(mixed, 2, Some("b"), "b", 1), (accepted_elsewhere, 1, None, "a", 3)] {
-        let Next::Retry { open: left, ask_first, deferral, .. } = next_after(&state, &round) else {
+        let Next::Retry { open: left, try_first, deferral, .. } = next_after(&state, &round) else {
             panic!("not tried again")
         };
-        assert_eq!((left.len(), ask_first.as_ref().map(ProviderName::as_str)), (open, first));
+        assert_eq!((left.len(), try_first.as_ref().map(ProviderName::as_str)), (open, first));
         assert_eq!(deferral, Some(Deferral { by: ProviderName::new(by), rounds }));
     }
 }

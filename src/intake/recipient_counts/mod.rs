@@ -76,7 +76,7 @@ struct MailLoop {
 
 /// A reservation for an email that is being committed. The email counts only if the reservation is
 /// [confirmed](Self::confirm).
-pub(super) struct Reservation {
+pub(super) struct RecipientReservation {
     counts: RecipientCounts,
     client: ClientId,
     /// The distinct hashes of its addresses, each with its position in the email.
@@ -113,13 +113,13 @@ impl RecipientCounts {
         client: &ClientId,
         email: &Email,
         limit: u32,
-    ) -> Result<Reservation, RecipientLimited> {
+    ) -> Result<RecipientReservation, RecipientLimited> {
         let keys = self.keys(client, email);
         let is_held = limit > 0;
         if is_held {
             self.hold(&keys, limit).await?;
         }
-        Ok(Reservation { counts: self.clone(), client: client.clone(), keys, limit, is_held })
+        Ok(RecipientReservation { counts: self.clone(), client: client.clone(), keys, limit, is_held })
     }
 
     /// Records a refusal. Call it only once the email is known not to be a duplicate.
@@ -201,7 +201,7 @@ impl RecipientCounts {
     }
 }
 
-impl Reservation {
+impl RecipientReservation {
     /// Counts the email, which was stored as this message.
     pub(super) fn confirm(mut self, id: MessageId) {
         let counts = self.counts.clone();
@@ -230,7 +230,7 @@ impl Reservation {
     }
 }
 
-impl Drop for Reservation {
+impl Drop for RecipientReservation {
     fn drop(&mut self) {
         if self.is_held {
             let counts = self.counts.clone();

@@ -109,7 +109,7 @@ fn classify_response(api: &dyn Api, response: &ApiResponse) -> CheckFinding {
     let (status, signal) = (response.status, outcome.signal);
     let Some((_, verdict)) = outcome.verdicts.first() else { return CheckFinding::inconclusive(status.to_string()) };
     let line = reply_line(verdict);
-    let cause = outcome.health_cause().or_else(|| HealthCause::of_code(&status.to_string()));
+    let cause = outcome.health_cause().or_else(|| HealthCause::from_code(&status.to_string()));
     match (status, verdict.class) {
         (500.., _) => CheckFinding::failed(line, signal, cause),
         (429, _) | (_, OutcomeClass::Throttled) => CheckFinding { signal, ..CheckFinding::inconclusive(line) },

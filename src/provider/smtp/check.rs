@@ -98,6 +98,6 @@ fn classify_failure(failure: &SmtpFailure) -> (&'static str, CheckFinding) {
         Cause::Lost(ConnectionLoss::Connect(kind)) => kind.to_string(),
         _ => classified.verdict.code,
     };
-    let cause = classified.cause.or_else(|| HealthCause::of_code(&code));
+    let cause = classified.cause.or_else(|| HealthCause::from_code(&code));
     (step, CheckFinding::failed(detail, classified.signal, cause))
 }

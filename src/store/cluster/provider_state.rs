@@ -249,7 +249,7 @@ fn read_causes(stored: &Value) -> BTreeMap<UnavailableReason, HealthCause> {
     let mut causes = BTreeMap::new();
     for (reason, cause) in stored.as_object().into_iter().flatten() {
         if let Some(reason) = read_reason(reason)
-            && let Some(cause) = cause.as_str().and_then(HealthCause::of_code)
+            && let Some(cause) = cause.as_str().and_then(HealthCause::from_code)
         {
             causes.insert(reason, cause);
         }

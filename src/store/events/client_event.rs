@@ -127,7 +127,7 @@ impl ClientEventRow {
 
 /// A status event without its recipients.
 fn status_event(status: &str, at: OffsetDateTime) -> Result<StatusEvent, StoreError> {
-    let ended = Status::parse(status).and_then(|status| Some((StatusEventKind::of(status)?, status)));
+    let ended = Status::parse(status).and_then(|status| Some((StatusEventKind::from_status(status)?, status)));
     let (kind, status) = ended.ok_or_else(|| unreadable(format_args!("unknown status {status} of an event")))?;
     Ok(StatusEvent { kind, status, at, recipients: Vec::new() })
 }

@@ -29,7 +29,7 @@ impl LatestActivity {
             self.accepted_at = Some(ended_at);
             return;
         }
-        if let Some(kind) = FailureKind::of(&attempt.outcome) {
+        if let Some(kind) = FailureKind::from_outcome(&attempt.outcome) {
             self.failure = Some((ended_at, kind, attempt.outcome.health_cause()));
         }
         // Wrong addresses are common, and would push out the failures of the provider.

@@ -128,7 +128,7 @@ async fn a_neutral_outcome_does_not_affect_health() {
 #[tokio::test(start_paused = true)]
 async fn a_provider_turned_off_gets_nothing_and_a_draining_one_only_retries() {
     let test = test_chain(|_| ());
-    let retry = || Offer { ask_first: Some(ProviderName::new("a")), ..offer(1) };
+    let retry = || Offer { try_first: Some(ProviderName::new("a")), ..offer(1) };
     test.set_mode("a", ProviderMode::Off, 1);
     for offer in [offer(1), retry()] {
         assert_eq!(summary(&test.send(offer).await), "b:ACCEPTED a(turned off by an operator)");
@@ -146,7 +146,7 @@ async fn a_provider_turned_off_gets_nothing_and_a_draining_one_only_retries() {
 #[tokio::test(start_paused = true)]
 async fn a_skip_names_a_time_only_if_its_reason_ends_by_itself() {
     let test = test_chain(|a| a.concurrency = 1);
-    let only_a = || Offer { only_first: true, ask_first: Some(ProviderName::new("a")), ..offer(1) };
+    let only_a = || Offer { only_first: true, try_first: Some(ProviderName::new("a")), ..offer(1) };
     let end = |round: &Round| (round.skipped[0].reason.clone(), round.skipped[0].until.time().is_some());
 
     test.set_mode("a", ProviderMode::Off, 1);
@@ -207,7 +207,7 @@ async fn health_found_by_one_process_applies_in_another() {
 
 #[tokio::test(start_paused = true)]
 async fn findings_from_before_an_operator_reenabled_the_provider_are_ignored() {
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     let cooldown = ProviderSignal::Cooldown { retry_after: None };
     test.mock("a").will(vec![MockAnswer::Answer(OutcomeClass::QuotaUsedUp, cooldown, Duration::from_secs(5)); 2]);
     test.send(offer(1)).await;
@@ -251,7 +251,7 @@ async fn a_provider_that_takes_two_connections_gets_two_messages_and_the_next_th
 
 #[tokio::test(start_paused = true)]
 async fn a_message_without_an_alternative_waits_for_a_free_connection() {
-    let test = TestChain::of(["a"]);
+    let test = TestChain::with_names(["a"]);
     test.mock("a").will([takes(5), at_connection_limit()]);
     let started_at = Instant::now();
     let rounds = send_concurrently(&test, 2).await;
@@ -348,10 +348,10 @@ async fn if_all_providers_are_busy_the_first_with_a_free_slot_is_asked() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_provider_to_ask_first_is_waited_for_even_with_when_busy_next() {
+async fn the_provider_to_try_first_is_waited_for_even_with_when_busy_next() {
     let test = test_chain(|a| (a.concurrency, a.when_busy) = (1, WhenBusy::Next));
     test.mock("a").will([takes(5)]);
-    let first = || Offer { ask_first: Some(ProviderName::new("a")), ..offer(1) };
+    let first = || Offer { try_first: Some(ProviderName::new("a")), ..offer(1) };
     let (_, round) = tokio::join!(test.send(offer(1)), test.send(first()));
     assert_eq!(summary(&round), "a:ACCEPTED");
     assert_eq!(test.mock("b").calls(), 0);

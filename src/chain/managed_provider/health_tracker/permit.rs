@@ -47,10 +47,10 @@ impl HealthPermit {
     /// just this one.
     pub(in crate::chain::managed_provider) fn finish(mut self, message: MessageId, outcome: &Outcome) -> bool {
         let TrackerInner { settings, context, .. } = &*self.health.shared;
-        let report = CallReport::of(outcome, settings, context.random);
+        let report = CallReport::from_outcome(outcome, settings, context.random);
         let threshold = settings.breaker.consecutive_failures;
         let defers_all = self.health.shared.state.lock().deferrals.record(message, outcome.signal, threshold);
-        let result = if defers_all { CallResult::Outage } else { CallResult::of(outcome.signal) };
+        let result = if defers_all { CallResult::Outage } else { CallResult::from_signal(outcome.signal) };
         self.report(result, Some(report), outcome.health_cause());
         defers_all
     }

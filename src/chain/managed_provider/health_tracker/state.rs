@@ -105,7 +105,7 @@ impl TrackerState {
     pub(super) fn admits(&self, call: CallContext<'_>, now: Instant) -> Result<(), Unavailable> {
         let is_retry_while_draining = self.mode == ProviderMode::Drain && call.is_retry;
         if !is_retry_while_draining && let Some(reason) = self.mode.unavailable_reason() {
-            return Err(Unavailable::ask_again_at(now + MODE_RECHECK_DELAY, reason));
+            return Err(Unavailable::recheck_at(now + MODE_RECHECK_DELAY, reason));
         }
 
         let circuit = self.breaker.check(now);

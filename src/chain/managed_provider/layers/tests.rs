@@ -36,7 +36,7 @@ async fn each_attempt_gets_the_trace_context_of_its_own_span() {
     let layer = tracing_opentelemetry::layer().with_tracer(provider.tracer("test"));
     let _default = tracing::subscriber::set_default(tracing_subscriber::registry().with(layer));
 
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     test.mock("a").will([down()]);
     test.send(offer(1)).await;
     let [first, second] = ["a", "b"].map(|name| test.mock(name).traceparents().remove(0));
@@ -131,7 +131,7 @@ fn count(lines: &[String], text: &str) -> usize {
 #[tokio::test(start_paused = true)]
 async fn circuit_changes_and_the_first_failover_of_an_outage_are_logged_once() {
     let (log, _guard) = log_of_this_thread();
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     for _ in 0..2 {
         test.mock("a").will(vec![down(); 4]);
         test.send_many(10).await;
@@ -155,7 +155,7 @@ async fn circuit_changes_and_the_first_failover_of_an_outage_are_logged_once() {
 #[tokio::test(start_paused = true)]
 async fn occasional_failures_are_not_logged_for_each_message() {
     let (log, _guard) = log_of_this_thread();
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     for _ in 0..10 {
         test.mock("a").will([down(), accept(), accept(), accept(), accept()]);
         test.send_many(5).await;
@@ -173,7 +173,7 @@ async fn occasional_failures_are_not_logged_for_each_message() {
 #[tokio::test(start_paused = true)]
 async fn a_provider_turned_off_by_an_operator_does_not_count_as_failed() {
     let (log, _guard) = log_of_this_thread();
-    let test = TestChain::of(["a", "b", "c"]);
+    let test = TestChain::with_names(["a", "b", "c"]);
     for (version, mode) in [(1, ProviderMode::Off), (2, ProviderMode::Drain)] {
         test.set_mode("a", mode, version);
         test.send(offer(1)).await;
@@ -190,7 +190,7 @@ async fn a_provider_turned_off_by_an_operator_does_not_count_as_failed() {
 #[tokio::test(start_paused = true)]
 async fn the_log_contains_no_address() {
     let (log, _guard) = log_of_this_thread();
-    let test = TestChain::of(["a", "b"]);
+    let test = TestChain::with_names(["a", "b"]);
     test.mock("a").will([crate::chain::test_support::MockAnswer::Panic, down(), down(), down(), down()]);
     for _ in 0..5 {
         test.send(offer(2)).await;

@@ -389,7 +389,7 @@ impl ClaimRow {
             lane: lane_claim.lane,
             chain: lane_claim.chain.clone(),
             provider: ProviderName::new(&self.provider.ok_or_else(missing_column)?),
-            ask_first: self.ask_first.ok_or_else(missing_column)?,
+            try_first: self.ask_first.ok_or_else(missing_column)?,
             is_start_recorded: self.is_start_recorded.ok_or_else(missing_column)?,
             open: self.open_recipients.as_deref().map(recipients),
             state: DeliveryState {

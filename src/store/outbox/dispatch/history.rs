@@ -252,7 +252,7 @@ pub(in crate::store) fn skips_from_json(json: Option<serde_json::Value>) -> Resu
                 None if until_unknown => SkipEnd::Unknown,
                 None => SkipEnd::Never,
             };
-            let cause = cause.as_deref().and_then(HealthCause::of_code);
+            let cause = cause.as_deref().and_then(HealthCause::from_code);
             Ok(Skip { provider: ProviderName::new(&provider), reason, until, cause })
         })
         .collect()

@@ -105,7 +105,7 @@ pub struct ClaimedMessage {
     /// The provider to try first.
     pub provider: ProviderName,
     /// Whether `provider` was chosen before this claim, because it deferred the message or may already have it.
-    pub ask_first: bool,
+    pub try_first: bool,
     /// Whether the start of an attempt with `provider` is already recorded. If not, it must be recorded before the
     /// first byte is sent.
     pub is_start_recorded: bool,

@@ -100,7 +100,7 @@ impl Outbox {
                 &column(&next, |next| next.status) as _,
                 &column(&next, |next| next.due_at) as _,
                 &column(&next, |next| history::join_indexes(next.open.iter().copied())),
-                &column(&next, |next| next.ask_first) as _,
+                &column(&next, |next| next.try_first) as _,
                 &column(&distinct, |settlement| settlement.round_spent),
                 &column(&distinct, |settlement| settlement.accepted),
                 &column(&distinct, |settlement| settlement.unknown_since) as _,
@@ -202,7 +202,7 @@ struct NextRow<'a> {
     status: &'static str,
     open: &'a [RecipientIndex],
     due_at: Option<OffsetDateTime>,
-    ask_first: Option<&'a str>,
+    try_first: Option<&'a str>,
     deferral: Option<&'a Deferral>,
     block_reason: Option<&'a BlockReason>,
 }
@@ -212,11 +212,11 @@ impl<'a> NextRow<'a> {
         match next {
             Next::Finished(status) => Self { status: status.as_str(), ..Self::default() },
             Next::Failed { status, open } => Self { status: status.as_str(), open, ..Self::default() },
-            Next::Retry { status, due_at, open, ask_first, deferral, block_reason } => Self {
+            Next::Retry { status, due_at, open, try_first, deferral, block_reason } => Self {
                 status: status.as_str(),
                 open,
                 due_at: Some(*due_at),
-                ask_first: ask_first.as_ref().map(ProviderName::as_str),
+                try_first: try_first.as_ref().map(ProviderName::as_str),
                 deferral: deferral.as_ref(),
                 block_reason: block_reason.as_ref(),
             },
