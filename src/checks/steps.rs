@@ -26,7 +26,7 @@ pub(super) const TEST_TIMEOUT: Duration = CHECK_TIMEOUT.saturating_add(Duration:
 /// The minimum time that must be left to send a test email. With less, our own deadline could make it fail.
 const MIN_TIME_FOR_EMAIL: Duration = Duration::from_secs(10);
 
-/// The client name that test emails and notices carry.
+/// The client name of test emails and notices.
 const CLIENT: &str = "postrider";
 
 const EMAIL_STEP: &str = "email";
@@ -173,12 +173,12 @@ pub(super) async fn send(
         traceparent: String::new(),
     };
     match AssertUnwindSafe(async { adapter.send(request).await }).catch_unwind().await {
-        Ok(outcome) => result_of(outcome),
+        Ok(outcome) => classify_outcome(outcome),
         Err(_) => TestEmailResult::failed(FailureKind::Outage, "panic", "the adapter panicked"),
     }
 }
 
-fn result_of(outcome: Outcome) -> TestEmailResult {
+fn classify_outcome(outcome: Outcome) -> TestEmailResult {
     let verdict = outcome.overall_verdict();
     let reply = verdict.map(|verdict| format!("{} {}", verdict.code, verdict.detail)).unwrap_or_default();
     match (verdict.map(|verdict| verdict.class), FailureKind::from_outcome(&outcome)) {

@@ -32,8 +32,8 @@ pub(crate) fn read_log_filter(text: &str) -> Result<EnvFilter, String> {
                 return Err(unknown_level_error(directive));
             }
             (None, None) => {
-                let is_ours = directive.starts_with("postrider") || directive.contains([':', '[']);
-                if unknown.is_none() && !is_ours {
+                let is_clearly_target = directive.starts_with("postrider") || directive.contains([':', '[']);
+                if unknown.is_none() && !is_clearly_target {
                     unknown = Some(directive);
                 }
                 directives.push(directive.to_owned());

@@ -37,8 +37,8 @@ pub(super) fn read(source: &Source, message: &Message<'_>, html: &mut String) ->
     attachments
 }
 
-/// Parts that are neither shown nor attached: alternative text formats, and signatures, which are invalid for the new
-/// email.
+/// Parts that are neither shown nor attached: alternative text formats, and signatures, which would be invalid in
+/// the rebuilt email.
 fn parts_left_out(message: &Message<'_>) -> HashSet<MessagePartId> {
     let mut left_out = HashSet::new();
     for part in &message.parts {

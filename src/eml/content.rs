@@ -27,7 +27,7 @@ const MAX_ESCAPED_BYTES: usize = 1024 * 1024;
 const MAX_FILENAME: usize = 255;
 
 /// The bodies and attachments of an email, as a mail client shows them.
-pub(super) struct Content {
+pub(super) struct DecodedContent {
     pub(super) text: Option<String>,
     pub(super) html: Option<String>,
     pub(super) attachments: Vec<Attachment>,
@@ -37,7 +37,7 @@ pub(super) struct Content {
 type IndexedBody = (usize, Body);
 
 /// Reads the parts as a mail client shows them. Returns `None` if a file cannot be decoded.
-pub(super) fn read(parts: &[Part], repairs: &mut Repairs) -> Option<Content> {
+pub(super) fn read(parts: &[Part], repairs: &mut Repairs) -> Option<DecodedContent> {
     let mut bodies = read_bodies(parts, |part| !part.is_alternative_format(), repairs)?;
     if bodies.is_empty() {
         bodies = read_bodies(parts, Part::is_alternative_format, repairs)?;
@@ -76,7 +76,7 @@ pub(super) fn read(parts: &[Part], repairs: &mut Repairs) -> Option<Content> {
     let files = read_files(parts, html_parts, &mut html)?;
     let mut content_ids = HashSet::new();
     let attachments = files.into_iter().chain(attached_texts).map(|file| attachment(file, &mut content_ids, repairs));
-    Some(Content { attachments: attachments.collect(), text: non_empty(text), html: non_empty(html) })
+    Some(DecodedContent { attachments: attachments.collect(), text: non_empty(text), html: non_empty(html) })
 }
 
 /// Decodes the body parts that pass `is_wanted`, and drops the blank ones.
@@ -87,7 +87,7 @@ fn read_bodies(parts: &[Part], is_wanted: impl Fn(&Part) -> bool, repairs: &mut 
             continue;
         }
         let (parsed, content) = (part.parsed(), part.content().ok()?);
-        let is_html = part.description.essence.ends_with("html");
+        let is_html = part.headers.essence.ends_with("html");
         let declared = parsed.content_type().and_then(|declared| declared.attribute("charset"));
         let charset = match declared {
             Some(declared) => Some(declared.to_owned()),
@@ -110,7 +110,7 @@ fn read_bodies(parts: &[Part], is_wanted: impl Fn(&Part) -> bool, repairs: &mut 
 fn keep_last_alternatives(parts: &[Part], bodies: &mut Vec<IndexedBody>) -> bool {
     let count = bodies.len();
     for (start, multipart) in parts.iter().enumerate() {
-        if multipart.description.essence != "multipart/alternative" {
+        if multipart.headers.essence != "multipart/alternative" {
             continue;
         }
         // For each part inside, the index of the alternative that it belongs to.
@@ -200,7 +200,7 @@ fn attachment(mut file: DraftAttachment, content_ids: &mut HashSet<String>, repa
         repairs.insert(Repair::ImageAttached);
     }
     let (content, declared) = (file.content.clone(), non_empty(file.content_type.clone()));
-    let content_type = policy::content_type_of(file).or(declared);
+    let content_type = policy::detect_content_type(file).or(declared);
     let content_type = content_type.unwrap_or_else(|| "application/octet-stream".to_owned());
     Attachment { filename, content_type, content, content_id }
 }

@@ -22,7 +22,7 @@ pub(super) const NO_BOUNDARY: &str = "is a multipart without exactly one valid b
 /// What the `Content-` headers say about a part.
 #[derive(Clone)]
 pub(super) struct ContentHeaders {
-    /// Type and subtype in lower case; empty if the header has no valid ones.
+    /// The media type without parameters, such as `text/html`, in lower case; empty if it is invalid.
     pub(super) essence: String,
     /// The boundary of a multipart, if it names one.
     pub(super) boundary: Option<String>,
@@ -34,7 +34,7 @@ pub(super) struct ContentHeaders {
     /// Every name that a mail client may give the file. The converted email uses the first.
     pub(super) filenames: Vec<String>,
     /// The decoded headers, as the parser would return them.
-    pub(super) headers: Vec<Header<'static>>,
+    pub(super) parsed: Vec<Header<'static>>,
 }
 
 impl ContentHeaders {
@@ -51,14 +51,14 @@ impl ContentHeaders {
 
         let mut content_type = parse(declared, decoder);
         let content_disposition = parse(disposition, decoder);
-        let parsed = [
+        let declared_names = [
             content_disposition.attribute("filename"),
             content_type.attribute("name"),
             // Some mail clients also take each parameter from the other header.
             content_type.attribute("filename"),
             content_disposition.attribute("name"),
         ];
-        let mut filenames: Vec<String> = parsed.into_iter().flatten().map(str::to_owned).collect();
+        let mut filenames: Vec<String> = declared_names.into_iter().flatten().map(str::to_owned).collect();
         filenames.extend([possible_names(disposition, decoder)?, possible_names(declared, decoder)?].concat());
         filenames.retain(|name| !name.is_empty());
 
@@ -77,7 +77,7 @@ impl ContentHeaders {
             // An unknown disposition means an attachment (RFC 2183, section 2.8).
             is_file: !filenames.is_empty() || !matches!(first_word(disposition).as_str(), "" | "inline"),
             filenames,
-            headers: parsed_headers(section, content_type, content_disposition, decoder),
+            parsed: parsed_headers(section, content_type, content_disposition, decoder),
             essence,
         })
     }
@@ -248,7 +248,7 @@ fn parsed_headers(
 
 /// The decoded value of a header with an ID or a URL, without its angle brackets.
 fn url_value(section: &HeaderSection<'_>, name: &str, decoder: &Decoder<'_>) -> Option<HeaderValue<'static>> {
-    let raw = section.all(name).next().filter(|raw| raw.len() <= MAX_VALUE_BYTES)?;
+    let raw = section.first(name).filter(|raw| raw.len() <= MAX_VALUE_BYTES)?;
     let url = decoder.url(raw);
     let bracketed = url.strip_prefix('<').and_then(|url| url.split('>').next());
     Some(HeaderValue::Text(bracketed.unwrap_or(&url).to_owned().into()))

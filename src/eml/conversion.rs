@@ -5,7 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use mail_parser::{DateTime, MimeHeaders as _};
 
 use super::{
-    content::{self, Content},
+    content::{self, DecodedContent},
     fields::{Field, HeaderSection, OtherLine},
     headers::Decoder,
     mime_email::{MAX_SUBJECT_BYTES, REPAIR_HEADER, reply_to, subject},
@@ -65,7 +65,7 @@ fn read(
 fn as_fields(email: &Email, original: &Original, parts: &[Part], decoder: &Decoder<'_>) -> Option<Email> {
     let section = HeaderSection::read(&original.mime, OtherLine::BeginsBody)?;
     let mut repairs = Repairs::new();
-    let Content { text, html, attachments } = content::read(parts, &mut repairs)?;
+    let DecodedContent { text, html, attachments } = content::read(parts, &mut repairs)?;
     let headers = headers(&section, decoder, &mut repairs);
     // The subject and the mailboxes were read when the email was accepted.
     let is_subject_cut = section.first("Subject").is_some_and(|value| value.len() > MAX_SUBJECT_BYTES)
@@ -80,7 +80,7 @@ fn as_fields(email: &Email, original: &Original, parts: &[Part], decoder: &Decod
         (Repair::SubjectCut, is_subject_cut),
         (Repair::ReplyTo, reply_to(&section, decoder).nth(email.reply_to.len()).is_some()),
         (Repair::RepeatedHeader, ["Subject", "Content-Type"].iter().any(|name| section.all(name).count() > 1)),
-        (Repair::Report, parts.iter().any(|part| part.description.essence == "multipart/report")),
+        (Repair::Report, parts.iter().any(|part| part.headers.essence == "multipart/report")),
     ];
     for (repair, was_made) in candidates {
         if was_made {
@@ -99,7 +99,7 @@ fn as_fields(email: &Email, original: &Original, parts: &[Part], decoder: &Decod
 
 /// Why an email with this part cannot be converted.
 fn protection_error(part: &Part) -> Option<ConversionError> {
-    match part.description.essence.as_str() {
+    match part.headers.essence.as_str() {
         "multipart/signed" => Some(ConversionError::Signed),
         "multipart/encrypted" => Some(ConversionError::Encrypted),
         essence if SMIME.contains(&essence) => {

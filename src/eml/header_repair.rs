@@ -51,7 +51,7 @@ pub(crate) fn repair_headers(
 pub(crate) fn file_names(original: &Original) -> Vec<String> {
     let decoder = Decoder::new(&original.mime);
     let parts = Reader::new(&decoder).read(&original.mime).unwrap_or_default();
-    parts.into_iter().flat_map(|part| part.description.filenames).collect()
+    parts.into_iter().flat_map(|part| part.headers.filenames).collect()
 }
 
 /// Writes the repaired header section, and collects the repairs.

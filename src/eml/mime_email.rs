@@ -392,7 +392,7 @@ pub(super) fn format_mailbox(mailbox: &Mailbox) -> String {
     }
 }
 
-/// What a provider must support to carry this text, which begins with `header_bytes` of headers.
+/// What a provider must support to send this text, which begins with `header_bytes` of headers.
 pub(super) fn requirement(mime: &[u8], header_bytes: usize) -> Requirement {
     let (section, body) = mime.split_at(header_bytes);
     if has_long_line(mime) || memchr::memchr(0, mime).is_some() || str::from_utf8(section).is_err() {

@@ -1,5 +1,7 @@
-//! Repairs an email for the parser, which recognizes only the delimiter of the innermost multipart, stops decoding at
-//! the first mistake, and does not join the pieces of a header.
+//! Repairs an .eml file before `mail_parser` reads it.
+//!
+//! That parser recognizes only the delimiter of the innermost multipart, stops decoding at the first mistake, and does
+//! not join text that is split over several encoded words or parameter sections.
 
 use mail_parser::{MessageParser, MimeHeaders as _};
 
@@ -9,6 +11,7 @@ use crate::message::parser::MAX_DEPTH;
 /// A multipart that contains the current line.
 struct Multipart {
     delimiter: Vec<u8>,
+    /// Whether its first delimiter has been read.
     has_started: bool,
 }
 
@@ -25,8 +28,8 @@ struct Repairer<'a> {
     original: &'a [u8],
     email: Vec<u8>,
     open_multiparts: Vec<Multipart>,
-    /// Where the current headers begin; `None` in a body.
-    headers: Option<usize>,
+    /// The offset in `email` at which the current header section begins; `None` in a body.
+    header_start: Option<usize>,
     /// Inside an attached email, the number of multiparts around it. Its headers are left unchanged.
     attached_depth: Option<usize>,
     is_quoted_printable: bool,
@@ -39,7 +42,7 @@ pub(super) fn repaired(email: &[u8]) -> Result<Vec<u8>, String> {
         original: email,
         email: Vec::with_capacity(email.len()),
         open_multiparts: Vec::new(),
-        headers: Some(0),
+        header_start: Some(0),
         attached_depth: None,
         is_quoted_printable: false,
     };
@@ -49,9 +52,9 @@ pub(super) fn repaired(email: &[u8]) -> Result<Vec<u8>, String> {
         if let Some((level, is_last)) = delimiter_level(content, &repairer.open_multiparts) {
             repairer.end_parts(level, is_last)?;
             repairer.email.extend_from_slice(line);
-            repairer.headers = (!is_last).then_some(repairer.email.len());
-        } else if repairer.headers.is_some() && content.is_empty() {
-            let before = &repairer.email[repairer.headers.unwrap_or_default()..];
+            repairer.header_start = (!is_last).then_some(repairer.email.len());
+        } else if repairer.header_start.is_some() && content.is_empty() {
+            let before = &repairer.email[repairer.header_start.unwrap_or_default()..];
             if b" \t".contains(&line[0]) && headers::header_section_continues(before, lines.clone()) {
                 continue;
             }
@@ -62,7 +65,7 @@ pub(super) fn repaired(email: &[u8]) -> Result<Vec<u8>, String> {
                 // The email is nested too deeply. Return it unrepaired, and the parser reports that.
                 return Ok(email.to_vec());
             }
-        } else if repairer.headers.is_some() {
+        } else if repairer.header_start.is_some() {
             if repairer.attached_depth.is_none() {
                 check_header(content)?;
             }
@@ -84,7 +87,7 @@ pub(super) fn repaired(email: &[u8]) -> Result<Vec<u8>, String> {
 impl Repairer<'_> {
     /// Rewrites the headers, and notes what they say about the body.
     fn end_headers(&mut self) -> Result<(), String> {
-        let Some(start) = self.headers.take() else { return Ok(()) };
+        let Some(start) = self.header_start.take() else { return Ok(()) };
         if self.attached_depth.is_none() {
             let rewritten = headers::in_utf8(&self.email[start..], self.original)?;
             self.email.truncate(start);
@@ -93,7 +96,7 @@ impl Repairer<'_> {
         let part = Part::read(&self.email[start..]);
         self.is_quoted_printable = part.is_quoted_printable;
         if part.is_email {
-            self.headers = Some(self.email.len());
+            self.header_start = Some(self.email.len());
             self.attached_depth.get_or_insert(self.open_multiparts.len());
         }
         self.open_multiparts.extend(part.multipart);
@@ -102,14 +105,14 @@ impl Repairer<'_> {
 
     /// Ends the part before a delimiter of this level, with all multiparts inside.
     fn end_parts(&mut self, level: usize, is_last: bool) -> Result<(), String> {
-        if self.headers.is_some() {
+        if self.header_start.is_some() {
             self.email.extend_from_slice(b"\r\n");
             self.end_headers()?;
         }
         self.close_from(level + 1);
         self.open_multiparts[level].has_started = true;
         self.open_multiparts.truncate(if is_last { level } else { level + 1 });
-        self.attached_depth = self.attached_depth.filter(|outside| level >= *outside);
+        self.attached_depth = self.attached_depth.filter(|depth| level >= *depth);
         self.is_quoted_printable = false;
         Ok(())
     }

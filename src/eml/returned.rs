@@ -38,7 +38,7 @@ pub(super) fn without_refused_parts(
 
 /// Whether a signature among the parts covers this one.
 fn is_signed(part: &Part, parts: &[Part]) -> bool {
-    let mut signed = parts.iter().filter(|multipart| multipart.description.essence == "multipart/signed");
+    let mut signed = parts.iter().filter(|multipart| multipart.headers.essence == "multipart/signed");
     signed.any(|multipart| multipart.text.as_ptr_range().contains(&part.text.as_ptr()))
 }
 
@@ -50,7 +50,7 @@ struct PartFilter<'a> {
 impl PartFilter<'_> {
     /// Whether the policy allows the part and all that is in it.
     fn allows(&self, part: &Part, is_forwarded: bool) -> bool {
-        let drafts = Reader::new(self.decoder).drafts_of(part.clone(), is_forwarded);
+        let drafts = Reader::new(self.decoder).drafts_for_part(part.clone(), is_forwarded);
         drafts.is_ok_and(|drafts| drafts.iter().all(|draft| self.policy.allows_part(draft)))
     }
 

@@ -59,12 +59,12 @@ const REPORT_PARTS: [&str; 8] = [
 pub(super) struct Part {
     /// Its number as in IMAP, such as `2.1`. It is empty for the multipart that is the whole email.
     number: String,
-    pub(super) description: ContentHeaders,
+    pub(super) headers: ContentHeaders,
     /// What it is for; `None` for a multipart.
     pub(super) role: Option<PartRole>,
     /// The index of the outermost `multipart/alternative` around it.
     pub(super) alternative: Option<usize>,
-    /// Its headers and its content.
+    /// Its raw bytes: the header section and the body.
     pub(super) text: Bytes,
     /// Its content, still encoded.
     body: Bytes,
@@ -112,7 +112,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Like [`drafts`](Self::drafts), for one part, which may be inside a forwarded email.
-    pub(super) fn drafts_of(&mut self, part: Part, is_forwarded: bool) -> Result<Vec<DraftPart>, Violation> {
+    pub(super) fn drafts_for_part(&mut self, part: Part, is_forwarded: bool) -> Result<Vec<DraftPart>, Violation> {
         self.draft_all(vec![(part, is_forwarded)], Bodies::Encoded)
     }
 
@@ -137,7 +137,8 @@ impl<'a> Reader<'a> {
                     content = Bytes::new();
                 }
             }
-            let (label, ContentHeaders { essence, filenames, .. }) = (label(&part.number), part.description);
+            let label = label(&part.number);
+            let ContentHeaders { essence, filenames, .. } = part.headers;
             drafts.push(DraftPart { label, role, is_forwarded, content_type: essence, filenames, content });
         }
         Ok(drafts)
@@ -148,7 +149,7 @@ impl<'a> Reader<'a> {
             Cow::Borrowed(_) => content.clone(),
             Cow::Owned(email) => email.into(),
         };
-        self.decoded_bytes += if part.description.encoding == Encoding::None { 0 } else { email.len() };
+        self.decoded_bytes += if part.headers.encoding == Encoding::None { 0 } else { email.len() };
         if self.decoded_bytes > budget {
             return Err(violation(&part.number, "is one of too many encoded emails inside each other"));
         }
@@ -158,31 +159,28 @@ impl<'a> Reader<'a> {
     }
 
     fn read_part(&mut self, text: &Bytes, position: &Position, parts: &mut Vec<Part>) -> Result<(), Violation> {
-        let refused = |description: &str| violation(&position.number, description);
-        let section = self.read_header_section(text, position).map_err(|description| refused(&description))?;
+        let refused = |reason: &str| violation(&position.number, reason);
+        let section = self.read_header_section(text, position).map_err(|reason| refused(&reason))?;
         let default_type = if position.parent == "multipart/digest" { EMAIL_TYPE } else { "text/plain" };
-        let description =
-            ContentHeaders::read(&section, default_type, self.decoder).map_err(|reason| refused(&reason))?;
+        let headers = ContentHeaders::read(&section, default_type, self.decoder).map_err(|reason| refused(&reason))?;
         // Without an empty line after the headers, mail clients differ in where the content begins. That is harmless
         // only for a text or HTML body.
         let is_unterminated =
             !section.fields.is_empty() && !section.rest.is_empty() && !section.rest.starts_with(b"\r\n");
-        if is_unterminated
-            && (description.is_file || !matches!(description.essence.as_str(), "text/plain" | "text/html"))
-        {
+        if is_unterminated && (headers.is_file || !matches!(headers.essence.as_str(), "text/plain" | "text/html")) {
             return Err(refused(UNTERMINATED_HEADERS));
         }
         let body = text.slice_ref(section.body());
         let part = Part {
             number: position.number.clone(),
-            description,
+            headers,
             role: None,
             alternative: position.alternative,
             text: text.clone(),
             body,
             depth: position.depth,
         };
-        if part.description.essence.starts_with("multipart/") {
+        if part.headers.essence.starts_with("multipart/") {
             return self.read_multipart(part, position, parts);
         }
         parts.push(part.into_leaf(position)?);
@@ -191,32 +189,32 @@ impl<'a> Reader<'a> {
 
     /// Adds a multipart to `parts`, followed by the parts in it.
     fn read_multipart(&mut self, mut part: Part, position: &Position, parts: &mut Vec<Part>) -> Result<(), Violation> {
-        let refused = |description: &str| violation(&position.number, description);
+        let refused = |reason: &str| violation(&position.number, reason);
         let body = part.body.clone();
-        let description = &part.description;
-        if is_encoded(&body, description.encoding) {
+        let headers = &part.headers;
+        if is_encoded(&body, headers.encoding) {
             return Err(refused("is a multipart, which must not be encoded as base64 or quoted-printable"));
         }
         // A mail client could save it under that name, and the policy checks only the parts in it.
-        if !description.filenames.is_empty() {
+        if !headers.filenames.is_empty() {
             return Err(refused("is a multipart, which must not have a file name"));
         }
 
-        let delimiter = description.boundary.as_ref().map(|boundary| format!("--{boundary}"));
+        let delimiter = headers.boundary.as_ref().map(|boundary| format!("--{boundary}"));
         let found = delimiter.as_ref().ok_or(NO_BOUNDARY).and_then(|delimiter| split(&body, delimiter));
         let (children, has_stray_delimiter) = match found {
             Ok(found) => found,
-            Err(description) if has_headers(&body) => return Err(refused(description)),
+            Err(reason) if has_headers(&body) => return Err(refused(reason)),
             // It has no part headers, so no mail client can find more than text in it.
             Err(_) => {
-                (part.description.essence, part.description.boundary) = ("text/plain".to_owned(), None);
+                (part.headers.essence, part.headers.boundary) = ("text/plain".to_owned(), None);
                 parts.push(part.into_leaf(position)?);
                 return Ok(());
             }
         };
 
-        let mut inner = Position { parent: description.essence.clone(), depth: position.depth + 1, ..position.clone() };
-        if inner.alternative.is_none() && description.essence == "multipart/alternative" {
+        let mut inner = Position { parent: headers.essence.clone(), depth: position.depth + 1, ..position.clone() };
+        if inner.alternative.is_none() && headers.essence == "multipart/alternative" {
             inner.alternative = Some(parts.len());
         }
         if has_stray_delimiter {
@@ -269,7 +267,7 @@ pub(super) enum Bodies {
 impl Part {
     /// Its content, decoded.
     pub(super) fn content(&self) -> Result<Bytes, Violation> {
-        let decoded = match self.description.encoding {
+        let decoded = match self.headers.encoding {
             Encoding::None => return Ok(self.body.clone()),
             // The policy does not check the content of a text body, so lenient decoding cannot hide anything from it.
             Encoding::Base64 if self.role == Some(PartRole::Body) && !self.is_alternative_format() => {
@@ -283,9 +281,9 @@ impl Part {
             }
             Encoding::QuotedPrintable => {
                 let mut encoded = Vec::with_capacity(self.body.len());
-                self.body
-                    .split_inclusive(|byte| *byte == b'\n')
-                    .for_each(|line| escape_equals_signs(&mut encoded, line));
+                for line in self.body.split_inclusive(|byte| *byte == b'\n') {
+                    escape_equals_signs(&mut encoded, line);
+                }
                 quoted_printable_decode(&encoded)
             }
         };
@@ -294,9 +292,8 @@ impl Part {
 
     /// Refuses a non-text part with the encoding `binary`, whose data the repair of line ends would corrupt.
     pub(super) fn check_binary(&self) -> Result<(), Violation> {
-        let is_text =
-            ["text/", "message/", "multipart/"].iter().any(|prefix| self.description.essence.starts_with(prefix));
-        if self.description.is_binary && !is_text {
+        let is_text = ["text/", "message/", "multipart/"].iter().any(|prefix| self.headers.essence.starts_with(prefix));
+        if self.headers.is_binary && !is_text {
             return Err(violation(&self.number, "has the encoding binary, which SMTP does not carry; use base64"));
         }
         Ok(())
@@ -304,16 +301,12 @@ impl Part {
 
     /// Its headers, as the parser would return them.
     pub(super) fn parsed(&self) -> MessagePart<'static> {
-        MessagePart { headers: self.description.headers.clone(), ..Default::default() }
+        MessagePart { headers: self.headers.parsed.clone(), ..Default::default() }
     }
 
     /// The same part with this content, which is not encoded.
     pub(super) fn with_content(&self, body: Bytes) -> Self {
-        Self {
-            body,
-            description: ContentHeaders { encoding: Encoding::None, ..self.description.clone() },
-            ..self.clone()
-        }
+        Self { body, headers: ContentHeaders { encoding: Encoding::None, ..self.headers.clone() }, ..self.clone() }
     }
 
     /// Gives a part that is not a multipart its role and its number.
@@ -324,7 +317,7 @@ impl Part {
         if position.parent.is_empty() {
             self.number = child_number(&self.number, 0);
         }
-        self.role = Some(role(&self.description, position));
+        self.role = Some(role(&self.headers, position));
         self.into_file_if_binary()
     }
 
@@ -338,7 +331,7 @@ impl Part {
 
     /// Whether it is a body in an alternative text format, such as `text/enriched`.
     pub(super) fn is_alternative_format(&self) -> bool {
-        self.role == Some(PartRole::Body) && ALTERNATIVE_FORMATS.contains(&self.description.essence.as_str())
+        self.role == Some(PartRole::Body) && ALTERNATIVE_FORMATS.contains(&self.headers.essence.as_str())
     }
 
     fn undecodable(&self) -> Violation {
@@ -347,7 +340,7 @@ impl Part {
 
     /// Whether a mail client may open it as an email.
     pub(super) fn is_email(&self) -> bool {
-        let ContentHeaders { essence, filenames, .. } = &self.description;
+        let ContentHeaders { essence, filenames, .. } = &self.headers;
         essence.ends_with("rfc822") || essence.ends_with("eml") || filenames.iter().any(|name| has_eml_extension(name))
     }
 }
@@ -389,13 +382,13 @@ fn is_base64(line: &[u8]) -> bool {
     line.trim_ascii().iter().all(|byte| byte.is_ascii_alphanumeric() || b"+/=".contains(byte))
 }
 
-fn role(description: &ContentHeaders, position: &Position) -> PartRole {
-    match (position.parent.as_str(), description.essence.as_str()) {
+fn role(headers: &ContentHeaders, position: &Position) -> PartRole {
+    match (position.parent.as_str(), headers.essence.as_str()) {
         ("multipart/encrypted", _) => PartRole::Encrypted("application/pgp-encrypted"),
         (_, essence) if SMIME.contains(&essence) => PartRole::Encrypted(SMIME[0]),
         ("multipart/signed", essence) if position.index == 1 && SIGNATURES.contains(&essence) => PartRole::Signature,
         ("multipart/report", essence) if REPORT_PARTS.contains(&essence) => PartRole::Report,
-        _ if description.is_file => PartRole::File,
+        _ if headers.is_file => PartRole::File,
         (_, "text/plain" | "text/html") => PartRole::Body,
         ("multipart/alternative", essence) if ALTERNATIVE_FORMATS.contains(&essence) => PartRole::Body,
         _ => PartRole::File,
@@ -441,7 +434,7 @@ fn split<'t>(body: &'t [u8], delimiter: &str) -> Result<(Vec<&'t [u8]>, bool), &
     Ok((pieces, has_stray_delimiter))
 }
 
-/// Whether the text has a header that would make a part anything but a plain text.
+/// Whether the text has a `Content-` header that could make a part something other than plain text.
 fn has_headers(text: &[u8]) -> bool {
     memchr::memchr_iter(b':', text).any(|colon| {
         let before = text[..colon].trim_ascii_end();

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use super::{
     media_type::{
         AllowedTypes, DOMAIN_EXTENSIONS, MediaTypeCheck, OCTET_STREAM, ProgramExtension, check, check_exempt,
-        is_executable, parameters::parameters_of, refused_extension,
+        is_executable, parameters::detect_parameters, refused_extension,
     },
     non_empty,
     request::{DraftAttachment, DraftPart, PartRole, Violations, check_bytes},
@@ -120,7 +120,7 @@ fn check_type_of_part(part: &DraftPart, rules: &AttachmentRules, violations: &mu
 /// read from the file.
 fn content_type(draft: &DraftAttachment, declared: Option<&MediaType>, checked: &MediaTypeCheck<'_>) -> String {
     let essence = checked.declared.unwrap_or(checked.detected);
-    let mut missing = parameters_of(essence, &draft.content);
+    let mut missing = detect_parameters(essence, &draft.content);
     if let Some(declared) = declared {
         missing.retain(|(name, _)| declared.parameters().all(|(declared_name, _)| declared_name != *name));
     }

@@ -65,7 +65,7 @@ impl Policy {
         let document_type = draft.email.document_type.as_deref().unwrap_or_default();
         content::check_document_type(document_type, &self.document_types, &mut field_violations);
         for violation in field_violations.listed() {
-            violations.add(header_of(&violation.field), &violation.description);
+            violations.add(header_for_field(&violation.field), &violation.description);
         }
         if violations.is_empty() { Ok(()) } else { Err(violations) }
     }
@@ -123,13 +123,13 @@ impl Policy {
 }
 
 /// The Content-Type with which a file of a converted email is sent, whatever the settings; `None` if it is empty.
-pub(crate) fn content_type_of(file: DraftAttachment) -> Option<String> {
+pub(crate) fn detect_content_type(file: DraftAttachment) -> Option<String> {
     let all = attachments::AttachmentRules { allowed: AllowedTypes::all(), setting: String::new() };
     attachments::parse(vec![file], 1, Some(&all), &mut Violations::default()).pop().map(|file| file.content_type)
 }
 
 /// The header that stands for a field of the API.
-fn header_of(field: &str) -> &'static str {
+fn header_for_field(field: &str) -> &'static str {
     match field {
         "idempotency_key" => own_headers::IDEMPOTENCY_KEY,
         "correlation_id" => own_headers::CORRELATION_ID,

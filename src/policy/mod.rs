@@ -31,7 +31,7 @@ pub(crate) use self::{
         is_provider_instruction,
     },
     mailboxes::{DomainPatterns, MAX_DISPLAY_NAME, MAX_REPLY_TO},
-    mime_email::{content_type_of, own_headers},
+    mime_email::{detect_content_type, own_headers},
 };
 use crate::{
     config,

@@ -6,9 +6,9 @@
 //! Spans and metrics are exported over OTLP when `OTEL_EXPORTER_OTLP_ENDPOINT` is set. Only one of them is
 //! exported when `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` or `OTEL_EXPORTER_OTLP_METRICS_ENDPOINT` is set, or when
 //! `OTEL_TRACES_EXPORTER` or `OTEL_METRICS_EXPORTER` is `otlp`. Protocol, certificates, headers, timeout, compression,
-//! sampler, resource, interval and batch sizes come from OpenTelemetry's own variables as well. The exporter `none` turns
-//! an export off; `OTEL_PROPAGATORS=none` turns off reading and writing trace headers. With an HTTP port the same metrics
-//! are at `/metrics`, whatever is exported. `OTEL_SDK_DISABLED=true` turns off everything but the headers.
+//! sampler, resource, interval and batch sizes come from OpenTelemetry's own variables as well. The exporter `none`
+//! turns an export off; `OTEL_PROPAGATORS=none` turns off reading and writing trace headers. With an HTTP port the same
+//! metrics are at `/metrics`, whatever is exported. `OTEL_SDK_DISABLED=true` turns off everything but the headers.
 //!
 //! Telemetry never stops email: the export runs on a thread of its own, spans are dropped when its queue is full, and
 //! unsupported settings cause only a warning.

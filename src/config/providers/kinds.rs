@@ -126,23 +126,19 @@ pub enum ApiService {
         /// The account's region.
         region: SendgridRegion,
     },
-    /// Mailgun.
     Mailgun {
         /// The account's region.
         region: MailgunRegion,
         /// The sending domain; by default that of each email's sender.
         domain: Option<String>,
     },
-    /// Postmark.
     Postmark {
         /// The message stream; by default the Postmark server's transactional stream.
         message_stream: Option<String>,
     },
-    /// Resend.
     Resend,
     /// Amazon SES.
     Ses(SesAccount),
-    /// Brevo.
     Brevo,
     /// Microsoft Graph.
     Graph(GraphAccount),

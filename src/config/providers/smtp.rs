@@ -159,8 +159,8 @@ pub(super) fn check(path: &str, smtp: &SmtpProvider, problems: &mut SettingsProb
     check_identity(path, smtp.certificate_file.as_deref(), smtp.key_file.as_deref(), problems);
     let has_identity = smtp.certificate_file.is_some() && smtp.key_file.is_some();
     let what = "expected \"starttls\" or \"implicit\": a client certificate requires TLS";
-    let is_used = !has_identity || smtp.tls != SmtpTls::None;
-    problems.require(is_used, &[&at("tls"), &at("certificate_file")], &smtp.tls, what);
+    let can_present_identity = !has_identity || smtp.tls != SmtpTls::None;
+    problems.require(can_present_identity, &[&at("tls"), &at("certificate_file")], &smtp.tls, what);
     for (name, dkim) in &smtp.dkim {
         check_dkim(&format!("{path}.dkim.{name}"), dkim, problems);
     }

@@ -186,8 +186,8 @@ impl SettingsSource {
         ))
     }
 
-    /// Reads and checks the settings. The returned `SettingsProblems` has no errors, only each setting's origin and the named
-    /// files.
+    /// Reads and checks the settings. The returned `SettingsProblems` has no errors, only each setting's origin and the
+    /// named files.
     fn check(&self) -> Result<(Settings, SettingsProblems), SettingsErrors> {
         let mut problems = SettingsProblems::default();
         let settings = Settings::read(self.tree.clone(), self.file.as_deref(), &self.environment, &mut problems);

@@ -98,11 +98,11 @@ pub(super) fn is_generic(essence: &str) -> bool {
     GENERIC.contains(&essence) || essence.ends_with("/*")
 }
 
-/// Whether `declared` is acceptable for a file of the type `found` because the same program opens both: CSV declared as
-/// Excel, or a zip-based document declared as a zip file.
-pub(super) fn opens_in_same_program(declared: &str, found: &str) -> bool {
-    (declared == archive::ZIP && archive::recognizes(found))
-        || OPENED_BY.iter().any(|(media, files)| *media == declared && files.contains(&found))
+/// Whether `declared` is acceptable for a file of the type `detected` because the same program opens both: CSV declared
+/// as Excel, or a zip-based document declared as a zip file.
+pub(super) fn opens_in_same_program(declared: &str, detected: &str) -> bool {
+    (declared == archive::ZIP && archive::recognizes(detected))
+        || OPENED_BY.iter().any(|(media, files)| *media == declared && files.contains(&detected))
 }
 
 #[cfg(test)]

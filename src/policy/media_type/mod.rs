@@ -25,7 +25,7 @@ use self::{
 };
 use crate::message::{EMAIL_TYPE, MediaType};
 
-/// Types that can carry a program, besides those in [`PROGRAM_EXTENSIONS`]. A wildcard does not cover them: they must
+/// Types that can contain a program, besides those in [`PROGRAM_EXTENSIONS`]. A wildcard does not cover them: they must
 /// be named.
 const PROGRAM_TYPES: [&str; 26] = [
     "application/ecmascript",
@@ -61,12 +61,12 @@ const PROGRAM_TYPES: [&str; 26] = [
 pub(super) struct AllowedTypes {
     names: HashSet<String>,
     kinds: HashSet<String>,
-    /// Whether `*/*` is set. Every type then counts as named, even those that can carry a program.
+    /// Whether `*/*` is set. Every type then counts as named, even those that can contain a program.
     all: bool,
 }
 
 impl AllowedTypes {
-    /// Parses patterns such as `application/pdf` and `image/*`. Such a wildcard does not cover types that can carry a
+    /// Parses patterns such as `application/pdf` and `image/*`. Such a wildcard does not cover types that can contain a
     /// program; `*/*` allows everything. An invalid pattern matches nothing.
     pub(super) fn new(patterns: &[String]) -> Self {
         let mut allowed = Self::default();
@@ -334,8 +334,8 @@ pub(super) fn check<'a>(
         }
         other => other,
     };
-    let detected = type_of(sniffed, filename, declared_type, allowed);
-    let needed = type_of(sniffed, filename, declared_type, &AllowedTypes::all());
+    let detected = resolve_type(sniffed, filename, declared_type, allowed);
+    let needed = resolve_type(sniffed, filename, declared_type, &AllowedTypes::all());
     let names_program = declared.is_some_and(|media| has_program_name(media, content, allowed));
     let declared =
         declared_type.map(|essence| if opens_in_same_program(essence, detected) { detected } else { essence });
@@ -399,7 +399,7 @@ fn has_program_name(declared: &MediaType, content: &[u8], allowed: &AllowedTypes
 
 /// The type of the content. If the content only shows that it is text, or nothing at all, the declared type is used,
 /// unless that type would have been recognized, or is a binary type that the settings do not name.
-fn type_of<'a>(detected: Detected, filename: &str, declared: Option<&'a str>, allowed: &AllowedTypes) -> &'a str {
+fn resolve_type<'a>(detected: Detected, filename: &str, declared: Option<&'a str>, allowed: &AllowedTypes) -> &'a str {
     let declared_ole = declared.filter(|essence| OLE_EXTENSIONS.iter().any(|(_, media)| media == essence));
     let declared = declared.filter(|essence| !is_recognizable(essence));
     // The content cannot confirm a type that only the caller claims, so the settings must allow it by name.

@@ -4,7 +4,7 @@ use super::text::read;
 
 /// The parameters for a file of the type `essence`, with their values: the method of a calendar, without which mail
 /// clients show an invitation as a plain file (RFC 6047, section 2.4), and the charset of a text that is not ASCII.
-pub(in crate::policy) fn parameters_of(essence: &str, content: &[u8]) -> Vec<(&'static str, String)> {
+pub(in crate::policy) fn detect_parameters(essence: &str, content: &[u8]) -> Vec<(&'static str, String)> {
     let mut parameters = Vec::new();
     if essence == "text/calendar" {
         parameters.extend(method(content).map(|method| ("method", method)));
@@ -63,12 +63,12 @@ mod tests {
             ("text/csv", "METHOD:REQUEST".to_owned(), ""),
             ("application/pdf", "%PDF-ö".to_owned(), ""),
         ] {
-            let found = parameters_of(essence, content.as_bytes());
+            let found = detect_parameters(essence, content.as_bytes());
             let found: Vec<String> = found.iter().map(|(name, value)| format!("{name}={value}")).collect();
             assert_eq!(found.join(" "), expected, "{content}");
         }
-        assert_eq!(parameters_of("text/plain", b"\xff\xfea\0"), [("charset", "utf-16".to_owned())]);
-        assert_eq!(parameters_of("text/plain", b"K\xf6ln"), []);
+        assert_eq!(detect_parameters("text/plain", b"\xff\xfea\0"), [("charset", "utf-16".to_owned())]);
+        assert_eq!(detect_parameters("text/plain", b"K\xf6ln"), []);
         let invitation = calendar("METHOD:REQUEST\r\n", "", "");
         let units: Vec<u8> = invitation.encode_utf16().flat_map(u16::to_le_bytes).collect();
         for (saved, charset) in [
@@ -77,7 +77,7 @@ mod tests {
             (invitation.replace("\r\n", "\r").into_bytes(), None),
         ] {
             let expected = [("method", "REQUEST")].into_iter().chain(charset.map(|charset| ("charset", charset)));
-            let found = parameters_of("text/calendar", &saved);
+            let found = detect_parameters("text/calendar", &saved);
             let found: Vec<_> = found.iter().map(|(name, value)| (*name, value.as_str())).collect();
             assert_eq!(found, expected.collect::<Vec<_>>(), "{}", saved.escape_ascii());
         }
