@@ -18,7 +18,7 @@ use crate::{
 pub enum ChainCapacity {
     /// At least one provider is available.
     Ready(ReadyChain),
-    /// No provider is available. Ask again at this time.
+    /// No provider is available. Check again at this time.
     UnavailableUntil(Instant),
 }
 

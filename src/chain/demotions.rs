@@ -1,6 +1,6 @@
 //! Applies demotions to a round: reorders the providers, runs trials, and explains both in the history.
 //!
-//! A demoted provider is asked after the others and is never left out. So a chain whose other providers are down or
+//! A demoted provider is tried after the others and is never left out. So a chain whose other providers are down or
 //! demoted too works as it does without demotions.
 
 use tokio::time::Instant;
@@ -80,7 +80,7 @@ impl FailoverRound {
             && self.offer.attempt_log.claim_trial(provider.name(), &demotion.scope).await
     }
 
-    /// Records the demoted providers that would have been asked before this one.
+    /// Records the demoted providers that would have been tried before this one.
     ///
     /// These entries only explain the order, so they use `SkipEnd::Never`. Any other end would make the message wait
     /// for a provider that may yet decline it in this round.

@@ -56,7 +56,7 @@ pub(super) struct FailoverRound {
     pub(super) trial_of: Option<ProviderName>,
     /// The recipients to offer to the next provider.
     pub(super) offered: Vec<RecipientIndex>,
-    /// Providers that were skipped because of our own limits. They are asked if no other takes the message.
+    /// Providers that were skipped because of our own limits. They are tried if no other takes the message.
     busy: Vec<Arc<ManagedProvider>>,
     pub(super) round: Round,
     pub(super) conversion: ConversionCache,
@@ -65,7 +65,7 @@ pub(super) struct FailoverRound {
 
 /// How the round goes on after a provider.
 enum NextStep {
-    /// Asks the same provider again, for the recipients that it refused only because of another recipient.
+    /// Tries the same provider again, for the recipients that it refused only because of another recipient.
     SameProvider,
     NextProvider,
     EndRound,
@@ -89,7 +89,7 @@ impl FailoverRound {
     }
 
     async fn run(mut self) -> Round {
-        // The provider to ask first may have left the chain.
+        // The provider to try first may have left the chain.
         if let Some(first) = self.offer.try_first.clone()
             && self.chain.providers().all(|provider| *provider.name() != first)
         {
@@ -229,7 +229,7 @@ impl FailoverRound {
     /// Records an attempt, and decides whether another follows and for which recipients.
     fn add_attempt(&mut self, attempt: Attempt) -> NextStep {
         let verdicts = &attempt.outcome.verdicts;
-        // After an unknown outcome no other provider is asked, not even for the other recipients: the row in the
+        // After an unknown outcome no other provider is tried, not even for the other recipients: the row in the
         // database can name only one provider that may have the message.
         let ends_round = attempt.has_class(OutcomeClass::MessageRejected)
             || attempt.has_class(OutcomeClass::OutcomeUnknown)
@@ -269,7 +269,7 @@ impl FailoverRound {
     }
 
     /// The earliest time at which a provider is available that can send the message to the open recipients. Leaves out
-    /// providers that were asked in this round and are available now: a message that they declined would otherwise be
+    /// providers that were tried in this round and are available now: a message that they declined would otherwise be
     /// retried without backoff.
     fn ready_at(&self) -> Option<time::OffsetDateTime> {
         let open = self.round.still_open(&self.offer.open);
@@ -324,7 +324,7 @@ impl FailoverRound {
         });
     }
 
-    /// Asks the busy providers if no other took the message, beginning with the first that has a free slot.
+    /// Tries the busy providers if no other took the message, beginning with the first that has a free slot.
     async fn wait_for_busy_providers(&mut self) -> NextStep {
         while !self.busy.is_empty() {
             let Some((provider, permits)) = self.first_available().await else { break };
@@ -407,15 +407,15 @@ impl FailoverRound {
     }
 }
 
-/// Whether a recipient failed over for another reason than that the provider declined it.
+/// Whether a recipient failed over because the provider failed. A provider that declines has not failed.
 fn is_provider_failure(attempt: &Attempt) -> bool {
     let verdicts = &attempt.outcome.verdicts;
     verdicts.iter().any(|(_, verdict)| verdict.class.fails_over() && verdict.class != OutcomeClass::Declined)
 }
 
-/// The order in which the providers are asked, each at most once: `try_first`, then the chain's order for this message
+/// The order in which the providers are tried, each at most once: `try_first`, then the chain's order for this message
 /// with the demoted providers at its end. With `try_last` that order starts after the named provider, so that every
-/// provider is asked in some round even if two of them keep failing.
+/// provider is tried in some round even if two of them keep failing.
 fn provider_order(chain: &Chain, offer: &Offer, demoted: &DemotedProviders) -> Vec<Arc<ManagedProvider>> {
     let mut order: Vec<Arc<ManagedProvider>> = chain.provider_order(offer.message.id).cloned().collect();
     order.sort_by_key(|provider| demoted.get(provider.name()).is_some());

@@ -152,13 +152,13 @@ pub struct Offer {
     pub open: Vec<RecipientIndex>,
     /// Whether a recipient was accepted in an earlier round.
     pub accepted_before: bool,
-    /// The provider to ask before the others, if it is available: it deferred the message or may have it. If it is
+    /// The provider to try before the others, if it is available: it deferred the message or may have it. If it is
     /// busy, it is waited for, whatever its settings say.
     pub try_first: Option<ProviderName>,
-    /// The provider to ask after the others: it may have the message and did not say so when it was asked again, or it
+    /// The provider to try after the others: it may have the message and its outcome stayed unknown on a retry, or it
     /// deferred the message repeatedly. The order starts with the provider after it.
     pub try_last: Option<ProviderName>,
-    /// Whether only `try_first` may be asked: it may have the message, and the client does not want to risk a
+    /// Whether only `try_first` may be tried: it may have the message, and the client does not want to risk a
     /// duplicate.
     pub only_first: bool,
     /// Whether the message has an `expire_at`.
@@ -197,7 +197,7 @@ pub trait AttemptLog: Send + Sync {
     fn claim_trial<'a>(&'a self, provider: &'a ProviderName, scope: &'a DemotionScope) -> BoxFuture<'a, bool>;
 }
 
-/// Whether the next provider may be asked.
+/// Whether the next provider may be tried.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Proceed {
     Continue,

@@ -14,7 +14,7 @@ use crate::{
     store::{Lane, LaneClaim, LaneId},
 };
 
-/// The most lanes that a claim reads besides the planned ones, in case those have fewer messages than expected.
+/// The maximum number of lanes that a claim reads besides the planned ones, in case those have too few messages.
 const MAX_FALLBACK_LANES: usize = 1000;
 
 impl LaneIndex {

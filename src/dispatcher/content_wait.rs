@@ -28,7 +28,7 @@ const UNBLOCK_BATCH_SIZE: usize = 1_000;
 /// postponed messages growing.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How often the claim loop asks whether the store can be read. The check sends no request to the store.
+/// How often the claim loop checks whether the store can be read. The check sends no request to the store.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Why a message is postponed, and for how long.

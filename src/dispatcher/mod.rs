@@ -72,7 +72,7 @@ pub struct Dispatcher {
     pub suppresses_refusals: bool,
     /// Notifies the dispatcher of accepted messages, so that it need not poll for them.
     pub notifier: Notifier,
-    /// Reports the messages whose bodies cannot be read as a problem.
+    /// Reports a problem while the bodies of messages cannot be read.
     pub unread: UnreadableContent,
     /// The error that prevents claiming, while there is one.
     pub fault: watch::Sender<Option<StoreError>>,

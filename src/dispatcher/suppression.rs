@@ -120,7 +120,7 @@ impl Sender {
         self.settler.settle(settlement, claimed.lane, None).await;
     }
 
-    /// Adds refused addresses to the list, if the settings ask for it. If that fails, their next refusal adds them.
+    /// Suppresses refused addresses, if the settings enable that. If it fails, their next refusal suppresses them.
     pub(super) async fn suppress_refused(&self, message: &Message, round: &Round) {
         let refused = if self.suppresses_refusals { unknown_addresses(message, round) } else { Vec::new() };
         if !refused.is_empty()

@@ -12,7 +12,7 @@ use crate::{
     store::{AcceptResult, NewMessage, RefusedRequest, SearchFields, StoreError},
 };
 
-/// The most bytes of a tag or a document type that is kept of an invalid request.
+/// An invalid request is stored without any tag or document type that is longer than this.
 const MAX_LABEL_BYTES: usize = 256;
 
 /// How long a request may take to arrive after its id was assigned.

@@ -24,7 +24,7 @@ use crate::{
 /// How a copy differs from the first message.
 pub(crate) struct CopyOptions {
     pub recipients: CopyRecipients,
-    pub not_through: Option<ProviderExclusion>,
+    pub exclusion: Option<ProviderExclusion>,
     /// The priority of the lane in which the copy waits.
     pub priority: Priority,
     pub expire_at: Option<OffsetDateTime>,
@@ -113,7 +113,7 @@ impl RequestParser {
             Some(original) => self.copy_mime(request, &email, original, to.as_ref())?,
             None => self.message(EmailRequest { email: Some(to_draft(email)), ..request }, None)?,
         };
-        let not_through = self.provider_to_avoid(&new, options.not_through)?;
+        let not_through = self.provider_to_avoid(&new, options.exclusion)?;
         // An expiry in the past is moved to the present, because claims seldom scan the past part of a lane.
         new.expire_at = options.expire_at.map(|at| at.max(self.now).truncate_to_microsecond());
         let message = Arc::make_mut(&mut new.message);
@@ -126,9 +126,9 @@ impl RequestParser {
     fn provider_to_avoid(
         &self,
         copy: &NewMessage,
-        not_through: Option<ProviderExclusion>,
+        exclusion: Option<ProviderExclusion>,
     ) -> Result<Option<ProviderName>, Violations> {
-        let Some(exclusion) = not_through else { return Ok(None) };
+        let Some(exclusion) = exclusion else { return Ok(None) };
         let (ProviderExclusion::Required(provider)
         | ProviderExclusion::IfPossible(provider)
         | ProviderExclusion::Inherited(provider)) = &exclusion;

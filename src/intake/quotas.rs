@@ -24,7 +24,7 @@ const LOG_TARGET: &str = "postrider::intake::clients";
 /// A reservation that is unused for this long is returned, so that other processes can use it.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// How long a quota counts as used up before the outbox is asked again. Another process may have returned a reservation
+/// How long a quota counts as used up before the outbox is read again. Another process may have returned a reservation
 /// by then.
 const USED_UP_RECHECK_INTERVAL: Duration = Duration::from_secs(5);
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::endpoint::FailureKind;
+use super::endpoint::PostFailureKind;
 use crate::{backoff::doubled, config};
 
 /// After this many failures in a row, an endpoint counts as failing.
@@ -88,16 +88,16 @@ impl Throttle {
         self.probes = 0;
     }
 
-    pub(super) fn record_failure(&mut self, kind: FailureKind, retry_after: Duration, now: Instant) {
+    pub(super) fn record_failure(&mut self, kind: PostFailureKind, retry_after: Duration, now: Instant) {
         self.cooldown_until = self.cooldown_until.max(now + retry_after);
         match kind {
-            FailureKind::Refused => {
+            PostFailureKind::Refused => {
                 self.reset_failures();
                 self.refusals = self.refusals.saturating_add(1);
                 return;
             }
-            FailureKind::Ambiguous => self.outages = 0,
-            FailureKind::Unavailable | FailureKind::Gone => self.outages = self.outages.saturating_add(1),
+            PostFailureKind::Ambiguous => self.outages = 0,
+            PostFailureKind::Unavailable | PostFailureKind::Gone => self.outages = self.outages.saturating_add(1),
         }
 
         self.failures = self.failures.saturating_add(1);
@@ -127,7 +127,7 @@ mod tests {
         let mut now = Instant::now();
         let mut throttle = Throttle::new(&config::Webhook::default(), now);
         for failures in 1..=16 {
-            throttle.record_failure(FailureKind::Unavailable, Duration::ZERO, now);
+            throttle.record_failure(PostFailureKind::Unavailable, Duration::ZERO, now);
             assert_eq!(
                 [throttle.limit(now), throttle.limit_of_first_attempts(now)],
                 [if failures < 5 { 16 } else { 0 }; 2]
@@ -136,7 +136,7 @@ mod tests {
         for seconds in [5, 10, 20, 40, 60, 60] {
             now += seconds * SECOND;
             assert_eq!([throttle.limit(now - SECOND), throttle.limit(now)], [0, 1], "{seconds}");
-            throttle.record_failure(FailureKind::Unavailable, Duration::ZERO, now);
+            throttle.record_failure(PostFailureKind::Unavailable, Duration::ZERO, now);
         }
         throttle.record_success();
         assert_eq!(throttle.limit(now), 16);
@@ -146,7 +146,7 @@ mod tests {
     fn a_late_success_does_not_end_the_wait_that_the_endpoint_asked_for() {
         let now = Instant::now();
         let mut throttle = Throttle::new(&config::Webhook::default(), now);
-        throttle.record_failure(FailureKind::Refused, 90 * SECOND, now);
+        throttle.record_failure(PostFailureKind::Refused, 90 * SECOND, now);
         throttle.record_success();
         assert_eq!([89, 90].map(|seconds| throttle.limit(now + seconds * SECOND)), [0, 16]);
         assert_eq!([89, 90].map(|seconds| throttle.limit_of_first_attempts(now + seconds * SECOND)), [0, 16]);
@@ -155,13 +155,15 @@ mod tests {
     #[test]
     fn failures_that_may_be_about_single_events_delay_no_first_attempt() {
         let now = Instant::now();
-        for (kind, limits) in
-            [(FailureKind::Refused, [16, 16]), (FailureKind::Ambiguous, [0, 16]), (FailureKind::Gone, [0, 0])]
-        {
+        for (kind, limits) in [
+            (PostFailureKind::Refused, [16, 16]),
+            (PostFailureKind::Ambiguous, [0, 16]),
+            (PostFailureKind::Gone, [0, 0]),
+        ] {
             let mut throttle = Throttle::new(&config::Webhook::default(), now);
             (0..20).for_each(|_| throttle.record_failure(kind, Duration::ZERO, now));
             assert_eq!([throttle.limit(now), throttle.limit_of_first_attempts(now)], limits, "{kind:?}");
-            assert_eq!(throttle.is_refusing(), kind == FailureKind::Refused);
+            assert_eq!(throttle.is_refusing(), kind == PostFailureKind::Refused);
         }
     }
 }

@@ -41,12 +41,12 @@ pub(super) struct PostFailure {
     pub(super) error: String,
     /// How long the endpoint asks to wait; zero if it does not.
     pub(super) retry_after: Duration,
-    pub(super) kind: FailureKind,
+    pub(super) kind: PostFailureKind,
 }
 
 /// What a failure says about the event and about the endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum FailureKind {
+pub(super) enum PostFailureKind {
     /// The endpoint works, and refuses this event.
     Refused,
     /// It is unclear whether the endpoint fails only for this event or for all.
@@ -57,7 +57,7 @@ pub(super) enum FailureKind {
     Gone,
 }
 
-impl FailureKind {
+impl PostFailureKind {
     fn from_status(status: u16) -> Self {
         match status {
             400 | 409 | 413 | 422 => Self::Refused,
@@ -100,7 +100,7 @@ impl WebhookEndpoint {
         Err(PostFailure {
             error: describe(status),
             retry_after: retry_after.min(MAX_RETRY_AFTER),
-            kind: FailureKind::from_status(status.as_u16()),
+            kind: PostFailureKind::from_status(status.as_u16()),
         })
     }
 
@@ -148,7 +148,7 @@ impl From<RequestFailure> for PostFailure {
             RequestFailure::Proxy(failure) => failure.cause().to_string(),
             RequestFailure::Timeout | RequestFailure::Deadline => "no answer in time".to_owned(),
         };
-        Self { error, retry_after: Duration::ZERO, kind: FailureKind::Unavailable }
+        Self { error, retry_after: Duration::ZERO, kind: PostFailureKind::Unavailable }
     }
 }
 

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     DATABASE_DELAY,
     backoff::{Throttle, retry_delay},
-    endpoint::{FailureKind, PostFailure, WebhookEndpoint},
+    endpoint::{PostFailure, PostFailureKind, WebhookEndpoint},
     log_failure,
 };
 use crate::{
@@ -36,7 +36,7 @@ pub(super) struct Worker {
 }
 
 /// A finished request and its result.
-struct Attempt {
+struct PostAttempt {
     lease: WebhookLease,
     number: u32,
     result: Result<(), PostFailure>,
@@ -79,7 +79,7 @@ impl Worker {
         }
     }
 
-    async fn start_requests(&self, throttle: &Throttle, requests: &mut JoinSet<Attempt>) {
+    async fn start_requests(&self, throttle: &Throttle, requests: &mut JoinSet<PostAttempt>) {
         let now = Instant::now();
         let free_for_any = throttle.limit(now).saturating_sub(requests.len());
         let free_for_first_attempts = throttle.limit_of_first_attempts(now).saturating_sub(requests.len());
@@ -93,13 +93,13 @@ impl Worker {
         let claimed = self.queue.claim_webhooks(&self.client, selection, limit, lease).await;
         for ClaimedWebhook { event, attempt, lease } in claimed.inspect_err(log_failure).unwrap_or_default() {
             let endpoint = self.endpoint.clone();
-            requests.spawn(async move { Attempt { lease, number: attempt, result: endpoint.post(&event).await } });
+            requests.spawn(async move { PostAttempt { lease, number: attempt, result: endpoint.post(&event).await } });
         }
     }
 
     /// Counts an attempt, updates the throttle, and decides when to retry.
-    fn outcome(&self, attempt: Attempt, throttle: &mut Throttle) -> WebhookOutcome {
-        let Attempt { lease, number, result } = attempt;
+    fn outcome(&self, attempt: PostAttempt, throttle: &mut Throttle) -> WebhookOutcome {
+        let PostAttempt { lease, number, result } = attempt;
         let client = self.client.as_str();
         let was_failing = throttle.is_failing();
         let was_refusing = throttle.is_refusing();
@@ -124,7 +124,7 @@ impl Worker {
         }
 
         let delay = retry_delay(&self.settings, number, rand::random()).max(retry_after);
-        let retry_delay = if kind == FailureKind::Gone { None } else { Some(delay) };
+        let retry_delay = if kind == PostFailureKind::Gone { None } else { Some(delay) };
         WebhookOutcome { lease, error: Some(error), retry_delay }
     }
 

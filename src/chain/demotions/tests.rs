@@ -43,8 +43,8 @@ fn demoted_for_all<const N: usize>(names: [&str; N], demoted: &[&str]) -> TestCh
     test
 }
 
-/// The providers that were asked, in order.
-fn asked(round: &Round) -> String {
+/// The providers that were tried, in order.
+fn tried(round: &Round) -> String {
     round.attempts.iter().map(|attempt| attempt.provider.as_ref().unwrap().as_str()).collect()
 }
 
@@ -64,14 +64,14 @@ fn next(round: &Round) -> Next {
 }
 
 #[tokio::test(start_paused = true)]
-async fn demoted_providers_are_asked_last_and_in_their_configured_order() {
+async fn demoted_providers_are_tried_last_and_in_their_configured_order() {
     let table: [(&[&str], &str); 4] =
         [(&["a"], "bca"), (&["b"], "acb"), (&["a", "b"], "cab"), (&["a", "b", "c"], "abc")];
     for (demoted, expected) in table {
         let test = demoted_for_all(["a", "b", "c"], demoted);
         assert_eq!(first_ready(&test.chain).unwrap().as_str(), &expected[..1], "messages are claimed for it");
         ["a", "b", "c"].iter().for_each(|provider| test.mock(provider).will([down()]));
-        assert_eq!(asked(&test.send(offer(1)).await), expected);
+        assert_eq!(tried(&test.send(offer(1)).await), expected);
     }
 }
 
@@ -104,7 +104,7 @@ async fn a_message_moves_if_the_demotion_covers_one_of_its_open_recipients() {
     for ((scope, open, expected), version) in table.into_iter().zip(1..) {
         demote(&test, "a", &[scope], version);
         let open = open.iter().copied().map(RecipientIndex).collect();
-        assert_eq!(asked(&test.send(Offer { open, ..offer_of(message.clone()) }).await), expected, "{scope:?}");
+        assert_eq!(tried(&test.send(Offer { open, ..offer_of(message.clone()) }).await), expected, "{scope:?}");
         assert_eq!(first_ready(&test.chain), Some(ProviderName::new("a")));
     }
 }
@@ -128,7 +128,7 @@ async fn a_busy_provider_is_waited_for_instead_of_a_demoted_one() {
         demote(&test, "a", &[(None, None)], 1);
         test.mock("b").will([takes(5)]);
         let (first, second) = tokio::join!(test.send(offer(1)), test.send(offer(1)));
-        assert_eq!([asked(&first), asked(&second)], ["b", "b"], "{names:?}");
+        assert_eq!([tried(&first), tried(&second)], ["b", "b"], "{names:?}");
     }
 }
 
@@ -139,7 +139,7 @@ async fn a_message_that_every_provider_declines_fails_in_spite_of_a_demotion() {
         test.mock(provider).will([answer(OutcomeClass::Declined, ProviderSignal::Healthy)]);
     }
     let round = test.send(offer(1)).await;
-    assert_eq!(asked(&round), "ba");
+    assert_eq!(tried(&round), "ba");
     assert!(matches!(next(&round), Next::Failed { status: Status::FailedNotRetryable, .. }));
 }
 
@@ -161,7 +161,7 @@ async fn no_message_that_must_arrive_soon_is_moved_for_a_trial() {
     let test = demoted_for_all(["a", "b", "c"], &["a"]);
     test.send_many(10).await;
     assert_eq!(test.mock("a").calls(), 0, "another process has claimed the trial");
-    assert_eq!(asked(&test.send(granting_trials(offer(1))).await), "b", "the next claim waits for a moment");
+    assert_eq!(tried(&test.send(granting_trials(offer(1))).await), "b", "the next claim waits for a moment");
 
     advance(Duration::from_secs(1)).await;
     let unsuited = [
@@ -172,9 +172,9 @@ async fn no_message_that_must_arrive_soon_is_moved_for_a_trial() {
         avoiding("c"),
     ];
     for offer in unsuited {
-        assert_eq!(asked(&test.send(granting_trials(offer)).await), "b");
+        assert_eq!(tried(&test.send(granting_trials(offer)).await), "b");
     }
-    assert_eq!(asked(&test.send(granting_trials(offer(1))).await), "a");
+    assert_eq!(tried(&test.send(granting_trials(offer(1))).await), "a");
 }
 
 #[tokio::test(start_paused = true)]

@@ -28,7 +28,7 @@ fn seconds_until(time: Option<OffsetDateTime>) -> i64 {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_outcome_class_decides_whether_the_next_provider_is_asked() {
+async fn the_outcome_class_decides_whether_the_next_provider_is_tried() {
     let failing = ProviderSignal::Failing { retry_after: None };
     let cooldown = ProviderSignal::Cooldown { retry_after: None };
     let table = [
@@ -123,11 +123,7 @@ async fn an_incapable_provider_is_skipped_without_a_time() {
     assert_eq!(round.skipped[0].until, SkipEnd::Never);
 
     test.mock("b").will([answer(Throttled, ProviderSignal::Cooldown { retry_after: None })]);
-    assert_eq!(
-        seconds_until(test.send(offer_of(inline())).await.ready_at),
-        7,
-        "only providers that can carry it count"
-    );
+    assert_eq!(seconds_until(test.send(offer_of(inline())).await.ready_at), 7, "only providers that can send it count");
 }
 
 /// The answer of an all-or-nothing provider that refuses the recipient `bad`.
@@ -153,7 +149,7 @@ async fn recipients_refused_because_of_another_are_sent_to_the_same_provider_aga
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_provider_that_closes_no_recipient_is_asked_once() {
+async fn a_provider_that_closes_no_recipient_is_tried_once() {
     let test = TestChain::with_names(["a", "b"]);
     test.mock("a").will([refuses(7, &[0, 1])]);
     assert_eq!(summary(&test.send(offer(2)).await), "a:UNFIT_HERE,UNFIT_HERE b:ACCEPTED,ACCEPTED");
@@ -167,13 +163,13 @@ async fn a_busy_provider_that_refused_because_of_another_recipient_is_waited_for
     test.mock("a").will([refuses(1, &[0, 1])]);
     test.mock("b").will([down()]);
     let round = test.send(offer(2)).await;
-    let asked: Vec<_> = round.attempts.iter().map(|attempt| attempt.provider.as_ref().unwrap().as_str()).collect();
-    assert_eq!(asked, ["b", "a", "a"], "{}", summary(&round));
+    let tried: Vec<_> = round.attempts.iter().map(|attempt| attempt.provider.as_ref().unwrap().as_str()).collect();
+    assert_eq!(tried, ["b", "a", "a"], "{}", summary(&round));
     assert_eq!(round.last_class(RecipientIndex(0)), Some(Accepted));
 }
 
 #[tokio::test(start_paused = true)]
-async fn after_a_partial_success_only_providers_with_a_separate_envelope_are_asked() {
+async fn after_a_partial_success_only_providers_with_a_separate_envelope_are_tried() {
     let test = TestChain::new([
         MockProvider::new("a"),
         MockProvider::new("b").with(|capabilities| capabilities.separate_envelope = false),
@@ -192,7 +188,7 @@ async fn after_a_partial_success_only_providers_with_a_separate_envelope_are_ask
 }
 
 #[tokio::test(start_paused = true)]
-async fn after_a_partial_deferral_only_providers_with_a_separate_envelope_are_asked() {
+async fn after_a_partial_deferral_only_providers_with_a_separate_envelope_are_tried() {
     let test = TestChain::new([
         MockProvider::new("a"),
         MockProvider::new("b").with(|capabilities| capabilities.separate_envelope = false),
@@ -203,7 +199,7 @@ async fn after_a_partial_deferral_only_providers_with_a_separate_envelope_are_as
 }
 
 #[tokio::test(start_paused = true)]
-async fn each_round_starts_with_the_first_provider_and_asks_each_at_most_once() {
+async fn each_round_starts_with_the_first_provider_and_tries_each_at_most_once() {
     let test = TestChain::with_names(["a", "b", "c"]);
     for _ in 0..3 {
         test.mock("a").will([answer(Declined, HEALTHY)]);
@@ -223,7 +219,7 @@ async fn the_provider_to_try_first_comes_before_the_chains_order() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_others_are_asked_if_the_first_is_unavailable_unless_only_it_may_be_asked() {
+async fn the_others_are_tried_if_the_first_is_unavailable_unless_only_it_may_be_tried() {
     let test = TestChain::with_names(["a", "b"]);
     test.open_circuit("a").await;
     let first = || Offer { try_first: Some(ProviderName::new("a")), ..offer(1) };
@@ -238,7 +234,7 @@ async fn the_others_are_asked_if_the_first_is_unavailable_unless_only_it_may_be_
 }
 
 #[tokio::test(start_paused = true)]
-async fn with_only_first_no_other_provider_is_asked_after_a_failure() {
+async fn with_only_first_no_other_provider_is_tried_after_a_failure() {
     let test = TestChain::with_names(["a", "b"]);
     test.mock("a").will([down()]);
     let only = |name| Offer { try_first: Some(ProviderName::new(name)), only_first: true, ..offer(1) };
@@ -248,7 +244,7 @@ async fn with_only_first_no_other_provider_is_asked_after_a_failure() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_provider_to_try_last_is_asked_if_the_others_fail() {
+async fn the_provider_to_try_last_is_tried_if_the_others_fail() {
     let test = TestChain::with_names(["a", "b", "c"]);
     let last = || Offer { try_last: Some(ProviderName::new("a")), ..offer(1) };
     assert_eq!(summary(&test.send(last()).await), "b:ACCEPTED");
@@ -276,7 +272,7 @@ fn sharing(test: &TestChain, positions: Vec<config::Position>) -> Chain {
 }
 
 #[tokio::test(start_paused = true)]
-async fn all_providers_of_a_position_are_asked_before_the_next_position() {
+async fn all_providers_of_a_position_are_tried_before_the_next_position() {
     let test = TestChain::with_names(["a", "b", "c"]);
     let chain = sharing(&test, vec![config::Position::new([("a", 1), ("b", 1)]), config::Position::new([("c", 1)])]);
     for _ in 0..20 {
@@ -346,13 +342,13 @@ async fn a_stop_ends_the_round_and_does_not_affect_the_provider() {
     let attempt_log = Arc::new(MockAttemptLog::stopping_before("b"));
     let round = test.send(Offer { attempt_log, ..offer(1) }).await;
     assert_eq!(summary(&round), "a:UNAVAILABLE b(the round was ended)");
-    assert_eq!(round.skipped[0].until, SkipEnd::Unknown, "it could have carried the message");
+    assert_eq!(round.skipped[0].until, SkipEnd::Unknown, "it could have sent the message");
     assert_eq!(test.mock("b").calls(), 0);
     assert_eq!(first_ready(&test.chain), Some(ProviderName::new("a")));
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_provider_is_asked_after_the_deadline() {
+async fn no_provider_is_tried_after_the_deadline() {
     let test = TestChain::with_names(["a", "b"]);
     test.mock("a").will([MockAnswer::Answer(Unavailable, HEALTHY, Duration::from_secs(60))]);
     let short = Offer { deadline: Instant::now() + Duration::from_secs(60), ..offer(1) };

@@ -25,7 +25,7 @@ const MAX_JITTER: Duration = Duration::from_secs(30);
 /// The longest wait that a provider can ask for. One wrong header must not disable it for good.
 const MAX_RETRY_AFTER: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// When to ask again while a probe is in progress.
+/// When to check again while a probe is in progress.
 const PROBE_RECHECK_DELAY: Duration = Duration::from_secs(1);
 
 /// A cooldown that ends sooner is not shared, since other processes would learn of it too late.
@@ -430,7 +430,7 @@ fn merge_misconfiguration(local: &mut Option<Misconfiguration>, remote: Option<I
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::chain) struct Unavailable {
     pub(in crate::chain) reason: UnavailableReason,
-    /// When to ask again.
+    /// When to check again.
     pub(in crate::chain) until: Instant,
     /// Whether the provider is expected to be available then. If not, `until` is for the dispatcher only.
     pub(in crate::chain) has_known_end: bool,

@@ -35,7 +35,7 @@ pub(in crate::chain) struct CallContext<'a> {
     /// The client of the message; `None` if only availability is checked.
     pub(in crate::chain) client: Option<&'a ClientId>,
     pub(in crate::chain) priority: Priority,
-    /// Whether this provider is to be asked again before any other: it deferred the message or may have it.
+    /// Whether this provider is to be tried again before any other: it deferred the message or may have it.
     pub(in crate::chain) is_retry: bool,
 }
 

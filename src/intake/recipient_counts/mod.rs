@@ -28,7 +28,8 @@ use crate::{
 /// This many refusals for one address within its hour are reported as a problem.
 const MANY_REFUSALS: u32 = 3;
 
-/// The most clients whose loops are reported. Without clients in the settings, callers choose their own names.
+/// The maximum number of clients whose loops are reported. Without clients in the settings, callers choose their own
+/// names.
 const MAX_LOOPS: usize = 20;
 
 /// A client has sent as many emails to an address as it may in an hour.

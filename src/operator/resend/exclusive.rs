@@ -226,7 +226,7 @@ impl Operator {
         };
         let options = CopyOptions {
             recipients,
-            not_through,
+            exclusion: not_through,
             priority: resend.priority.unwrap_or(message.priority),
             expire_at: message.expire_at,
         };

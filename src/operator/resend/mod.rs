@@ -151,7 +151,7 @@ impl Operator {
         let inherited = message.not_through.as_deref().map(ProviderName::new).map(ProviderExclusion::Inherited);
         let options = CopyOptions {
             recipients: request.to.clone().map_or(CopyRecipients::All, CopyRecipients::Only),
-            not_through: request.not_through.clone().map(ProviderExclusion::Required).or(inherited),
+            exclusion: request.not_through.clone().map(ProviderExclusion::Required).or(inherited),
             priority: message.priority,
             expire_at: None,
         };

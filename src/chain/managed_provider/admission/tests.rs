@@ -152,7 +152,7 @@ async fn a_skip_names_a_time_only_if_its_reason_ends_by_itself() {
     test.set_mode("a", ProviderMode::Off, 1);
     let round = test.send(only_a()).await;
     assert_eq!(end(&round), ("turned off by an operator".into(), false));
-    assert!(round.ready_at.is_some(), "the dispatcher asks again");
+    assert!(round.ready_at.is_some(), "the dispatcher checks again");
     test.set_mode("a", ProviderMode::Drain, 2);
     assert_eq!(end(&test.send(offer(1)).await), ("being drained for an operator".into(), false));
     test.set_mode("a", ProviderMode::On, 3);
@@ -329,7 +329,7 @@ async fn with_when_busy_next_messages_are_failed_over_at_a_limit() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn if_all_providers_are_busy_the_first_with_a_free_slot_is_asked() {
+async fn if_all_providers_are_busy_the_first_with_a_free_slot_is_tried() {
     let busy = || config::Provider { concurrency: 1, when_busy: WhenBusy::Next, ..settings() };
     let test = TestChain::with_settings([(MockProvider::new("a"), busy()), (MockProvider::new("b"), busy())]);
     test.mock("a").will([takes(50)]);

@@ -1,4 +1,4 @@
-//! The demotions of one provider as this process knows them, and how often it asks for a trial.
+//! The demotions of one provider as this process knows them, and how often it claims a trial.
 
 use std::time::Duration;
 

@@ -18,7 +18,7 @@ use crate::{
     provider_health::{Demotion, DemotionScope, HealthChange, ProviderHealth, ProviderMode, UnavailableReason},
 };
 
-/// When to ask again for a provider that an operator turned off.
+/// When to check again for a provider that an operator turned off.
 const MODE_RECHECK_DELAY: Duration = Duration::from_secs(30);
 
 /// For the log line about failover, an outage is over when the provider succeeds this long after the last message that

@@ -85,7 +85,7 @@ async fn each_attempts_span_lists_the_providers_skipped_before_it() {
     let offer = offer(2);
     let round = telemetry::dispatch_span(&offer.message, "default");
     nobody.send(offer).instrument(round).await;
-    assert_eq!(spans.events("dispatch"), [skipped], "nobody was asked");
+    assert_eq!(spans.events("dispatch"), [skipped], "no provider was tried");
 }
 
 #[derive(Clone, Default)]
