@@ -76,6 +76,7 @@
 
 // An unused dependency costs build time. Tests have their own dependencies, so they are excluded.
 #![cfg_attr(not(test), warn(unused_crate_dependencies))]
+#![cfg_attr(not(test), warn(unreachable_pub))]
 
 // Used only by `main.rs`.
 use git_version as _;

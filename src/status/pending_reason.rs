@@ -182,7 +182,7 @@ pub(super) mod tests {
     const OPEN: &str = "circuit of provider primary is open until 2026-12-01T12:00:30Z";
     const LATER: OffsetDateTime = datetime!(2026-12-01 12:05:00.4 UTC);
 
-    pub fn message(status: Status, due_at: OffsetDateTime, provider: Option<&str>) -> MessageStatus {
+    pub(crate) fn message(status: Status, due_at: OffsetDateTime, provider: Option<&str>) -> MessageStatus {
         MessageStatus {
             due_at: Some(due_at),
             rounds: 1,
