@@ -10,7 +10,7 @@ use crate::message::{ClientId, EmailAddress, MessageId, RecipientIndex};
 
 const ACCEPTED: OffsetDateTime = datetime!(2026-12-01 12:00:00.25 UTC);
 
-pub fn message(status: Status, events: Vec<HistoryEntry>) -> MessageStatus {
+pub(crate) fn message(status: Status, events: Vec<HistoryEntry>) -> MessageStatus {
     let recipients = ["ada@example.com", "bob@example.com"];
     MessageStatus {
         delivery_events: Vec::new(),
