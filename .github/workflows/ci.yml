@@ -1,10 +1,13 @@
-# For each push and pull request: .ci/run, and a check of the dependencies for security advisories.
+# For each push and pull request, and once a week: .ci/run, and a check of the dependencies for security advisories.
 name: CI
 
 on:
   push:
     branches: ["**"]
   pull_request:
+  # Advisories also appear while nothing is pushed.
+  schedule:
+    - cron: "17 5 * * 1"
 
 permissions:
   contents: read
