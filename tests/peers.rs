@@ -73,9 +73,9 @@ fn stubs(program: &Program) -> PathBuf {
 }
 
 /// Compares what arrived with the specimen, by Python's email package.
-async fn judge(content: &[u8], message_id: &str, optional_headers: &[&str]) {
-    let mut judge = python("judge.py");
-    judge.arg(message_id).args(optional_headers);
-    let output = run_with_input(judge, content).await;
+async fn assert_equals_specimen(content: &[u8], message_id: &str, optional_headers: &[&str]) {
+    let mut script = python("compare_with_specimen.py");
+    script.arg(message_id).args(optional_headers);
+    let output = run_with_input(script, content).await;
     assert_eq!(output.expect_success(), "equal\n");
 }

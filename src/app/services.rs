@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     api::ApiContext,
-    backoff::Backoff,
+    backoff,
     checks::Checker,
     config::{Role, Settings},
     content_store::ContentStore,
@@ -42,6 +42,10 @@ use crate::{
 
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::app::cell";
+
+/// The delay doubles with each retry, so the start waits about 13 s in all for the database.
+const FIRST_CONNECT_DELAY: Duration = Duration::from_millis(200);
+const MAX_CONNECT_RETRIES: u32 = 6;
 
 /// The services of a process: the store, the providers and the chains of its one database.
 pub(super) struct Services<'a> {
@@ -67,13 +71,13 @@ pub(super) struct Services<'a> {
 /// Connects to the database, and retries for a while if it is not available yet.
 pub(super) async fn connect(settings: &Settings) -> Result<Store, StartError> {
     let url: &SecretString = settings.database.url.as_ref().ok_or(StartError::NoDatabase)?;
-    let mut backoff = Backoff::new(Duration::from_millis(200), Duration::MAX);
+    let mut retries = 0;
     loop {
-        let delay = backoff.next_delay();
         match Store::connect(&settings.database, url).await {
-            Err(StoreError::Unavailable(reason)) if delay < Duration::from_secs(10) => {
+            Err(StoreError::Unavailable(reason)) if retries < MAX_CONNECT_RETRIES => {
                 tracing::warn!(target: LOG_TARGET, %reason, "the database is not available yet; trying again");
-                tokio::time::sleep(delay).await;
+                tokio::time::sleep(backoff::doubled(FIRST_CONNECT_DELAY, retries)).await;
+                retries += 1;
             }
             result => return Ok(result?),
         }

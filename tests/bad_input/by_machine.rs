@@ -230,7 +230,7 @@ async fn send(channel: Channel, bytes: Vec<u8>) -> Result<SendEmailResponse, Sta
 }
 
 /// Checks that a response is allowed, and returns whether a new message was accepted.
-fn judge(answer: Result<SendEmailResponse, Status>) -> Result<bool, TestCaseError> {
+fn check_response(answer: Result<SendEmailResponse, Status>) -> Result<bool, TestCaseError> {
     match answer {
         Ok(answer) => Ok(!answer.deduplicated && !answer.message_id.is_empty()),
         Err(status) if status.code() == Code::AlreadyExists => Ok(false),
@@ -249,7 +249,7 @@ fn run(channel: &Channel) -> i64 {
     let accepted = std::cell::Cell::new(0);
     generated::check(CASES, bytes(), |bytes| {
         let answer = Handle::current().block_on(send(channel.clone(), bytes));
-        accepted.set(accepted.get() + i64::from(judge(answer)?));
+        accepted.set(accepted.get() + i64::from(check_response(answer)?));
         Ok(())
     });
     accepted.get()

@@ -12,10 +12,10 @@ mod kills;
 mod ledger;
 mod load;
 mod outages;
-mod pauses;
 mod silences;
 mod sql_intake;
 mod submission;
+mod suspensions;
 mod unsent;
 
 use std::env;

@@ -1,6 +1,6 @@
 //! From Python's grpcio to aiosmtpd.
 
-use super::{judge, relay, send_specimens};
+use super::{assert_equals_specimen, relay, send_specimens};
 use crate::support::{aiosmtpd::Aiosmtpd, program::Program};
 
 /// The recipients of a specimen.
@@ -15,7 +15,7 @@ async fn an_email_from_pythons_client_is_read_by_pythons_email_package() {
     let ids = send_specimens(&program, 1, &[]).await;
     let received = server.received().await;
     assert_eq!(received.to, RECIPIENTS);
-    judge(&received.content, &ids[0], &[]).await;
+    assert_equals_specimen(&received.content, &ids[0], &[]).await;
     program.stop().await;
 }
 

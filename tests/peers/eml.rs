@@ -1,7 +1,7 @@
 //! An .eml file written by Python's email package, sent with `postrider send` to aiosmtpd, and read by Python's email
 //! package.
 
-use super::{judge, python, relay};
+use super::{assert_equals_specimen, python, relay};
 use crate::support::{aiosmtpd::Aiosmtpd, program::Program};
 
 #[tokio::test]
@@ -18,6 +18,6 @@ async fn an_eml_file_of_another_program_arrives_unchanged() {
     let received = server.received().await;
     assert_eq!(received.to.last().map(String::as_str), Some("archive@shop.example"));
     // Only those headers of an .eml file are kept that are meant for the recipient.
-    judge(&received.content, id, &["X-Order", "X-Campaign"]).await;
+    assert_equals_specimen(&received.content, id, &["X-Order", "X-Campaign"]).await;
     program.stop().await;
 }

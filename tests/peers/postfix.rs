@@ -1,6 +1,6 @@
 //! Debian's postfix, from its smtpd through its queue into mailboxes.
 
-use super::{judge, send_specimens};
+use super::{assert_equals_specimen, send_specimens};
 use crate::support::{postfix::Postfix, program::Program};
 
 #[tokio::test]
@@ -20,7 +20,7 @@ async fn postfix_delivers_the_sent_messages_and_no_others() {
     let mut owners = Vec::new();
     for copy in &delivered {
         let (content, owner) = without_trace(copy);
-        judge(&content, &ids[0], &[]).await;
+        assert_equals_specimen(&content, &ids[0], &[]).await;
         owners.push(owner);
     }
     owners.sort();

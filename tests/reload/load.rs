@@ -49,7 +49,7 @@ async fn resources(server: &Server) -> (u64, usize) {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn a_hundred_reloads_fail_no_call_lose_and_repeat_no_email_and_leak_nothing() {
+async fn a_hundred_reloads_fail_no_call_lose_and_duplicate_no_email_and_leak_nothing() {
     let inbox = Inbox::default();
     let (gateway, relay) = (gateway("gateway", &inbox).await, relay("relay", &inbox, None).await);
     let idle = with_client(Setup::new().smtp("idle", ([127, 0, 0, 1], 1).into()), "shop", &["key"], &["send"]);

@@ -67,7 +67,7 @@ impl DatabaseUrl {
         let count = lists.chain([hosts]).map(|list| list.split(',').count()).max().unwrap_or(1);
         let mut servers = Vec::with_capacity(count);
         for index in 0..count {
-            let address = Address::nth(index, hosts, &parameters, variables)?;
+            let address = Address::at_index(index, hosts, &parameters, variables)?;
             servers.push(address.url(&common, &parameters));
         }
         let target = parameters.get(TARGET).map(|target| Target::parse(&target.value)).transpose()?;
@@ -96,7 +96,7 @@ struct Address([String; 3]);
 
 impl Address {
     /// The address of the server at `index` in the URL's lists.
-    fn nth(index: usize, hosts: &str, parameters: &Parameters, variables: Variables<'_>) -> Result<Self, String> {
+    fn at_index(index: usize, hosts: &str, parameters: &Parameters, variables: Variables<'_>) -> Result<Self, String> {
         let (host, port) = split_port(list_item(hosts, index, "host")?)?;
         let ip = server_parameter(parameters, "hostaddr", index)?.unwrap_or_default();
         let port = server_parameter(parameters, "port", index)?.unwrap_or(port);

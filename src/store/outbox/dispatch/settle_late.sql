@@ -47,8 +47,8 @@ new_attempts as materialized (
         case
             when stored_message.has_content then attempt.verdicts
             else (
-                select jsonb_agg(each.verdict || '{"detail": ""}' order by each.nth)
-                from jsonb_array_elements(attempt.verdicts) with ordinality as each (verdict, nth)
+                select jsonb_agg(each.verdict || '{"detail": ""}' order by each.index)
+                from jsonb_array_elements(attempt.verdicts) with ordinality as each (verdict, index)
             )
         end as verdicts,
         attempt.skipped,

@@ -31,7 +31,7 @@ async fn nothing_is_lost_when_processes_are_suspended_and_their_outcomes_come_la
     let ledger = Ledger::close(&fleet.test_bed, load.stop().await).await;
 
     let sums = ledger.check();
-    form.report("pauses", &sums);
+    form.report("suspensions", &sums);
     assert!(sums.late_outcomes > 0, "no outcome came late: this proves nothing");
     fleet.finish().await;
 }
