@@ -1,8 +1,8 @@
 //! Polls the list of problems and sends notices. Only the process that holds the lease does this.
 //!
-//! The ledger is saved before a notice is sent, and again after it. So a notice is sent twice only if, between the two
-//! saves, its process is killed, loses the database for longer than the lease, or shuts down while the send outlasts
-//! `dispatch.drain_limit`.
+//! The ledger (the record of which problems were seen and reported) is saved before a notice is sent, and again after
+//! it. A notice can be sent twice only if the second save is missed: the process is killed, it loses the database for
+//! longer than the lease, or it shuts down and the send takes longer than `dispatch.drain_limit`.
 
 use std::time::Duration;
 
@@ -30,7 +30,8 @@ use crate::{
 /// The time limit for each query during shutdown.
 const SHUTDOWN_QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Sends the cluster's notices while this process holds the lease. Without `[alerts]` it runs no query.
+/// Sends the cluster's notices while this process holds the lease. If the settings have no `[alerts]`, it runs no
+/// query.
 pub struct AlertJob {
     settings: Reloadable<Settings>,
     operator: Operator,
@@ -40,7 +41,7 @@ pub struct AlertJob {
     /// The ledger's JSON as last read from or saved to the database. `None` while this process does not hold the lease.
     saved_json: Option<String>,
     has_warned: bool,
-    /// What has gone wrong in the current poll. It is published when the poll ends.
+    /// The failure of the current poll, if any. It is published when the poll ends.
     fault: Option<Problem>,
     published_fault: watch::Sender<Option<Problem>>,
 }
@@ -83,7 +84,7 @@ impl AlertJob {
         drop(timeout(SHUTDOWN_QUERY_TIMEOUT, self.save(Duration::ZERO)).await);
     }
 
-    /// Tries to claim the lease. If this process holds it, reads the problems and starts the sends that are due.
+    /// Tries to acquire the lease. If this process holds it, reads the problems and starts the sends that are due.
     /// Returns the time until the next poll.
     pub async fn poll(&mut self) -> Duration {
         let timing = self.timing();
@@ -186,7 +187,8 @@ impl AlertJob {
 
     fn record_failure(&mut self, error: &StoreError) {
         if matches!(error, StoreError::Unavailable(_)) {
-            // The database monitor logs the outage, but may notice it later. Report the same problem as it will.
+            // The database monitor logs the outage, but may not have noticed it yet. Report the same problem that it
+            // will.
             self.fault = database_problem(DatabaseState::Unreachable, self.tracker.clock.now());
             return;
         }

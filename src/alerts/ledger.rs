@@ -1,10 +1,10 @@
-//! Records which problems were seen and which were reported on each channel, and decides from that which notice is due.
-//! It does no I/O.
+//! The ledger records which problems were seen, and which were reported on each channel (email or chat webhook). It
+//! decides from that record which notice is due, and does no I/O.
 //!
 //! Notices are not stored. Each is built from what a channel has not received yet, so a retry is never out of date.
 //!
 //! The ledger is stored as JSON, so the names of its fields are part of the stored data. Times are Unix milliseconds.
-//! It stores neither a problem's detail nor its reply, since they may quote an address.
+//! The ledger stores neither a problem's detail nor the provider's reply, since they may quote an email address.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -52,10 +52,10 @@ struct OpenProblem {
     critical_for: Duration,
     /// How long it has been absent. `None` if the last poll saw it, or saw a problem that supersedes it.
     absent_for: Option<Duration>,
-    /// Whether it has lasted long enough to be reported.
+    /// Whether the problem has lasted long enough to be reported. It is then called confirmed.
     is_confirmed: bool,
     is_confirmed_critical: bool,
-    /// How often it has come back soon after its end.
+    /// How many times the problem has come back soon after it ended.
     recurrences: u32,
     #[serde(rename = "told")]
     reported: BTreeMap<String, LastReport>,
@@ -110,6 +110,7 @@ impl Ledger {
         let present: BTreeMap<String, &Problem> =
             observation.problems.iter().map(|problem| (problem.key(), problem)).collect();
         for (key, open) in self.open.iter_mut().filter(|(_, open)| open.description.is_known()) {
+            // The time since the previous poll, which is added to the problem's presence or absence.
             let step = elapsed(open.checked_at, now).min(timing.max_step());
             open.checked_at = now;
             match present.get(key) {
@@ -131,7 +132,7 @@ impl Ledger {
         self.remove_old(timing, now);
     }
 
-    /// The notice that is due in a channel, after a poll that saw these problems.
+    /// Returns the notice that is due on `channel`, if any. `problems` is the result of the latest poll.
     pub(super) fn due(&self, channel: Channel, problems: &[Problem], now: OffsetDateTime) -> Option<Notice> {
         let (channel, now) = (channel.as_str(), millis(now));
         if self.backoffs.get(channel).is_some_and(|backoff| now < backoff.retry_at) {
@@ -144,6 +145,7 @@ impl Ledger {
             let is_critical = open.is_confirmed_critical && problem.severity == Severity::Critical;
             let problem = Problem { since: from_millis(open.description.since), ..problem.clone() };
             match open.reported.get(channel) {
+                // The problem was already reported, and has not become critical since.
                 Some(reported) if reported.as_critical || !is_critical => {
                     is_reminder_due |= elapsed(reported.at, now) >= REMINDER_INTERVAL;
                     notice.lasting.push(problem);
@@ -225,6 +227,7 @@ impl Ledger {
 
     fn remove_old(&mut self, timing: Timing, now: i64) {
         self.open.retain(|_, open| {
+            // A problem that went away before it was confirmed is forgotten without a notice.
             let was_brief = !open.is_confirmed && open.absent_for.is_some_and(|absent| absent >= timing.after);
             !was_brief && elapsed(open.checked_at, now) < RETENTION
         });
@@ -245,14 +248,15 @@ impl OpenProblem {
         self.absent_for.is_none() && self.description.is_known()
     }
 
-    /// Whether one of `problems` has replaced this confirmed problem. An unconfirmed one counts as absent instead.
-    /// Otherwise it could be confirmed together with its replacement, and only its end would be reported.
+    /// Whether this problem is confirmed and one of `problems` has replaced it. A replaced problem that is not
+    /// confirmed counts as absent. Otherwise it could be confirmed together with its replacement, and operators would
+    /// get a notice of its end without one of its start.
     fn is_superseded(&self, problems: &[Problem]) -> bool {
         if !self.is_confirmed {
             return false;
         }
-        let Some(this) = self.description.problem() else { return false };
-        problems.iter().any(|problem| problem.supersedes(&this))
+        let Some(replaced) = self.description.problem() else { return false };
+        problems.iter().any(|problem| problem.supersedes(&replaced))
     }
 
     fn record_presence(&mut self, problem: &Problem, step: Duration) {
@@ -293,8 +297,8 @@ impl Description {
         }
     }
 
-    /// Whether this version knows the problem's code. It cannot detect a problem of a newer version, so it must not end
-    /// one.
+    /// Whether this version of Postrider knows the problem's code. It cannot detect a problem that only a newer version
+    /// knows, so it must not conclude that the problem has ended.
     fn is_known(&self) -> bool {
         ProblemCode::parse(&self.code).is_some()
     }

@@ -1,8 +1,8 @@
 //! Decides when operators get a notice about a problem. [`notice`](crate::notice) sends it.
 //!
-//! `ledger.rs` has the rules, and `tracker.rs` sends the notices that are due. One process applies the rules to the
-//! problems of the whole cluster (`job.rs`). That needs the database, so each process reports a database outage by
-//! itself (`outage.rs`).
+//! `ledger.rs` records which problems were seen and reported, and decides which notices are due. `tracker.rs` sends
+//! them. One process does this for the problems of the whole cluster (`job.rs`). That needs the database, so each
+//! process reports a database outage by itself (`outage.rs`).
 
 mod job;
 mod ledger;

@@ -1,5 +1,5 @@
 //! Reports a database outage, or a fault that keeps the alert job from sending notices. Each process does this by
-//! itself, with a ledger in memory.
+//! itself, and keeps its ledger (the record of which problems were reported) in memory.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Plays timelines through the ledger, with the default `alerts.after`: a poll every 30 seconds.
+//! Tests which notices the ledger produces as problems come and go. With the default `alerts.after`, there is a poll
+//! every 30 seconds.
 
 use std::{ops::Range, time::Duration};
 
@@ -32,7 +33,7 @@ fn problem(letter: char) -> Problem {
     }
 }
 
-/// Such as `+a =b -c`, for begun, lasting and ended.
+/// Formats a notice as, for example, `+a =b -c`: problem `a` has begun, `b` still lasts, and `c` has ended.
 fn describe(notice: &Notice) -> String {
     let mut words = Vec::new();
     for (sign, problems) in [('+', &notice.begun), ('=', &notice.lasting), ('-', &notice.ended)] {
@@ -41,8 +42,8 @@ fn describe(notice: &Notice) -> String {
     words.join(" ")
 }
 
-/// Each notice that is due in the channel, with its minute, and `!` if it fails. The ledger passes through JSON after
-/// each poll, as if another process took over.
+/// Simulates the polls, and returns each notice on `channel` with its minute, followed by `!` if sending failed. The
+/// ledger is written as JSON and read back after each poll, as if another process took over.
 fn play(spans: &[Span], channel: Channel) -> Vec<String> {
     let (mut ledger, mut notices) = (Ledger::default(), Vec::new());
     let minutes = spans.iter().map(|(_, span)| span.end).max().unwrap() + 90;

@@ -25,7 +25,7 @@ impl Timing {
         self.after / 5
     }
 
-    /// Problems that begin or end within this time come in one notice: a minute.
+    /// Problems that begin or end within this time of each other are reported in one notice: a minute.
     pub(super) fn grouping(self) -> Duration {
         self.critical_after().max(2 * self.interval())
     }

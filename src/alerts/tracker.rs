@@ -1,4 +1,4 @@
-//! Sends the notices that a ledger finds due, and records their results in it.
+//! Sends the notices that are due according to a [`Ledger`], and records the result of each send in it.
 //!
 //! Each send runs in its own task, so a channel that hangs delays neither the other channel nor the next poll.
 
@@ -13,7 +13,7 @@ use crate::{
     problem::Problem,
 };
 
-/// A ledger, and the sends that are under way for it. Dropping it aborts them.
+/// A ledger, and the tasks that are sending its notices. Dropping the tracker aborts the tasks.
 pub(super) struct Tracker {
     pub(super) ledger: Ledger,
     pub(super) clock: Clock,

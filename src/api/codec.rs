@@ -14,10 +14,10 @@ use super::layers::memory_limit;
 /// The initial size of the buffer for encoded messages, which grows as needed. Most responses have under 100 bytes.
 const INITIAL_BUFFER_BYTES: usize = 512;
 
-/// A stream passes its encoded messages on once they have this size. It is tonic's default.
+/// A stream flushes its buffer of encoded protobuf messages once it has this size. This is tonic's default.
 const MAX_BUFFERED_BYTES: usize = 32 * 1024;
 
-/// The codec of the services in `proto/`. The generated clients use it too, but their responses are not checked.
+/// The codec of the services in `proto/`. The generated clients use it too, but reserve no memory for responses.
 pub(crate) struct CheckedCodec<T, U>(PhantomData<(T, U)>);
 
 impl<T, U> Default for CheckedCodec<T, U> {

@@ -1,7 +1,7 @@
 //! The shared state of the gRPC services, and readers for a call's client, correlation ID and message IDs.
 //!
-//! Nothing is authenticated here. If the settings have clients, [`super::layers`] has set `x-client-id` to the
-//! authenticated one; otherwise callers name themselves.
+//! This module does not authenticate. If the settings define clients, [`super::layers`] has already set `x-client-id`
+//! to the name of the authenticated client. Otherwise callers set that header themselves.
 
 use http::HeaderMap;
 use time::OffsetDateTime;
@@ -39,7 +39,7 @@ pub(super) fn with_memory<T>(answer: T, memory: Option<AnswerMemory>) -> Respons
     response
 }
 
-/// Splits a request into the calling client and the message.
+/// Splits a request into the calling client and the protobuf message.
 pub(super) fn split_client<T>(request: Request<T>) -> Result<(ClientId, T), Status> {
     Ok((client_id(request.metadata().as_ref())?, request.into_inner()))
 }
@@ -68,8 +68,8 @@ pub(super) fn caller(headers: &HeaderMap) -> Result<Caller, Status> {
     Ok(Caller { client, correlation_id: correlation_id(headers, &trace), trace })
 }
 
-/// The correlation id of the metadata or, without one, the trace id. An invalid value is ignored: a proxy may have
-/// added it, which is no reason to refuse an email.
+/// Returns the correlation ID from the call's metadata, or the trace ID if there is none. An invalid value is ignored:
+/// a proxy may have added it, which is no reason to refuse an email.
 fn correlation_id(headers: &HeaderMap, trace: &TraceContext) -> Option<String> {
     for name in CORRELATION_IDS {
         if let Some(value) = headers.get(name)
@@ -86,7 +86,7 @@ pub(super) fn read_id(text: &str) -> Result<MessageId, Status> {
     text.parse::<MessageId>().map_err(|error| errors::invalid_field("message_id", format!("is {error}")))
 }
 
-/// The most requests in a batch, and the most message ids or statuses in one request.
+/// The maximum number of requests in a batch, and of message IDs or statuses in one request.
 pub(super) const MAX_ENTRIES: usize = 1_000;
 
 /// Refuses an empty list, and one that is too long.
@@ -105,7 +105,8 @@ pub struct ApiContext {
     pub intake: Intake,
     pub statuses: StatusLookup,
     pub operator: Operator,
-    /// How many `WatchStatus` calls may be open concurrently. `StreamEvents` calls are counted separately against it.
+    /// How many `WatchStatus` calls may be open concurrently. The same limit applies separately to `StreamEvents`
+    /// calls.
     pub max_watchers: usize,
     /// The memory budget that all requests and responses share.
     pub memory: MemoryBudget,
@@ -120,7 +121,8 @@ impl ApiContext {
         Ok(with_memory(answer, memory))
     }
 
-    /// The status of a message under the ID in the request, which may be an alias.
+    /// Builds the status response for `requested_id`. If that ID belongs to a duplicate request, `message` is the
+    /// message that it duplicates, and `duplicate_of` names it.
     pub(super) fn status_response(
         &self,
         requested_id: MessageId,

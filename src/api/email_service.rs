@@ -24,7 +24,7 @@ use crate::{
     proto::{v1 as pb, v1::email_service_server::EmailService},
 };
 
-/// How much of an invalid message ID an answer quotes.
+/// How many bytes of an invalid message ID are quoted in the response.
 const QUOTED_ID_BYTES: usize = 255;
 
 #[derive(Clone)]
@@ -132,6 +132,7 @@ impl EmailService for EmailApi {
         let id = read_id(&request.message_id)?;
         let outbox = &self.context.store.outbox;
         let mut status = outbox.cancel(&[id], Some(&client)).await?.pop().flatten();
+        // The ID may belong to a duplicate request. In that case, cancel the message that it duplicates.
         if status.is_none()
             && let Some(original) = outbox.original_of(id).await?
         {

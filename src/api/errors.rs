@@ -1,6 +1,6 @@
 //! Errors of the API: a gRPC code, a stable reason, and the details of `google.rpc`.
 //!
-//! Messages to callers never quote the database.
+//! Error texts for callers never quote an error from the database.
 
 use std::{collections::HashMap, time::Duration};
 
@@ -23,8 +23,8 @@ use crate::{
 /// The domain of every [`ErrorReason`] in `google.rpc.ErrorInfo`.
 const DOMAIN: &str = "postrider";
 
-/// Why a call failed, as `google.rpc.ErrorInfo.reason`. The values are stable, for use by programs; the contract says
-/// what each one means.
+/// Why a call failed, as `google.rpc.ErrorInfo.reason`. The values are stable, for use by programs.
+/// `email_service.proto` says what each one means.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ErrorReason(&'static str, Code);
 
@@ -164,7 +164,7 @@ pub(super) fn invalid_field(field: &str, description: impl Into<String>) -> Stat
     Violations::one(field, description).into()
 }
 
-/// A request that is not a valid message, so that no field can be named.
+/// The error for a request that is not valid protobuf. It cannot name a field.
 pub(super) fn unreadable_request() -> Status {
     invalid("the request is invalid: it is not a valid protobuf message of the contract", Vec::new(), 1)
 }
@@ -236,7 +236,7 @@ pub(super) fn call_not_implemented() -> Status {
     CALL_NOT_IMPLEMENTED.status("this version does not have the call")
 }
 
-/// The path of an HTTP request names no call.
+/// The error for an HTTP request whose path matches no method.
 pub(super) fn unknown_path() -> Status {
     CALL_NOT_IMPLEMENTED
         .status("this version has no call at this path; a path is like /postrider.v1.EmailService/SendEmail")
@@ -304,7 +304,7 @@ impl From<ResendRefusal> for Status {
     }
 }
 
-/// A task of the call has panicked.
+/// The error for a call whose task has panicked.
 pub(super) fn panicked() -> Status {
     operator::Error::panicked().into()
 }
@@ -357,17 +357,17 @@ pub(super) fn too_many_watchers(limit: usize) -> Status {
     TOO_MANY_WATCHERS.with_details(message, details, Some(("limit", limit.to_string())))
 }
 
-/// A watch that ends because the process is stopping.
+/// The error that ends a streaming call when the process is stopping.
 pub(super) fn stopping() -> Status {
     STOPPING.retryable("the server is stopping; watch again")
 }
 
-/// A request that was incomplete when the process stopped.
+/// The error for a request that was still incomplete when the process stopped.
 pub(super) fn request_cut_off() -> Status {
     STOPPING.retryable("the server is stopping, and the request was incomplete; nothing was done, retry the call")
 }
 
-/// A watch that ends because its connection has reached its maximum age.
+/// The error that ends a streaming call when its connection has reached its maximum age.
 pub(super) fn connection_replaced() -> Status {
     STOPPING.retryable("the connection has reached its maximum age; watch again")
 }
@@ -377,7 +377,7 @@ pub(super) fn connection_replaced() -> Status {
 const ITEM_VIOLATIONS_LIMIT: usize = 2_000;
 
 /// The most bytes that tags and lengths add to a violation on the wire.
-const FRAME_BYTES: usize = 9;
+const VIOLATION_OVERHEAD_BYTES: usize = 9;
 
 /// Converts an error for an item of a batch.
 pub(super) fn batch_item_error(status: &Status) -> pb::BatchItemError {
@@ -387,7 +387,7 @@ pub(super) fn batch_item_error(status: &Status) -> pb::BatchItemError {
     let mut field_violations = Vec::new();
     let mut total_bytes = 0;
     for FieldViolation { field, description, .. } in violations {
-        total_bytes += field.len() + description.len() + FRAME_BYTES;
+        total_bytes += field.len() + description.len() + VIOLATION_OVERHEAD_BYTES;
         if total_bytes > ITEM_VIOLATIONS_LIMIT {
             break;
         }

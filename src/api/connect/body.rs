@@ -1,7 +1,7 @@
 //! Reads the body of a call within its limits, and passes it on as the body of a gRPC call.
 //!
-//! gRPC puts the length before the message, so the whole body is read first. This module reserves the body's memory
-//! until it is converted; from then on it counts like any gRPC request.
+//! gRPC puts the length before the protobuf message, so the whole body is read first. This module reserves memory for
+//! the body until it is converted. After that, it counts against the memory budget like any gRPC request.
 
 use std::{
     future::poll_fn,
@@ -66,7 +66,7 @@ impl Upload {
         Ok(framed.into())
     }
 
-    /// Appends the decompressed body to the buffer. Also returns the limits, which hold its reservation.
+    /// Appends the decompressed body to the buffer. Also returns the limits, which hold the body's memory reservation.
     async fn read(mut self, buffer: Vec<u8>) -> Result<(Vec<u8>, Limits), Status> {
         if !self.is_gzip {
             return Ok((self.receive(buffer).await?, self.limits));
@@ -79,7 +79,7 @@ impl Upload {
 
     /// Appends the body to the buffer, without decompressing it.
     async fn receive(&mut self, mut buffer: Vec<u8>) -> Result<Vec<u8>, Status> {
-        // Check before the first read, which tells a client that expects `100 Continue` to send the body.
+        // Check the size before the first read, because reading sends `100 Continue` to a client that waits for it.
         self.limits.check_size(self.length.unwrap_or(0))?;
         let mut received = 0;
         while let Some(frame) = poll_fn(|context| Pin::new(&mut self.body).poll_frame(context)).await {

@@ -18,15 +18,16 @@ use tonic::{Status, body::Body};
 
 use crate::api::connections::connection::LINGER;
 
-/// The most bodies that are drained concurrently. Anyone can send them, so further streams are reset.
-const MAX_REQUESTS: usize = 1_000;
+/// The maximum number of bodies that are drained concurrently. Draining needs no authentication, so it must be limited.
+/// Beyond the limit, streams are reset.
+const MAX_CONCURRENT_DRAINS: usize = 1_000;
 
 /// Limits how many request bodies are drained concurrently.
 pub(super) struct BodyDrainer(Arc<Semaphore>);
 
 impl BodyDrainer {
     pub(super) fn new() -> Self {
-        Self(Arc::new(Semaphore::new(MAX_REQUESTS)))
+        Self(Arc::new(Semaphore::new(MAX_CONCURRENT_DRAINS)))
     }
 
     /// Wraps the body of an HTTP/2 request, so that its unread part is drained when it is dropped.
@@ -38,6 +39,7 @@ impl BodyDrainer {
     }
 }
 
+/// A request body that, when dropped, reads and discards its remaining bytes in a background task.
 struct LingeringBody {
     /// `None` once the body has ended or failed.
     unread: Option<Body>,

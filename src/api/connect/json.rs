@@ -1,7 +1,8 @@
 //! Converts a request from JSON to protobuf.
 //!
-//! A `SendEmailRequest` is read by [`json_request`], like one that comes by SQL. Every other message is read by its
-//! descriptor, in protobuf's JSON mapping. No error quotes a value.
+//! A `SendEmailRequest` is parsed by [`json_request`], which also parses the requests of the SQL function. Every other
+//! request type is parsed with its protobuf descriptor, following protobuf's JSON mapping. Errors never quote a value
+//! from the request.
 
 use prost::Message;
 use prost_reflect::{DynamicMessage, FieldDescriptor, Kind, MessageDescriptor};
@@ -23,17 +24,18 @@ use crate::{
 const SEND_EMAIL: &str = "postrider.v1.SendEmailRequest";
 const SEND_EMAIL_BATCH: &str = "postrider.v1.SendEmailBatchRequest";
 
-/// The maximum number of JSON values in a batch. 1,000 emails to 100 named recipients each have 300,000.
+/// The maximum number of JSON values in a batch. For comparison, 1,000 emails with 100 named recipients each contain
+/// 300,000 values.
 const MAX_BATCH_VALUES: usize = 500_000;
 
 /// The memory reserved for each JSON value while a request is decoded. An empty object is only 2 bytes of text, but
 /// becomes a struct or a tree node.
 const VALUE_BYTES: usize = 256;
 
-/// Some Windows editors and shells start a file with it. A parser may ignore it (RFC 8259, section 8.1).
+/// Some Windows editors and shells start a file with this mark. A parser may ignore it (RFC 8259, section 8.1).
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
-/// A request whose values are counted, but not decoded yet.
+/// A JSON request that is not decoded yet. Its values have been counted, to estimate the memory that decoding needs.
 pub(super) struct JsonRequest {
     text: String,
     message: MessageDescriptor,
@@ -89,7 +91,8 @@ fn check_shortened(json: &str, message: &MessageDescriptor) -> Result<(), Violat
     result.map_err(|violations| json_text::syntax_error(json.as_bytes()).map_or(violations, not_json))
 }
 
-/// Frees the text first, so that at most two forms of a request are in memory at the same time.
+/// Appends the request to the buffer as protobuf. Frees the JSON text first, so that at most two of the three forms
+/// (JSON, struct, protobuf) are in memory at the same time.
 fn encode(request: impl Message, text: String, mut buffer: Vec<u8>) -> Vec<u8> {
     drop(text);
     buffer.reserve_exact(request.encoded_len());
@@ -162,7 +165,8 @@ fn not_json(error: serde_json::Error) -> Violations {
     JsonError::Syntax(error).into()
 }
 
-/// Builds a violation that names the field and the type it expects. prost-reflect's errors differ only in their text.
+/// Builds a violation that names the field and the type it expects. It matches on the error's text, because
+/// prost-reflect's errors have no codes.
 fn wrong_value(request: &MessageDescriptor, path: &Path, error: &serde_json::Error) -> Violations {
     let text = error.to_string();
     let is_top_level = path.iter().len() == 0;

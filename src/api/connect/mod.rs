@@ -39,7 +39,8 @@ use crate::{blocking, clients::ClientDirectory, config::Reloadable, net::MemoryB
 const TIMEOUT: &str = "connect-timeout-ms";
 const PROTOCOL_VERSION: &str = "connect-protocol-version";
 
-/// The largest number that `grpc-timeout` allows. In milliseconds, it exceeds any valid `server.call_timeout`.
+/// The largest number that the header `grpc-timeout` allows. As milliseconds, it is longer than any valid
+/// `server.call_timeout`.
 const MAX_TIMEOUT_MS: u64 = 99_999_999;
 
 /// The size of the prefix of a gRPC message: a compression flag and the length.
@@ -132,8 +133,8 @@ impl Translator {
     /// Checks the HTTP method, the path and the headers. Authentication comes later, as for gRPC.
     fn check<B>(&self, request: &Request<B>) -> Result<Call, Rejection> {
         let headers = request.headers();
-        // Without configured clients, refuse web pages. Browsers send `Origin` with every POST, even after DNS
-        // rebinding.
+        // Without configured clients there is no authentication, so refuse requests from web pages. Browsers send
+        // `Origin` with every POST, even after DNS rebinding.
         if headers.contains_key(ORIGIN) && self.clients.get().is_empty() {
             return Err(errors::origin_not_allowed().into());
         }
@@ -179,9 +180,9 @@ impl Translator {
 impl Codec {
     /// Finds the codec by `Content-Type`. Parameters are ignored: JSON is UTF-8, and `charset` has no effect on it (RFC
     /// 8259, sections 8.1 and 11).
-    fn from_headers(headers: &HeaderMap, type_of: fn(Self) -> &'static str) -> Option<Self> {
+    fn from_headers(headers: &HeaderMap, media_type_of: fn(Self) -> &'static str) -> Option<Self> {
         let media_type = headers.get(CONTENT_TYPE)?.to_str().ok()?.split(';').next()?.trim();
-        [Self::Json, Self::Proto].into_iter().find(|codec| media_type.eq_ignore_ascii_case(type_of(*codec)))
+        [Self::Json, Self::Proto].into_iter().find(|codec| media_type.eq_ignore_ascii_case(media_type_of(*codec)))
     }
 
     fn media_type(self) -> &'static str {
@@ -200,7 +201,8 @@ impl Codec {
 }
 
 impl Rejection {
-    /// Rejects a call that Connect cannot make here. A streaming client gets the error in the format of a stream.
+    /// Rejects a call to an unknown or streaming method. A streaming client gets the error in Connect's streaming
+    /// format.
     fn not_implemented(error: Status, headers: &HeaderMap) -> Self {
         match Codec::from_headers(headers, Codec::stream_media_type) {
             Some(codec) => Self::Stream(error, codec),

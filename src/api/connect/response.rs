@@ -1,4 +1,4 @@
-//! Translates the response of a gRPC call: its message, or its status as an error in JSON.
+//! Translates a gRPC response to Connect: a success becomes JSON or protobuf, and an error status becomes a JSON error.
 
 use std::{future::poll_fn, pin::Pin, time::Duration};
 
@@ -29,7 +29,7 @@ pub(super) async fn from_grpc(response: Response<Body>, message: MessageDescript
     let memory = response.extensions().get::<AnswerMemory>().cloned();
     let content = match (read_message(response).await, codec) {
         (Ok(encoded), Codec::Json) => {
-            // The closure holds the reservation too, because it keeps running after the client disconnects.
+            // The closure also holds the memory reservation, because it keeps running after the client disconnects.
             let memory = memory.clone();
             convert(encoded.len(), move || {
                 let _memory = memory;
@@ -68,7 +68,7 @@ pub(super) fn rejected(rejection: Rejection) -> Response<Body> {
     response
 }
 
-/// The message of a unary call, without its prefix.
+/// Reads the protobuf message of a unary response, and strips its gRPC prefix.
 async fn read_message(response: Response<Body>) -> Result<Bytes, Status> {
     check_status(Status::from_header_map(response.headers()))?;
     let mut body = response.into_body();

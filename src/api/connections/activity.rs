@@ -28,7 +28,7 @@ pub(in crate::api) struct Activity(Arc<Counts>);
 
 #[derive(Debug, Default)]
 struct Counts {
-    /// Calls without a response so far.
+    /// The number of calls that have no response yet.
     calls: AtomicUsize,
     /// Bytes written to the client.
     written: AtomicU64,
@@ -49,8 +49,8 @@ impl Activity {
         self.0.written.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 
-    /// Returns once no call is open and nothing has been written to the client for `time`. It polls, so it can take up
-    /// to twice `time` after the last write to notice.
+    /// Returns once no call is open and nothing has been written to the client for `time`. It checks only once per
+    /// `time`, so it may return up to twice that long after the last write.
     pub(in crate::api) async fn quiet_for(&self, time: Duration) {
         let mut previous = None;
         loop {

@@ -27,11 +27,13 @@ const NAME_INDEX: usize = 1;
 #[derive(Debug)]
 pub(in crate::api) struct AuthorityRewriter {
     bytes_to_skip: usize,
+    /// How many bytes of the current header block remain to be parsed.
     block_bytes_left: usize,
+    /// The header of the next frame. `frame_bytes` says how much of it has arrived.
     frame: [u8; FRAME_HEADER_BYTES],
     frame_bytes: usize,
     field: Field,
-    /// Whether the headers of a call continue in another frame.
+    /// Whether the current header block continues in another frame.
     is_continued: bool,
     /// Whether the current frame ends a header block that spans several frames.
     is_last_continuation: bool,
@@ -89,6 +91,7 @@ impl AuthorityRewriter {
         self.is_continued = matches!(kind, HEADERS | CONTINUATION) && flags & END_HEADERS == 0;
         self.is_last_continuation = was_continued && !self.is_continued;
         if kind == HEADERS {
+            // Skip the optional fields before the header block: the pad length (1 byte) and the priority (5 bytes).
             let padding = usize::from(flags & PADDED != 0);
             let priority = if flags & PRIORITY == 0 { 0 } else { 5 };
             self.bytes_to_skip = length.min(padding + priority);
@@ -129,7 +132,8 @@ impl Field {
     fn read(&mut self, byte: &mut u8) -> ControlFlow<()> {
         if let Some((number, shift)) = self.number.take() {
             let number = number.saturating_add(usize::from(*byte & 0x7f) << shift);
-            // A length of more than four bytes would not fit into a frame.
+            // The high bit says that the integer continues. Stop after four bytes: a larger length would not fit into a
+            // frame.
             if *byte & 0x80 != 0 && shift < 21 {
                 self.number = Some((number, shift + 7));
                 return ControlFlow::Continue(());
@@ -139,6 +143,8 @@ impl Field {
         }
         match self.part {
             Part::Indexed | Part::NameIndex => {
+                // The leading bits select the representation: indexed field, literal with indexing, table size update,
+                // or other literal. The bits in the mask begin an integer.
                 let (part, mask) = match *byte {
                     0x80.. => (Part::Indexed, 0x7f),
                     0x40.. => (Part::NameIndex, 0x3f),
@@ -175,6 +181,8 @@ impl Field {
         ControlFlow::Continue(())
     }
 
+    /// Reads the first byte of an HPACK integer. If all bits of `mask` are set, more bytes follow (RFC 7541, section
+    /// 5.1).
     fn begin_number(&mut self, byte: u8, mask: u8) {
         match byte & mask {
             full if full == mask => self.number = Some((usize::from(mask), 0)),
@@ -185,6 +193,7 @@ impl Field {
     fn finish_number(&mut self, number: usize) {
         self.part = match self.part {
             Part::NameIndex => {
+                // Index 0 means that the name follows as text, so the field may still turn out to be the authority.
                 self.is_authority = number <= NAME_INDEX;
                 if number == 0 { Part::NameLength } else { Part::ValueLength }
             }

@@ -1,7 +1,8 @@
 //! The parts of a connection that HTTP/1.1 and HTTP/2 share: its open calls, maximum age and graceful shutdown.
 //!
 //! tonic's own server is not used. Its maximum age is the same for all connections, so clients that connected together
-//! reconnect together. It also either waits forever for the last watch, or cuts off calls that have just begun.
+//! reconnect together. It also either waits forever for the last watch (a long-lived `WatchStatus` or `StreamEvents`
+//! call), or cuts off calls that have just begun.
 
 use std::{convert::Infallible, pin::pin, time::Duration};
 
@@ -21,9 +22,9 @@ use crate::{
     config,
 };
 
-/// The most bytes of metadata that hyper reads. The auth layer refuses calls with far less, with an error that the
-/// client understands; beyond this limit, hyper answers with HTTP status 431 or closes the connection. Keys are checked
-/// only once all headers have arrived, so any client can make the server hold this much.
+/// The maximum size of the request headers that hyper reads. Beyond it, hyper answers with HTTP status 431 or closes
+/// the connection. The auth layer has a much lower limit, and returns an error that the client understands. API keys
+/// are checked only after all headers have arrived, so any client can make the server buffer this many bytes.
 pub(super) const READ_METADATA_BYTES: u32 = 96 * 1024;
 
 /// How long a client has to read the last responses after all watches were told to end.
@@ -90,7 +91,7 @@ impl<S> Connection<S> {
         select(after_max_age, after_stop).await;
     }
 
-    /// Returns `time` after the server has begun to stop.
+    /// Waits until the server begins to stop, and then for `time`.
     pub(super) async fn stopped_for(&self, time: Duration) {
         self.stopping.cancelled().await;
         sleep(time).await;

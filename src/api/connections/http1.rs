@@ -1,7 +1,8 @@
 //! Serves one HTTP/1.1 connection, which carries calls of the Connect protocol.
 //!
-//! A connection is closed after its first request unless that request is authenticated. So only the first headers need
-//! the handshake timeout, and only they count toward the limit on unfinished headers.
+//! A connection is closed after its first request unless that request is authenticated. So only the headers of the
+//! first request need the handshake timeout, and only they count toward the limit on unauthenticated connections that
+//! are still sending headers.
 
 use std::{
     convert::Infallible,
@@ -40,10 +41,10 @@ const BUFFER_BYTES: usize = 128 * 1024;
 /// Tracks how much of a connection's requests has been read.
 #[derive(Default)]
 struct Progress {
-    /// Cancelled when the first headers are complete.
+    /// Used as a one-time signal: cancelled when the headers of the first request are complete.
     has_started: CancellationToken,
     /// Whether the latest request was read to its end.
-    is_read: AtomicBool,
+    is_body_read: AtomicBool,
 }
 
 /// Answers requests until the connection ends. The first headers must be complete at `handshake_end`.
@@ -75,7 +76,7 @@ pub(super) async fn serve<S>(
             }
         }
     };
-    if result.is_err() || !progress.is_read.load(Ordering::Relaxed) {
+    if result.is_err() || !progress.is_body_read.load(Ordering::Relaxed) {
         let stream = served.into_parts().io.into_inner();
         tokio::select! {
             _ = timeout(LINGER, linger(stream)) => {}
@@ -101,14 +102,14 @@ where
     S::Future: Send + 'static,
 {
     progress.has_started.cancel();
-    progress.is_read.store(request.body().is_end_stream(), Ordering::Relaxed);
+    progress.is_body_read.store(request.body().is_end_stream(), Ordering::Relaxed);
     let answer = connection.answer(request.map(|body| Body::new(TrackedBody { body, progress: progress.clone() })));
     let (progress, unauthenticated) = (progress.clone(), connection.peer.unauthenticated.clone());
     Box::pin(async move {
         let mut response = answer.await?;
-        // hyper may close the connection after an unread body without telling the client, so announce it. An
-        // unauthenticated connection gets only one request.
-        if !progress.is_read.load(Ordering::Relaxed) || !unauthenticated.is_authenticated() {
+        // Announce that the connection closes in two cases. If the body was not read, hyper may close it without
+        // telling the client. If it is unauthenticated, it gets only one request.
+        if !progress.is_body_read.load(Ordering::Relaxed) || !unauthenticated.is_authenticated() {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
         Ok(response)
@@ -155,7 +156,7 @@ impl http_body::Body for TrackedBody {
             Some(Err(_)) => false,
         };
         if has_ended {
-            self.progress.is_read.store(true, Ordering::Relaxed);
+            self.progress.is_body_read.store(true, Ordering::Relaxed);
         }
         Poll::Ready(frame)
     }

@@ -49,7 +49,8 @@ struct Handshake {
 
 impl Listener {
     /// Creates a listener that accepts connections until `stopping` is cancelled. It registers the TLS certificate with
-    /// `problems`, which also covers SMTP: that uses the same certificate.
+    /// `problems`, so that problems with it are reported. The SMTP server uses the same certificate, and need not
+    /// register it again.
     pub(super) fn new(
         socket: TcpListener,
         settings: &config::Server,

@@ -1,7 +1,7 @@
 //! Wraps the byte stream of a connection: detects the HTTP version from the first bytes, counts written bytes, and
 //! coalesces responses into one write.
 //!
-//! For HTTP/2, it also enforces the time limit for the preface, rewrites authorities, and reports unfinished headers.
+//! For HTTP/2, it also enforces the time limit for the preface, rewrites `:authority`, and reports unfinished headers.
 //! After the preface, pings detect a client that is gone.
 
 use std::{
@@ -50,12 +50,13 @@ pub(super) struct TrackedStream<S> {
     has_yielded: bool,
 }
 
-/// The state for inspecting what an HTTP/2 client sends.
+/// The state that is needed to inspect the bytes from an HTTP/2 client.
 struct Http2Input {
-    /// Until the preface is complete: how many bytes are missing, and the timeout.
+    /// The number of preface bytes that are still missing, and their deadline. `None` once the preface is complete.
     pending_preface: Option<(usize, Pin<Box<Sleep>>)>,
     authorities: AuthorityRewriter,
     unauthenticated: Arc<UnauthenticatedConnection>,
+    /// A guard that is held while h2 buffers an incomplete header block.
     unfinished: Option<UnfinishedHeaders>,
 }
 

@@ -1,4 +1,4 @@
-//! Tests of what is read from JSON, and of the errors.
+//! Tests of the conversion of JSON requests to protobuf, and of its errors.
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -128,7 +128,7 @@ fn only_the_requests_that_send_have_emails() {
     assert_eq!(names, [SEND_EMAIL, SEND_EMAIL_BATCH]);
 }
 
-/// JSON with names and values of the contract, in any arrangement.
+/// Generates JSON that combines field names and values of the API at random.
 fn any_json() -> impl Strategy<Value = Value> {
     let names = ["email", "to", "address", "sendAt", "seconds", "priority", "attachments", "content", "path", "filter"];
     let names = [&names[..], &["selection", "ids", "message_ids", "statuses", "acceptedAfter", "csv", "x'"]].concat();
