@@ -16,7 +16,7 @@ use governor::{
 
 use crate::config::{self, ClientScope, KeyHash};
 
-/// The client of a call that names none.
+/// The client name that is used if a call does not name a client.
 pub const DEFAULT_CLIENT: &str = "default";
 
 /// A client that is configured in the settings.
@@ -59,12 +59,12 @@ pub struct RateLimited {
 }
 
 impl KnownClient {
-    /// Whether it has this scope, or one that includes it.
+    /// Whether the client has the scope `wanted`, or a wider scope that includes it.
     pub fn has(&self, wanted: ClientScope) -> bool {
         self.scopes.iter().any(|scope| scope.includes(wanted))
     }
 
-    /// Compares with every key, without stopping at a match, so that it takes constant time.
+    /// Whether the client has this key. It does not stop at a match, so that it takes constant time.
     fn has_key(&self, hash: &KeyHash) -> bool {
         self.keys.iter().fold(false, |found, key| found | key.matches(hash))
     }
@@ -99,7 +99,7 @@ impl ClientDirectory {
         Self(known_clients)
     }
 
-    /// The client's current rate limiter if it has this limit, else a fresh one.
+    /// Returns the client's current rate limiter if the limit is unchanged. Otherwise creates a limiter.
     fn rate_for(&self, name: &str, calls_per_second: NonZeroU32) -> Arc<Rate> {
         if let Some(client) = self.0.iter().find(|client| client.name == name)
             && let Some(rate) = &client.rate

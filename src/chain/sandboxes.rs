@@ -1,7 +1,8 @@
 //! Keeps emails away from a sandbox account, which accepts them and delivers none.
 //!
-//! Such an account counts as misconfigured, but is not in a cooldown, because an email cannot probe it. A chain that
-//! has only such providers belongs to a test system, and still uses them.
+//! A sandbox account counts as misconfigured. It gets no cooldown, because a cooldown ends by trying an email, and the
+//! sandbox would accept and lose that email. A chain with only sandbox accounts is taken to be a test system, and still
+//! uses them.
 
 use std::sync::Arc;
 
@@ -19,7 +20,8 @@ impl ManagedProviders {
         self.get(provider).is_some_and(|provider| provider.discards_emails())
     }
 
-    /// Records whether a check of any process found the account to be a sandbox, unless a later finding is known.
+    /// Records whether the check at time `at`, which may have run in any process, found the account to be a sandbox.
+    /// Does nothing if the result of a later check is already recorded.
     pub(crate) fn record_sandbox(&self, adapter: &Arc<dyn Provider>, is_sandbox: bool, at: OffsetDateTime) {
         let Some(provider) = self.with_adapter(adapter) else { return };
         let mut known = provider.sandbox.lock();
@@ -41,8 +43,8 @@ impl Chain {
         provider.discards_emails() && !self.providers().all(|other| other.discards_emails())
     }
 
-    /// Whether messages are claimed for this provider. An excluded one counts while no other is available, so that each
-    /// message gets a round that records why it waits.
+    /// Whether this provider's availability is a reason to claim messages. An excluded sandbox is a reason only while
+    /// no real provider is available, so that each message gets a round that records why it waits.
     pub(super) fn should_claim_for(&self, provider: &ManagedProvider) -> bool {
         if !provider.is_ready() {
             return false;
@@ -71,7 +73,7 @@ mod tests {
 
     const SKIPPED: &str = "a(misconfigured (account is a sandbox))";
 
-    /// A check has shown that `a` is a sandbox.
+    /// Builds a chain of the providers `a` and `b`, in which a check has shown that `a` is a sandbox.
     fn test_chain(service: ApiService) -> TestChain {
         let sandbox = config::Provider { kind: ProviderKind::Api(ApiProvider::new(service)), ..settings() };
         let test = TestChain::with_settings([(MockProvider::new("a"), sandbox), (MockProvider::new("b"), settings())]);

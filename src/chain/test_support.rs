@@ -65,7 +65,7 @@ pub(super) fn accept() -> MockAnswer {
     answer(OutcomeClass::Accepted, ProviderSignal::Healthy)
 }
 
-/// Accepts after that many seconds.
+/// An answer that accepts the email after `seconds` seconds.
 pub(super) fn takes(seconds: u64) -> MockAnswer {
     MockAnswer::Answer(OutcomeClass::Accepted, ProviderSignal::Healthy, Duration::from_secs(seconds))
 }
@@ -80,7 +80,7 @@ pub(super) struct MockProvider {
     capabilities: Capabilities,
     answers: Mutex<VecDeque<MockAnswer>>,
     calls: Mutex<Vec<SendRequest>>,
-    /// The answers to checks. Further checks are inconclusive.
+    /// The answers to the next checks, in order. When they run out, checks are inconclusive.
     account_answers: Mutex<VecDeque<ProviderSignal>>,
     account_checks: AtomicUsize,
 }
@@ -252,7 +252,7 @@ impl TestChain {
         }
     }
 
-    /// Lets the circuit of a provider open.
+    /// Opens a provider's circuit by making four sends fail.
     pub(super) async fn open_circuit(&self, provider: &str) {
         self.mock(provider).will(vec![down(); 4]);
         self.send_many(4).await;
@@ -264,7 +264,7 @@ impl TestChain {
         state.health.circuit_state(OffsetDateTime::now_utc())
     }
 
-    /// Merges a mode set by an operator.
+    /// Changes a provider's mode, as if an operator had set it and this process had read it from the database.
     pub(super) fn set_mode(&self, provider: &str, mode: ProviderMode, version: i64) {
         self.providers.merge(ProviderStatus { mode, ..shared(provider, ProviderHealth::default(), version) });
     }
@@ -274,7 +274,7 @@ impl TestChain {
     }
 }
 
-/// The shared status of a provider that is turned on.
+/// The status of a provider that is turned on, as processes share it through the database.
 pub(super) fn shared(provider: &str, known: ProviderHealth, version: i64) -> ProviderStatus {
     ProviderStatus {
         provider: ProviderName::new(provider),
@@ -287,7 +287,7 @@ pub(super) fn shared(provider: &str, known: ProviderHealth, version: i64) -> Pro
     }
 }
 
-/// Records each step as text.
+/// An attempt log that records each call to it as a line of text.
 #[derive(Default)]
 pub(super) struct MockAttemptLog {
     steps: Mutex<Vec<String>>,
@@ -304,7 +304,7 @@ impl MockAttemptLog {
         Self { grants_trials: true, ..Self::default() }
     }
 
-    /// Each step as `finished / open / next`.
+    /// The recorded lines. The line before an attempt reads `providers tried / open recipients / next provider`.
     pub(super) fn steps(&self) -> Vec<String> {
         self.steps.lock().clone()
     }

@@ -10,13 +10,16 @@ use crate::{config, provider_health::Demotion, store::ProviderRecord};
 /// After a failure, the interval to the next check or test email is divided by this.
 pub(super) const RETRY_DIVISOR: u32 = 5;
 
-/// A claimed check without a result is due again after this time, since its process must have stopped.
+/// A process claims a check before it runs it, so that other processes do not run it too. If no result is saved within
+/// this time, that process must have stopped, and the check is due again.
 const CLAIM_DURATION: Duration = TEST_TIMEOUT.saturating_add(Duration::from_secs(10));
 
-/// Whether this process should check now. `local_failure_age` is set if its own last check failed.
+/// Whether this process should check now. If this process's last check failed, `local_failure_age` is the time since
+/// that check began.
 ///
 /// A provider may fail for only one process, for example one with an old key or in another network. So that process
-/// retries the check itself. The others wait twice as long, since their success would hide the failure.
+/// retries the check itself. The other processes wait twice as long, since a check that passes there would hide the
+/// failure.
 pub(super) fn should_check(
     interval: Duration,
     local_failure_age: Option<Duration>,
@@ -40,8 +43,8 @@ pub(super) fn is_email_due(interval: Duration, record: &ProviderRecord, now: Off
 /// Whether a provider that is demoted for all emails needs a test email as its trial.
 pub(super) fn is_trial_due(demotions: &[Demotion], record: &ProviderRecord, now: OffsetDateTime) -> bool {
     let Some(demotion) = demotions.iter().find(|demotion| demotion.scope.is_all()) else { return false };
-    // Check `email_claimed_at` too: a test email is recorded as the trial only once its event is due, and never if it
-    // was refused.
+    // The demotion alone does not show whether a test email was just sent: it records the email as its trial only once
+    // the delivery event is due, and never if the email was refused. So look at `email_claimed_at` too.
     demotion.is_trial_due(now) && !happened_within(record.email_claimed_at, demotion.trial_interval, now)
 }
 

@@ -1,4 +1,5 @@
-//! Finds out whether providers work before they are needed: by checks without an email, and by test emails.
+//! Finds out whether providers work before they are needed. It uses checks, which send no email, and test emails. A
+//! *test* is a check, optionally followed by a test email.
 //!
 //! `steps.rs` talks to the provider, and [`Checker`] records the results. `due.rs` and `refused_logins.rs` decide what
 //! is due, `schedule.rs` starts it, and `report.rs` logs and exports the results. [`crate::provider_health::Evidence`]
@@ -71,11 +72,12 @@ impl Checker {
     /// Runs a check and records its result. `is_first` says that this process has not checked this adapter before.
     async fn check(&self, adapter: &Arc<dyn Provider>, is_first: bool) -> Check {
         let began_at = self.store.database.clock().now();
-        // A check that retries a refused login validates the settings just as a first check does.
+        // A check that retries a refused login also counts as a first check: both show whether the settings are right.
         let is_first = is_first || has_stopped_logins(&**adapter);
         let check = steps::check(&**adapter).await;
         self.providers.record_check(adapter, &check);
-        // Share refusals before saving the result, because the result lets other processes claim the next check.
+        // Store the number of refused logins first. Once the result is saved, other processes may claim the next check,
+        // and they need that number to decide whether they may log in.
         if let Err(error) = self.share_refused_logins(&**adapter).await {
             tracing::debug!(provider = adapter.name().as_str(), %error, "a refused login was not recorded; will retry");
         }

@@ -1,6 +1,6 @@
 //! Sends the email of a notice through one provider. Like a test email, it goes directly to the adapter. But nothing is
 //! recorded, so neither a refusal nor its delivery events affect the provider's health. Only a refused login is
-//! counted, since further ones could get our IP address banned.
+//! counted, since repeated refused logins could get our IP address banned.
 
 use std::{panic::AssertUnwindSafe, sync::Arc};
 
@@ -27,14 +27,15 @@ pub fn notice_message(settings: &Settings, email: &NoticeEmail, now: OffsetDateT
         to: email.to.iter().map(String::as_str).map(draft_mailbox).collect(),
         subject: email.subject.clone(),
         text: email.text.clone(),
-        // It prevents automatic replies (RFC 3834, section 5).
+        // This header prevents automatic replies (RFC 3834, section 5).
         headers: vec![DraftHeader { name: "Auto-Submitted".to_owned(), value: "auto-generated".to_owned() }],
         ..Draft::default()
     };
     Ok(Message { id: MessageId::for_notice(now), ..internal_message(settings, draft, now)? })
 }
 
-/// Returns a step for each recipient, in their order; or one failed step if the provider gave no verdicts.
+/// Sends the notice, and returns one step with the result for each recipient, in order. Returns a single failed step if
+/// the email could not be offered to the provider, or if the adapter panicked.
 ///
 /// The suppression list does not apply: the database may be down, and one bounce must not silence all later notices.
 pub(crate) async fn send_notice(

@@ -1,7 +1,8 @@
 //! Decides when a refused login is retried. All processes share one count of refusals, so that a relay sees fewer than
 //! five in an hour: the firewalls of hosting companies ban an IP address at the fifth.
 //!
-//! An accepted login does not end a series of refusals, since it may come from a process with a different password.
+//! Refusals are counted per *series*, which lasts until no login has been refused for [`max_gap_in_series`]. An
+//! accepted login does not end a series, since it may come from a process with a different password.
 
 use std::time::Duration;
 
@@ -23,7 +24,8 @@ pub(super) fn max_gap_in_series(account_cooldown: Duration) -> Duration {
     longest_delay(account_cooldown) * 2
 }
 
-/// Whether a process that was not refused itself must stop logging in, since only one refusal is left for this hour.
+/// Whether this process must stop logging in because the logins of other processes were refused. It must stop when one
+/// more refusal would reach [`MAX_PER_HOUR`].
 ///
 /// `trusted_at` is when the process read its settings or last logged in. If that was after the series began, it may
 /// have a different password, and need not stop.
@@ -94,7 +96,8 @@ mod tests {
         datetime!(2026-12-01 12:00 UTC) + Duration::from_secs(60 * minute)
     }
 
-    /// The minutes at which a relay refuses logins. Each process gets emails from its minute on.
+    /// Simulates processes with a wrong password, and returns the minutes at which the relay refuses a login.
+    /// `first_emails` has one entry per process: the minute at which it gets its first email.
     fn refusals(first_emails: &[u64]) -> Vec<u64> {
         let (mut record, mut minutes) = (ProviderRecord::default(), Vec::new());
         let mut closed = vec![false; first_emails.len()];
@@ -137,7 +140,7 @@ mod tests {
         assert!(!is_retry_due(ACCOUNT_COOLDOWN, Some(at(36)), &record, at(40)));
         record.evidence.cleared_at = Some(at(40));
         assert!(is_retry_due(ACCOUNT_COOLDOWN, Some(at(36)), &record, at(40)));
-        // That check got no connection.
+        // The check at minute 40 could not connect, so no further login was refused.
         assert!(!is_retry_due(ACCOUNT_COOLDOWN, Some(at(40)), &record, at(40)));
         assert!(is_retry_due(ACCOUNT_COOLDOWN, Some(at(40)), &record, at(41)));
     }

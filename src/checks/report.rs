@@ -19,7 +19,7 @@ pub(super) struct CheckReporter {
     clock: Clock,
     started_at: OffsetDateTime,
     gauges: Arc<Mutex<CheckGauges>>,
-    /// The problem that was last logged for each provider, and whether it was found before the start.
+    /// The problem that was last logged for each provider, and whether it was found before this process started.
     logged: BTreeMap<String, (String, bool)>,
 }
 
@@ -70,7 +70,7 @@ impl CheckReporter {
             }
             return;
         };
-        // The chain logs the failures of emails, and a demotion is logged where it is decided.
+        // These problems are logged elsewhere: failed emails by the chain, and a demotion by the code that demotes.
         if matches!(problem.source, ProblemOrigin::Emails | ProblemOrigin::Demotion) {
             return;
         }

@@ -1,5 +1,5 @@
-//! Passes a test or a notice to a process that sends through the provider, and handles such requests from other
-//! processes.
+//! Asks another process to test a provider or to send a notice, and runs the requests of other processes. A process
+//! needs this if it does not send through that provider itself. Requests and answers go through the database.
 
 use std::time::Duration;
 
@@ -16,7 +16,8 @@ pub(crate) const ANSWER_TIMEOUT: Duration = TEST_TIMEOUT.saturating_add(Duration
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Returns the steps that the other process took, or `None` if none has answered in time.
+/// Stores the request and waits for its answer. Returns the steps that the other process ran, or `None` if no process
+/// answered in time.
 pub(crate) async fn ask_another_process(
     checks: &CheckStore,
     notifier: &Notifier,

@@ -1,7 +1,8 @@
 //! Starts checks and test emails when they are due.
 //!
-//! There is no leader. Each process regularly reads the records of its own providers, and claims what is due by
-//! updating the record. So checks continue if any process stops, and if processes have different providers or versions.
+//! There is no leader. Each process regularly reads the database record of each of its providers. It claims a due check
+//! or test email by updating that record, so that no other process runs it too. Checks therefore continue when a
+//! process stops, and also work when processes have different providers or versions.
 
 use std::{
     collections::BTreeMap,
@@ -38,7 +39,7 @@ use crate::{
 const READ_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The shorter read interval. It applies while this process gets no database notifications, so that it still answers
-/// the requests of others in time, and while it waits to retry a refused login.
+/// the requests of other processes in time, and while it waits to retry a refused login.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How often to look for refused logins, and for providers that a reload has added or changed. This needs no query.
@@ -52,7 +53,7 @@ struct Progress {
     checked_at: Option<Instant>,
     /// Whether that check has failed.
     has_failed: Arc<AtomicBool>,
-    /// The chains that it last saved.
+    /// The names of the provider's chains, as of the last call of `save_chains`.
     chains: Option<Vec<String>>,
 }
 
@@ -79,7 +80,7 @@ struct Schedule {
 
 impl Checker {
     /// Checks providers and sends test emails when they are due, answers the requests of other processes, and reports
-    /// the results. Never returns; dropping it ends what is running.
+    /// the results. Never returns; dropping the future aborts the running checks and test emails.
     pub async fn run(self, notifier: Notifier) {
         let reporter = CheckReporter::register(self.store.database.clock().clone());
         let (progress, accounts, tasks) = Default::default();
@@ -156,8 +157,9 @@ impl Schedule {
         Ok(())
     }
 
-    /// Saves the account's fingerprint. This happens only once for each adapter, so that processes with different
-    /// settings do not keep discarding each other's successes.
+    /// Saves the fingerprint of the provider's account. Saving a different fingerprint discards the provider's earlier
+    /// results, so each adapter saves it only once. Otherwise processes with different settings would keep discarding
+    /// each other's successes.
     async fn save_account(&mut self, provider: &ProviderInUse) -> Result<(), StoreError> {
         let (name, store) = (provider.adapter.name(), &self.checker.store);
         let Some(progress) = self.progress.get_mut(name).filter(|progress| !progress.is_account_saved) else {
@@ -171,7 +173,8 @@ impl Schedule {
         Ok(())
     }
 
-    /// Closes the login gate if other processes have been refused so often that this one must not risk another refusal.
+    /// Stops this adapter's logins, by closing its [`LoginGate`], if other processes have been refused so often that
+    /// this process must not risk another refusal.
     fn stop_logins_if_needed(&self, provider: &ProviderInUse, record: &ProviderRecord) {
         let Some(gate) = provider.adapter.login_gate() else { return };
         let now = self.checker.store.database.clock().now();
@@ -193,7 +196,7 @@ impl Schedule {
         let now = store.database.clock().now();
         let last_check_age = progress.checked_at.map(|at| at.elapsed());
         let (is_first, is_due) = if has_stopped_logins(&**adapter) {
-            // Only a check reopens the login gate, so this one runs even if regular checks are off.
+            // Only a check reopens the login gate, so this check runs even if regular checks are off.
             let is_due = is_retry_due(provider.settings.account_rest, last_check_age.map(|age| now - age), record, now);
             (false, is_due && !has_unshared_refusals(provider))
         } else if settings.interval.is_zero() {
@@ -208,7 +211,8 @@ impl Schedule {
         if !is_first && !is_due {
             return Ok(());
         }
-        // The first check runs even if the claim fails: this process's settings may differ from those last checked.
+        // The first check runs even if the claim fails: this process's settings may differ from the settings that were
+        // last checked.
         if store.checks.claim_check(adapter.name(), record).await? || is_first {
             progress.checked_at = Some(Instant::now());
             let (checker, adapter, has_failed) = (self.checker.clone(), adapter.clone(), progress.has_failed.clone());

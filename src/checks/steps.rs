@@ -19,8 +19,8 @@ use crate::{
     store::{StoreError, TestEmailAnswer},
 };
 
-/// The time limit of a test: a check, a test email, or both together. It leaves an adapter the time to report its own
-/// timeout.
+/// The time limit of a test: a check, a test email, or both together. It is longer than the adapters' `CHECK_TIMEOUT`,
+/// so that an adapter can report its own timeout first.
 pub(super) const TEST_TIMEOUT: Duration = CHECK_TIMEOUT.saturating_add(Duration::from_secs(5));
 
 /// The minimum time that must be left to send a test email. With less, our own deadline could make it fail.
@@ -31,9 +31,10 @@ const CLIENT: &str = "postrider";
 
 const EMAIL_STEP: &str = "email";
 
-/// What became of a test email.
+/// The result of sending a test email.
 pub(super) struct TestEmailResult {
-    /// `None` if it says nothing about the provider: its addresses are at fault.
+    /// The result to record for the provider. It is `None` if the email failed because of its addresses, which says
+    /// nothing about the provider.
     pub(super) answer: Option<TestEmailAnswer>,
     pub(super) step: CheckStep,
 }
@@ -54,7 +55,7 @@ impl TestEmailResult {
 }
 
 /// The test email for a provider. Fails if an address is invalid, if no policy allows the sender, or if the general
-/// policy does not allow the recipient. The fields of the violations are `from` and `to`.
+/// policy does not allow the recipient. Each violation names the field `from` or `to`.
 pub(crate) fn test_message(
     settings: &Settings,
     provider: &str,
@@ -98,7 +99,8 @@ fn all_sender_domains(settings: &Settings) -> Vec<String> {
     if lists.iter().any(|list| list.is_empty()) { Vec::new() } else { lists.into_iter().flatten().cloned().collect() }
 }
 
-/// Checks a provider, and sends it the test email if there is one. For a process that is not running as a service.
+/// Checks a provider, and sends it the test email if there is one. Records nothing. `postrider check-config --connect`
+/// uses this, since it must not change the database.
 pub(crate) async fn test_unrecorded(
     adapter: &dyn Provider,
     email: Option<Message>,

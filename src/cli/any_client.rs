@@ -9,12 +9,14 @@ use super::{
 };
 use crate::proto::v1::{DeliveryEventKind, GetMessageRequest, GetStatusResponse, RecipientState, RecipientStatus};
 
-/// After this error from `EmailService`, the same key may still be allowed to call `OperatorService`.
+/// Whether a call failed with PERMISSION_DENIED. A key that `EmailService` denies may still be allowed to call
+/// `OperatorService`.
 pub(super) fn is_permission_denied(status: &Status) -> bool {
     status.code() == Code::PermissionDenied
 }
 
-/// Gets the status of a message as an operator. If that is denied too, returns `refusal`, the error of the first call.
+/// Gets the status of a message as an operator. If that is denied too, returns `refusal`, the error of the earlier call
+/// to `EmailService`.
 pub(super) async fn status(
     service: &ConnectionOptions,
     client: &mut OperatorClient,
@@ -28,7 +30,8 @@ pub(super) async fn status(
     }
 }
 
-/// Whether each accepted recipient has a delivery event other than a delay, as `WatchStatus` waits for.
+/// Whether each accepted recipient has a delivery event other than a delay. `WatchStatus` waits for the same condition
+/// with `until_reported`.
 pub(super) fn is_reported(message: &GetStatusResponse) -> bool {
     let mut accepted = message.recipients.iter().filter(|recipient| recipient.state() == RecipientState::Accepted);
     accepted.all(has_final_event)

@@ -42,8 +42,8 @@ pub(super) struct ReportBounce {
 
 impl ReportBounce {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
-        // Even a wrong URL or secret exits as a temporary failure: after any other exit code, the mail server discards
-        // the bounce. Success prints nothing, since some mail servers treat output as a failure.
+        // Every error exits as a temporary failure, even a wrong URL or secret. With any other exit code, the mail
+        // server would discard the bounce. Success prints nothing, since some mail servers treat output as a failure.
         let Err(reason) = self.forward().await else { return Ok(ExitStatus::Done) };
         output::print_note(&reason).ok();
         Ok(ExitStatus::TryAgain)
@@ -69,7 +69,8 @@ impl ReportBounce {
     /// pipe.
     fn read_email(&self) -> io::Result<Vec<u8>> {
         // Always prepend the header, so that the body is never valid JSON. The signature does not cover the content
-        // type, so a JSON email would otherwise be signed like a request with trusted events.
+        // type. Without the header, somebody could mail us JSON, and we would sign it as a valid request with delivery
+        // events.
         let recipient = self.recipient.as_deref().unwrap_or_default().replace(char::is_control, "");
         let mut email = format!("X-Original-To: {recipient}\n").into_bytes();
         let mut input = io::stdin().lock();

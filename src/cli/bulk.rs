@@ -37,7 +37,8 @@ pub(super) struct BulkOptions {
 }
 
 impl BulkOptions {
-    /// The messages with these IDs, or those that match the filter and have one of the `eligible` statuses.
+    /// Selects the messages with these IDs. Without IDs, selects the messages that match the filter and have one of the
+    /// `eligible` statuses.
     pub(super) fn select(
         &self,
         ids: &[String],
@@ -93,7 +94,7 @@ impl Cancel {
                     worst = worst.max(exit_status(response.status()));
                 }
                 Err(status) => {
-                    // Continue with the others. The first failure is returned at the end.
+                    // Continue with the other messages. The first failure is returned at the end.
                     let failure = CommandError::from_status(&status).with_prefix(id);
                     if first_failure.is_none() {
                         first_failure = Some(failure);
@@ -128,7 +129,7 @@ impl Cancel {
     async fn cancel_as_operator(&self, id: &str, operator: &mut OperatorClient) -> Result<CancelEmailResponse, Status> {
         let request = CancelMessagesRequest { selection: Some(id_selection(vec![id.to_owned()])), dry_run: false };
         operator.cancel_messages(self.options.service.request(request)).await?;
-        // `CancelMessages` returns only a count.
+        // `CancelMessages` returns only a count, so read the message's status separately.
         let request =
             self.options.service.request(GetMessageRequest { message_id: id.to_owned(), ..Default::default() });
         let message = operator.get_message(request).await?.into_inner();
@@ -306,7 +307,8 @@ impl Erase {
     }
 }
 
-/// Warns if the address is a sender. Erasing an application's address erases its emails to many other people.
+/// Returns a warning if the address is the sender of `as_sender` emails, and that number is not zero. Erasing an
+/// application's address erases its emails to many other people.
 fn sender_warning(as_sender: u64) -> Option<String> {
     let emails = counted(as_sender, "email", "emails");
     (as_sender > 0).then(|| format!("this address is a sender: the count includes {emails} from it, to any recipient"))

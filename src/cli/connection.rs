@@ -1,4 +1,5 @@
-//! The gRPC client of the client commands: options, profiles, credentials and TLS.
+//! Connects commands to the service over gRPC: options, profiles, credentials and TLS. A *profile* is a named set of
+//! connection options in the user's `profiles.toml`.
 
 use std::{
     env,
@@ -294,12 +295,13 @@ fn key_file_error(file: &Path, cause: &str) -> CommandError {
     CommandError::Usage(format!("the API key's file {}: {cause}", file.display()))
 }
 
-/// Parses a secret option. It never fails, because clap would print the rejected value.
+/// Parses a secret option. It accepts every value, because clap's error for a rejected value would print the secret.
 fn secret(text: &str) -> Result<SecretString, std::convert::Infallible> {
     Ok(text.into())
 }
 
-/// Accepts `min` seconds to one day, so that adding it to the current time cannot overflow.
+/// A parser for a number of seconds, from `min` to one day. The upper limit ensures that adding the value to the
+/// current time cannot overflow.
 pub(super) fn seconds(min: u64) -> clap::builder::RangedU64ValueParser {
     clap::value_parser!(u64).range(min..=86_400)
 }

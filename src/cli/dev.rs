@@ -72,7 +72,7 @@ impl Dev {
         Ok(ExitStatus::Done)
     }
 
-    /// Each port stays bound until all are checked, which detects a port that is given twice.
+    /// Checks that the ports are free. Each stays bound until all are checked, so that a port given twice fails too.
     fn check_ports(&self) -> Result<(), CommandError> {
         let _api = bind_port("--listen", self.listen)?;
         let _inbox = bind_port("--inbox", self.inbox)?;
@@ -182,7 +182,7 @@ const STARTING: &str = "Starting a private Postgres, two providers and Postrider
 
 const DATABASE: &str = "postrider";
 
-/// The port of Postgres in the README.
+/// The preferred port for Postgres. The examples in the README use it.
 const POSTGRES_PORT: u16 = 25432;
 
 /// The default port for SMTP.
@@ -225,7 +225,7 @@ impl LocalSystem {
         let preferred_port = options.map(|_| POSTGRES_PORT);
         let postgres = Postgres::start(PostgresOptions { dir, preferred_port, ..PostgresOptions::default() }).await?;
         postgres.create_database(DATABASE).await?;
-        // The demo checks every email that it has sent.
+        // The demo checks every email that it has sent, so its inbox has no limit on their number.
         let mails = if options.is_some() { InboxLimits::CONTENT.mails } else { usize::MAX };
         let inbox = Inbox::new(InboxLimits { mails, ..InboxLimits::CONTENT });
         let primary =
@@ -249,7 +249,7 @@ impl LocalSystem {
         settings.events.trial_interval = interval;
         if options.is_none() {
             settings.policy.resend_blocked = true;
-            // Copies are made at least as often as maintenance runs.
+            // Emails to blocked recipients are resent at least once per maintenance interval, so shorten that too.
             settings.retention.interval = interval;
         }
         let secret = random_secret();

@@ -12,7 +12,8 @@ use crate::{
 pub(super) fn read(path: &Path) -> Result<v1::SendEmailRequest, CommandError> {
     let file = read_file(path)?;
     let sensitive = eml::is_sensitive(file.clone());
-    // A panic of the parser is reported like any other mistake in the file, so the hook must not print it.
+    // `eml::read` catches a panic of the parser and returns an error. Silence the panic hook meanwhile, so that the
+    // user sees only that error.
     let hook = panic::take_hook();
     panic::set_hook(Box::new(|_| {}));
     let draft = eml::read(file);

@@ -207,10 +207,10 @@ pub(super) fn id_selection(message_ids: Vec<String>) -> MessageSelection {
 /// The maximum number of messages per call, which keeps each call short.
 const BATCH_SIZE: usize = 1_000;
 
-/// Messages that are still to be processed.
+/// The selected messages that a command has not processed yet.
 pub(super) enum SelectedMessages {
     Ids(Vec<String>),
-    /// All that match, from this page on.
+    /// All messages that match `filter`, starting at the page `page_token`.
     Matching {
         filter: Box<MessageFilter>,
         page_token: String,
@@ -254,8 +254,9 @@ impl SelectedMessages {
         Ok(Self::Matching { filter: filter.into(), page_token: String::new() })
     }
 
-    /// Shows how many messages of each client would change, and asks whether to `verb` them. `count` makes the dry-run
-    /// call. Returns the IDs that were counted, so that messages that arrive later are not changed.
+    /// Shows how many messages of each client would change, and asks for confirmation. `verb` starts the question, as
+    /// in "Cancel 3 messages?". `count` counts the affected messages with a dry run. Returns the IDs that were counted,
+    /// so that messages that arrive later are not changed.
     pub(super) async fn confirm(
         mut self,
         verb: &str,

@@ -1,5 +1,5 @@
-//! Reads the files that commands are given, and reads and writes a `SendEmailRequest` as JSON with the field names of
-//! the API. The service validates the values.
+//! Reads the input files of commands. Also converts a `SendEmailRequest` from and to JSON, with the field names of the
+//! API. The service validates the values.
 
 use std::{
     io::Read as _,

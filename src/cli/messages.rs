@@ -92,7 +92,8 @@ impl List {
             request.page_token = page.next_page_token;
             let is_last = request.page_token.is_empty();
 
-            // The header row is printed with the first rows, because they determine the column widths.
+            // Do not print an empty page unless it is the last. The header row must wait for the first messages,
+            // because they determine the column widths.
             let is_pipe_closed =
                 (is_last || !page.messages.is_empty()) && self.print(&mut table, &page.messages)?.is_break();
             let has_found_nothing = remaining == self.limit;

@@ -41,14 +41,15 @@ use rand::distr::{Alphanumeric, SampleString as _};
 use crate::{config::KeyHash, telemetry::version};
 pub(crate) use output::{CommandError, ExitStatus};
 
-/// Runs the program. The first argument is its own name.
+/// Runs the program. The first argument is the program's name.
 ///
-/// It starts the runtime itself and is not generic. Otherwise the compiler would generate the code of every command in
-/// `main.rs`, and much of it in the library as well.
+/// This function starts the runtime itself and is not generic, to keep builds short. Otherwise the compiler would
+/// generate the code of every command for `main.rs`, and much of it a second time for the library.
 #[tokio::main]
 pub async fn run(arguments: Vec<OsString>) -> ExitCode {
     let arguments = command_first(arguments);
-    // SIGHUP may arrive right after startup. Handle it before the command line is parsed, which takes a while.
+    // SIGHUP may arrive right after startup. It would end the process, so install a handler before the slow parsing of
+    // the command line.
     if arguments.get(1).is_some_and(|command| command == "serve") {
         serve::survive_hangups();
     }
@@ -138,7 +139,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ("Other commands", &["dev", "demo", "bench", "proto", "completions"]),
 ];
 
-/// The layout of the program's help. clap itself has only one heading for all commands.
+/// Builds the template for `--help`, with the commands in [`GROUPS`]. clap alone lists them all under one heading.
 fn help_template() -> String {
     let commands = Command::augment_subcommands(clap::Command::new("commands"));
     let heading = commands.get_styles().get_header();
@@ -178,7 +179,8 @@ impl Cli {
         Self::try_parse_from(command_first(arguments.into_iter().map(Into::into).collect()))
     }
 
-    /// Each command is boxed, so that the compiler does not inline all of them into one very large function.
+    /// Runs the command. Each command's future is boxed, so that the compiler does not inline all of them into one very
+    /// large function.
     async fn run(self) -> Result<ExitStatus, CommandError> {
         match self.command {
             Command::Serve(serve) => serve.run().boxed_local().await,
@@ -261,7 +263,7 @@ impl Completions {
     }
 }
 
-/// The prefix of every API key, by which people and secret scanners recognize a leaked one.
+/// The prefix of every API key, by which people and secret scanners recognize a leaked key.
 const KEY_PREFIX: &str = "postrider_";
 
 /// Creates a key of 256 random bits. Only the key goes to standard output, so that it can be redirected into a file.

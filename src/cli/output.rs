@@ -1,7 +1,7 @@
 //! Output, errors and exit codes of the commands.
 //!
-//! All output passes through here, which escapes control characters: texts of providers, emails, settings and file
-//! names must not control the terminal.
+//! All output passes through here, which escapes control characters: text that comes from a provider, an email, a
+//! setting or a file name must not be able to control the terminal.
 
 use std::{
     borrow::Cow,
@@ -93,7 +93,7 @@ pub(super) fn print_part_colored(text: &str) -> Result<ControlFlow<()>, CommandE
     write_part(&mut io::stdout().lock(), colored(&printable(text)).as_bytes())
 }
 
-/// Writes a file to standard output: its exact bytes to a file or program, text to a terminal.
+/// Writes a file's content to standard output. A terminal gets escaped text; a file or a pipe gets the exact bytes.
 pub(super) fn print_file(bytes: &[u8]) -> Result<(), CommandError> {
     if io::stdout().is_terminal() {
         return print_result(&String::from_utf8_lossy(bytes).replace("\r\n", "\n"));
@@ -177,7 +177,7 @@ const BROKEN_PIPE: &str = "the connection was closed before there was an answer\
 const NOT_HTTP2: &str =
     "the answer is not from a gRPC service\n  if the service uses TLS, begin the address with https://";
 
-/// Advice for a copy to a suppressed address.
+/// The advice that is shown if a copy is refused because its recipient is on the suppression list.
 pub(super) const SUPPRESSED_ADVICE: &str =
     "choose another recipient with --to ADDRESS, or, with the scope operate, add --remove-suppression";
 
@@ -258,7 +258,7 @@ impl CommandError {
         Self::Other(cause.to_string())
     }
 
-    /// Converts a gRPC status, with the fields that it names and advice.
+    /// Converts a gRPC status to an error. Its text lists the invalid fields, and ends with advice if there is any.
     pub(super) fn from_status(status: &tonic::Status) -> Self {
         let mut text = format!("{:?}: {}", status.code(), describe(status));
         if let Some((_, advice)) = ADVICE.iter().find(|(code, _)| *code == reason(status)) {
@@ -318,8 +318,8 @@ fn reason(status: &tonic::Status) -> String {
     status.get_details_error_info().map(|info| info.reason).unwrap_or_default()
 }
 
-/// Formats the message of a status. Several field violations get one line each, taken from the error details because
-/// the message may list only some.
+/// Formats the message of a status. If several fields are invalid, each gets its own line. The lines come from the
+/// error details, because the message may list only some of the fields.
 fn describe(status: &tonic::Status) -> String {
     let message = status.message();
     let violations = status.get_details_bad_request().map(|details| details.field_violations).unwrap_or_default();
@@ -337,7 +337,7 @@ pub(super) fn table<const N: usize>(headers: [&str; N], rows: impl IntoIterator<
 
 /// A table that is printed in parts. A column never gets narrower than it was.
 pub(super) struct Table<const N: usize> {
-    /// `None` after the first part.
+    /// The header row; `None` once it has been printed.
     headers: Option<[String; N]>,
     widths: [usize; N],
 }
@@ -349,7 +349,7 @@ impl<const N: usize> Table<N> {
 
     /// Formats the next rows. The first call also emits the header row.
     pub(super) fn part(&mut self, rows: impl IntoIterator<Item = [String; N]>) -> String {
-        // Escape first, since escapes are wider than the characters.
+        // Escape control characters before measuring the columns, since an escape is wider than its character.
         let rows = rows.into_iter().map(|row| row.map(|cell| printable(&cell).into_owned()));
         let rows: Vec<[String; N]> = self.headers.take().into_iter().chain(rows).collect();
         for (column, width) in self.widths.iter_mut().enumerate() {

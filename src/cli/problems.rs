@@ -115,7 +115,7 @@ fn problem_text(problem: &Problem) -> String {
     ];
     let mut text = format!("{:<9} {}\n", severity(problem), problem.summary);
     for (name, value) in fields.into_iter().filter(|(_, value)| !value.is_empty()) {
-        // Further lines are indented too, so that a reply cannot pose as another problem.
+        // Indent every line of the value, so that a provider's multi-line reply cannot look like another problem.
         text.push_str(&format!("  {name:<7} {}\n", value.replace('\n', "\n          ")));
     }
     text

@@ -1,4 +1,4 @@
-//! `postrider providers`, and how the steps of a test are printed.
+//! `postrider providers`: lists providers, sets their mode, and tests them.
 
 use clap::{Args, Subcommand, ValueEnum, builder::NonEmptyStringValueParser};
 use serde_json::{Value, json};
@@ -233,7 +233,7 @@ fn demotion_row(demotion: &ProviderDemotion) -> [String; 5] {
     ]
 }
 
-/// The providers, then their problems and demotions, then the chains.
+/// Formats the table of providers, followed by their problems, their demotions and the chains.
 fn providers_text(response: &ListProvidersResponse) -> String {
     let ListProvidersResponse { providers, chains } = response;
     let headers =

@@ -1,4 +1,4 @@
-//! `postrider resend`: its options, and the copy of one message.
+//! `postrider resend`: defines the options, and resends a single message. `resend_matching.rs` resends by filter.
 
 use std::time::Duration;
 
@@ -139,7 +139,7 @@ impl Resend {
                 Err(status) => status,
             };
             match CommandError::from_status(&status) {
-                failure if request.dry_run || super::send::stores_nothing(&status) => return Err(failure),
+                failure if request.dry_run || super::send::nothing_was_stored(&status) => return Err(failure),
                 CommandError::Unavailable(_) if attempts < MAX_ATTEMPTS => tokio::time::sleep(RETRY_DELAY).await,
                 CommandError::Unavailable(text) => {
                     let key = &request.idempotency_key;
@@ -151,8 +151,8 @@ impl Resend {
         }
     }
 
-    /// Asks for confirmation if only some recipients were not reached. The user may not realize that the others get the
-    /// copy too.
+    /// Asks for confirmation if only some recipients were not reached. The user may not realize that the recipients who
+    /// were reached get the copy too.
     fn ask_if_partly_reached(&self, plan: &ResendMessageResponse) -> Result<(), CommandError> {
         let (missed, all) = (plan.not_reached.len(), plan.recipients.len());
         if missed == 0 || missed == all || plan.deduplicated || self.is_suppressed(plan) {

@@ -1,4 +1,5 @@
-//! `postrider resend` with filters: counts, asks, and sends the copies a page at a time.
+//! `postrider resend` with filters: counts the matching messages, asks for confirmation, and sends the copies a page at
+//! a time.
 
 use std::time::SystemTime;
 
@@ -106,7 +107,7 @@ fn sent_again_text(count: u64) -> String {
     format!("{count} will be sent again")
 }
 
-/// A line for each reason that messages were skipped for.
+/// Formats the numbers of skipped messages, with one line for each reason.
 fn skipped_lines(totals: &ResendMessagesResponse) -> String {
     let reasons = [
         (totals.already_sent, "sent again before"),

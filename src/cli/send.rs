@@ -150,11 +150,11 @@ impl From<PriorityArg> for v1::Priority {
 impl Send {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let request = self.request()?;
-        let may_retry = request.validate_only || !request.idempotency_key.is_empty();
+        let is_safe_to_retry = request.validate_only || !request.idempotency_key.is_empty();
         let mut client = self.service.connect().await?;
         let answer = client.send_email(self.service.request(request)).await;
         let answer = answer.map_err(|status| match CommandError::from_status(&status) {
-            CommandError::Unavailable(text) if !may_retry && !stores_nothing(&status) => {
+            CommandError::Unavailable(text) if !is_safe_to_retry && !nothing_was_stored(&status) => {
                 CommandError::Unavailable(format!("{text}\n  {MAY_BE_ACCEPTED}"))
             }
             failure => failure,
@@ -162,7 +162,7 @@ impl Send {
         let response = answer?.into_inner();
         self.report(&response)?;
         match self.wait {
-            // A request that was only checked has no message ID.
+            // With `validate_only`, the response has no message ID, so there is nothing to wait for.
             Some(seconds) if !response.message_id.is_empty() => {
                 let timeout = Duration::from_secs(seconds);
                 let last = status::wait(&self.service, &mut client, &response.message_id, timeout).await?;
@@ -173,7 +173,8 @@ impl Send {
         }
     }
 
-    /// `--json` names a file here, so the options for the format differ from those of other commands.
+    /// The output format. Unlike other commands, `send` cannot embed [`Format`], because its `--json` is an alias of
+    /// `--request`.
     fn format(&self) -> Format {
         Format { output: self.output, json: self.output_json }
     }
@@ -268,7 +269,7 @@ impl Send {
 
 /// Whether this error guarantees that no message was stored: a limit was exceeded, or the upload to the content store
 /// failed.
-pub(super) fn stores_nothing(status: &tonic::Status) -> bool {
+pub(super) fn nothing_was_stored(status: &tonic::Status) -> bool {
     let reason = status.get_details_error_info().map(|info| info.reason);
     status.code() == Code::ResourceExhausted || reason.as_deref() == Some("CONTENT_STORE_UNAVAILABLE")
 }

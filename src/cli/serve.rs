@@ -37,8 +37,8 @@ pub(super) struct Serve {
 
 impl Serve {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
-        // Listen before the settings are read, so that no change is missed. A SIGHUP during startup is handled
-        // afterwards.
+        // Listen for SIGHUP before the settings are read, so that no change is missed. A SIGHUP during startup is
+        // handled afterwards.
         let hangups = listen(SignalKind::hangup())?;
         let source = read_source(&self.file, self.roles.as_ref())?;
         let (settings, files) = source.load().map_err(CommandError::usage)?;
@@ -49,7 +49,7 @@ impl Serve {
         let mut signals = StopSignals::new()?;
         let app = tokio::select! {
             app = self.start(&settings) => app?,
-            // The start waits for an unavailable database, and a signal must end that wait.
+            // Startup waits while the database is unavailable, and a stop signal must end that wait.
             () = signals.received() => {
                 telemetry.shutdown().await;
                 return Ok(ExitStatus::Done);
@@ -84,8 +84,8 @@ impl Serve {
 /// The part of the shutdown timeout that is reserved for the operating system to end the process.
 const EXIT_TIME: Duration = Duration::from_millis(250);
 
-/// Exits with `code` if the process is still running at `limit`. Each shutdown step has its own timeout, but their sum
-/// can exceed the limit. This uses a thread because the runtime's shutdown waits for blocking tasks.
+/// Exits with `code` if the process is still running after `limit`. Each shutdown step has its own timeout, but their
+/// sum can exceed the limit. This uses a thread because the runtime's shutdown waits for blocking tasks.
 fn exit_within(limit: Duration, code: i32) {
     thread::spawn(move || {
         thread::sleep(limit.saturating_sub(EXIT_TIME));
@@ -166,7 +166,8 @@ fn listen(kind: SignalKind) -> Result<Signal, CommandError> {
     signal(kind).map_err(|error| CommandError::Other(format!("cannot listen for signals: {error}")))
 }
 
-/// Reads the settings file. `roles` replace those in the settings, since they decide which settings are required.
+/// Reads the settings file. `roles` is the value of `--roles`. It overrides `process.roles` before the settings are
+/// validated, since the roles decide which settings are required.
 fn read_source(file: &ConfigFile, roles: Option<&Roles>) -> Result<SettingsSource, CommandError> {
     let roles = roles.map(|roles| (OsString::from("POSTRIDER_PROCESS__ROLES"), OsString::from(roles.to_string())));
     let variables = env::vars_os().chain(roles);

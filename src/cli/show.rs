@@ -132,7 +132,7 @@ fn priority(message: &GetMessageResponse) -> Option<&'static str> {
 
 fn message_text(message: &GetMessageResponse) -> String {
     let status = message.status.as_ref().map(status::to_text).unwrap_or_default();
-    // The first line has the ID and the status.
+    // The summary goes below the first line, which has the ID and the status.
     let (heading, status) = status.split_at(status.find('\n').map_or(0, |end| end + 1));
     let mut text = [heading, &field_line("summary", &message.summary), status].concat();
     text += &field_line("client", &message.client);

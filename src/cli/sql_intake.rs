@@ -1,4 +1,5 @@
-//! `postrider intake`: sets up the databases in which callers send email by SQL.
+//! `postrider intake`: sets up the databases in which callers send email by SQL. Postrider reads their requests either
+//! from a table, or from the write-ahead log ("the log") through a replication slot ("the slot").
 
 use std::env;
 

@@ -46,8 +46,8 @@ impl ShowStatus {
 const QUIET_PERIOD: Duration = Duration::from_millis(300);
 
 /// Polls until the message is finished or has failed, or the time is up, and returns the last status. It continues
-/// while the service is unavailable, since the message is already accepted. What happens meanwhile goes to standard
-/// error.
+/// while the service is unavailable, since the message is already accepted. Progress, such as a failed attempt, is
+/// printed to standard error.
 pub(super) async fn wait(
     service: &ConnectionOptions,
     client: &mut EmailClient,
@@ -175,7 +175,8 @@ pub(super) fn to_text(response: &GetStatusResponse) -> String {
     lines.join("\n") + "\n"
 }
 
-/// A table with a title, and with further lines below each row. Nothing if it has no rows.
+/// Formats a table with a title. Each item of `rows` has the cells of a row, and extra lines to print below that row.
+/// Returns no lines if there are no rows.
 fn section<const N: usize>(
     title: &str,
     headers: [&str; N],
@@ -244,7 +245,7 @@ pub(super) fn bounce_reason(event: &v1::DeliveryEvent) -> Option<&'static str> {
     is_bounce.then(|| enum_name(event.bounce_reason().as_str_name(), "BOUNCE_REASON_"))
 }
 
-/// Formats a skipped provider. The line goes below the event before which the provider was skipped.
+/// Formats a skipped provider. In the history, the line is printed below the event that followed the skip.
 fn skipped_line(skipped: &v1::SkippedProvider) -> String {
     let until = enclosed(" until ", &time(skipped.until), "");
     let cause = enclosed(" (", &skipped.cause, ")");
@@ -379,18 +380,18 @@ pub(super) struct Watch {
     service: ConnectionOptions,
 }
 
-/// What was printed so far.
+/// The state that `watch` keeps when it reconnects.
 #[derive(Default)]
-struct PrintedState {
+struct WatchState {
     last: Option<GetStatusResponse>,
-    /// Since when the service has sent nothing but errors.
+    /// The time of the first error since the service last sent a status.
     failing_since: Option<Instant>,
 }
 
 impl Watch {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect().await?;
-        let mut printed = PrintedState::default();
+        let mut printed = WatchState::default();
         loop {
             let failure = match self.follow(&mut client, &mut printed).await {
                 Ok(exit) => return Ok(exit),
@@ -406,7 +407,7 @@ impl Watch {
     }
 
     /// Prints the changes of one stream until it ends.
-    async fn follow(&self, client: &mut EmailClient, printed: &mut PrintedState) -> Result<ExitStatus, CommandError> {
+    async fn follow(&self, client: &mut EmailClient, printed: &mut WatchState) -> Result<ExitStatus, CommandError> {
         let request = WatchStatusRequest {
             message_id: self.message_id.clone(),
             until_failed: self.until_failed,
@@ -426,7 +427,7 @@ impl Watch {
     }
 
     /// Like `follow`, but polls as an operator, because `OperatorService` has no status stream.
-    async fn poll(&self, refusal: &tonic::Status, printed: &mut PrintedState) -> Result<ExitStatus, CommandError> {
+    async fn poll(&self, refusal: &tonic::Status, printed: &mut WatchState) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect_as_operator().await?;
         loop {
             let message = any_client::status(&self.service, &mut client, &self.message_id, refusal).await?;
@@ -446,10 +447,10 @@ impl Watch {
     }
 
     /// Prints a status, unless it is the one printed last.
-    fn print(&self, message: GetStatusResponse, printed: &mut PrintedState) -> Result<(), CommandError> {
+    fn print(&self, message: GetStatusResponse, printed: &mut WatchState) -> Result<(), CommandError> {
         printed.failing_since = None;
         if printed.last.as_ref() != Some(&message) {
-            self.format.print_line(&to_json(&message), &change_line(printed.last.as_ref(), &message))?;
+            self.format.print_line(&to_json(&message), &change_text(printed.last.as_ref(), &message))?;
             printed.last = Some(message);
         }
         Ok(())
@@ -457,7 +458,7 @@ impl Watch {
 }
 
 /// Formats the events that are not in `before`, followed by the current status.
-fn change_line(before: Option<&GetStatusResponse>, message: &GetStatusResponse) -> String {
+fn change_text(before: Option<&GetStatusResponse>, message: &GetStatusResponse) -> String {
     // Compare events by value, not by position: a delivery event may be stored before the attempt that it follows.
     let printed_events = before.map(|before| before.events.as_slice()).unwrap_or_default();
     let new_events = message.events.iter().filter(|event| !printed_events.contains(event));

@@ -1,4 +1,4 @@
-//! Checks of URLs and hosts.
+//! Validates the URLs in the settings, and classifies hosts as loopback or public.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -29,7 +29,8 @@ pub(crate) fn is_public(address: IpAddr) -> bool {
 }
 
 fn is_public_v4(address: Ipv4Addr) -> bool {
-    // These are "this network", carrier-grade NAT, protocol assignments, benchmarking, and multicast and above.
+    // The reserved ranges, in order: "this network" (0/8), carrier-grade NAT (100.64/10), IETF protocol assignments
+    // (192.0.0/24), benchmarking (198.18/15), and multicast with all higher addresses (224/3).
     let is_reserved = matches!(
         address.octets(),
         [0, ..] | [100, 64..=127, ..] | [192, 0, 0, _] | [198, 18 | 19, ..] | [224..=255, ..]
@@ -47,14 +48,15 @@ fn is_public_v6(address: Ipv6Addr) -> bool {
         [0x64, 0xff9b, 0, 0, 0, 0, high, low] | [0x2002, high, low, ..] => {
             is_public_v4(Ipv4Addr::from_bits(u32::from(high) << 16 | u32::from(low)))
         }
-        // Protocol assignments such as Teredo, and documentation.
+        // These ranges are reserved for IETF protocol assignments, such as Teredo, and for documentation.
         [0x2001, 0..0x200 | 0xdb8, ..] | [0x3fff, 0..0x1000, ..] => false,
         // Global unicast.
         [first, ..] => (0x2000..0x4000).contains(&first),
     }
 }
 
-/// Checks the URL of an API or a gateway. It must not contain credentials; `secret` names the setting for them.
+/// Checks the URL of an API or a gateway. It must not contain credentials; the error tells the user to put them into
+/// the setting that `secret` names.
 pub(super) fn check_url(path: &str, text: &String, secret: &str, problems: &mut SettingsProblems) {
     if !problems.is_valid(path) {
         return;

@@ -20,7 +20,7 @@ section! {
     pub struct Alerts {
         /// The sender of notices by email.
         from: Option<String> => optional,
-        /// Their recipients. Without any, no notice is sent by email.
+        /// The recipients of notices. Without any, no notice is sent by email.
         to: Vec<String> => any,
         /// Where notices are posted as JSON. It may be a private address. Secret.
         webhook_url: Option<SecretString> => secret,

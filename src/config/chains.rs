@@ -64,7 +64,7 @@ impl Position {
         if weighted.is_empty() { None } else { Some(Self::new(weighted)) }
     }
 
-    /// Reads the form of an environment variable: `relay`, or `east=3|west=1`.
+    /// Parses a position as it is written in an environment variable: `relay`, or `east=3|west=1`.
     fn read_word(word: &str) -> Option<Self> {
         let mut weighted = Vec::new();
         for text in word.split('|') {
@@ -123,7 +123,7 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     }
 }
 
-/// Valid settings that are probably a mistake.
+/// Returns warnings about routes and chains that are valid but never used.
 pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     let mut warnings = Vec::new();
     if let Some(catch_all) = settings.routes.iter().position(Route::matches_all) {
@@ -192,7 +192,7 @@ fn did_you_mean<'a>(name: &str, known: impl Iterator<Item = &'a String>) -> Stri
 }
 
 section! {
-    /// A route. A message takes the first route for which it meets all conditions. A condition is met if one of its
+    /// A route. A message takes the first route whose conditions are all met. A condition is met if one of its
     /// values matches; a route without conditions matches every message.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub struct Route {

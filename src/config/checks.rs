@@ -1,4 +1,4 @@
-//! Settings of the checks of providers, and of the regular test email.
+//! Settings for provider checks and for the regular test email.
 
 use std::time::Duration;
 
@@ -15,9 +15,9 @@ section! {
         interval: Duration = 5 * MINUTE => within(Duration::ZERO..=DAY),
         /// The sender of the regular test email.
         from: Option<String> => optional,
-        /// Its recipient. Without one, no regular test email is sent.
+        /// The recipient of the regular test email. If it is not set, that email is not sent.
         to: Option<String> => optional,
-        /// How often it is sent through each provider.
+        /// How often the test email is sent through each provider.
         email_interval: Duration = DAY => within(SECOND..=30 * DAY),
     }
 }

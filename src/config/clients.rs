@@ -25,8 +25,8 @@ section! {
         scopes: BTreeSet<ClientScope> = BTreeSet::from([ClientScope::Send, ClientScope::Read]) => any,
         /// The header that carries the user's name. Setting it makes this client a trusted proxy of the console.
         user_header: Option<String> => optional,
-        /// The rate limit in calls per second and process, which is also the burst size; no limit by default. A batch
-        /// is one call.
+        /// The maximum number of calls per second to each process; no limit by default. It is also the burst size. A
+        /// batch counts as one call.
         calls_per_second: Option<u32> => optional_within(1..=1_000_000),
         /// Messages per day (UTC), across all processes; no limit by default. Duplicates do not count.
         messages_per_day: Option<u64> => optional_within(1..=1_000_000_000_000),

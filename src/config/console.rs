@@ -13,8 +13,8 @@ section! {
     pub struct ConsoleSettings {
         /// Whether the console is served; see [`Settings::has_console`] for the default.
         enabled: Option<bool> => optional,
-        /// The hashes of the keys that can sign in on a server without configured clients. They act as the client
-        /// "default".
+        /// The hashes of the keys that can sign in on a server without configured clients. A user who signs in with one
+        /// of these keys acts as the client "default".
         keys: Vec<KeyHash> => any,
         /// A session ends if no page is opened for this long.
         idle_timeout: Duration = HOUR => within(60 * SECOND..=30 * DAY),
@@ -27,8 +27,8 @@ section! {
 }
 
 impl Settings {
-    /// Whether the console is enabled. It is by default, unless gRPC requires a client certificate: the console would
-    /// then let a key alone give access.
+    /// Whether the console is enabled. It is enabled by default, unless gRPC requires a client certificate. The console
+    /// needs only a key, so it would bypass that requirement.
     pub fn has_console(&self) -> bool {
         self.console.enabled.unwrap_or(!self.server.tls.require_client_certificate)
     }

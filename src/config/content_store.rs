@@ -48,7 +48,8 @@ section! {
 }
 
 impl ContentStoreSettings {
-    /// Whether both settings reach the same bucket in the same way, so that one's access key is meant for the other.
+    /// Whether both settings have the same URL, region, bucket and role. If so, an access key for `self` is also meant
+    /// for `other`.
     pub(super) fn is_same_store(&self, other: &Self) -> bool {
         self.url == other.url && self.region == other.region && self.bucket == other.bucket && self.role == other.role
     }
@@ -99,7 +100,7 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     check_secret(&setting_path("key"), store.key.as_ref(), problems);
     check_aws_keys("content_store", store.access_key_id.as_ref(), store.session_token.as_ref(), store.role, problems);
     if let Some(id) = &store.access_key_id {
-        // The id is part of a header, in which these characters separate values.
+        // The ID is part of the `Authorization` header, in which these characters separate values.
         let is_id = !id.is_empty() && id.chars().all(|c| c.is_ascii_graphic() && !"/,=".contains(c));
         let what = "expected printable ASCII without spaces, slashes, commas and equals signs";
         problems.require(is_id, &[&setting_path("access_key_id")], id, what);

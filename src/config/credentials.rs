@@ -1,4 +1,5 @@
-//! Certificates, private keys and API key hashes: reads the PEM files that settings name, and the trusted CAs.
+//! Reads credentials: the certificates and private keys in the PEM files that settings name, the trusted CAs, and the
+//! hashes of API keys.
 
 use std::{env, fmt, fs, io, path::Path, sync::OnceLock};
 
@@ -53,7 +54,7 @@ pub(crate) fn read_private_key(file: &Path) -> Result<PrivateKeyDer<'static>, Ce
     PrivateKeyDer::from_pem_slice(&pem).map_err(|_| CertificateError::NoKey)
 }
 
-/// Reads a PEM file. An editor may have saved it in another text encoding.
+/// Reads a PEM file. Converts it to UTF-8 if an editor has saved it in another text encoding.
 pub(crate) fn read_pem(file: &Path) -> io::Result<Vec<u8>> {
     let bytes = fs::read(file)?;
     Ok(decode_text(bytes.clone()).map_or(bytes, String::into_bytes))
@@ -65,8 +66,8 @@ pub(crate) fn read_identity(certificate: &Path, key: &Path) -> Result<CertifiedK
     CertifiedKey::from_der(chain, key, &ring::default_provider()).map_err(|_| CertificateError::KeyMismatch)
 }
 
-/// The CAs that are trusted for server certificates: the public ones and those of this machine. `SSL_CERT_FILE` and
-/// `SSL_CERT_DIR` replace the latter. They are read once per process.
+/// The CAs that are trusted for server certificates: the built-in public CAs and the CAs installed on this machine.
+/// `SSL_CERT_FILE` and `SSL_CERT_DIR` replace the machine's CAs. The CAs are read once per process.
 pub(crate) fn trusted_roots() -> RootCertStore {
     static ROOTS: OnceLock<RootCertStore> = OnceLock::new();
     ROOTS.get_or_init(load_trusted_roots).clone()
@@ -102,7 +103,8 @@ pub(super) fn check_file<T>(
     }
 }
 
-/// Checks the files of a certificate and its private key: each one, that both are given, and that they belong together.
+/// Checks a certificate file and its private key file. Each must be valid, neither may be given without the other, and
+/// the key must match the certificate.
 pub(super) fn check_identity(
     path: &str,
     certificate: Option<&Path>,

@@ -27,8 +27,8 @@ use crate::{
     telemetry,
 };
 
-/// The domains of most recipients. There are several, because missing delivery events at a single domain would demote
-/// the provider only for that domain.
+/// The domains of most recipients. The demo needs several: if delivery events were missing at only one domain, the
+/// provider would be demoted only for that domain.
 const USUAL_DOMAINS: &[&str] = &["example.org", "example.net", "example.com"];
 
 /// The domain that blocks the first provider.
@@ -181,8 +181,9 @@ struct Script<'a> {
 }
 
 impl Script<'_> {
-    /// Sends until the first provider has reported a delivery, since only such a provider can be demoted for silence.
-    /// On a busy machine, it may have failed before it got its first email.
+    /// Sends until the first provider has reported a delivery, because a provider is demoted for missing delivery
+    /// events ("silence") only if it has reported one before. On a busy machine, the provider may have failed before it
+    /// got its first email.
     async fn send_until_primary_has_delivered(&mut self) -> Result<(), CommandError> {
         let request = v1::ListMessagesRequest {
             filter: Some(v1::MessageFilter { provider: PRIMARY.to_owned(), ..v1::MessageFilter::default() }),
@@ -203,7 +204,7 @@ impl Script<'_> {
 
     /// One domain blocks the first provider. The emails that bounce are sent again by `policy.resend_blocked`.
     async fn block(&mut self) -> Result<(), CommandError> {
-        // On a busy machine, events can be so late that the provider is demoted already.
+        // On a busy machine, events can be so late that the provider is demoted already. Wait until that ends.
         self.send_until(USUAL_DOMAINS, <[Demotion]>::is_empty).await?;
         let fault = DeliveryFault::Blocked(AddressPattern::new(&format!("*@{BLOCKING_DOMAIN}")));
         self.switch_to(Fault::Delivery(fault), &format!("{BLOCKING_DOMAIN} blocks the IP address of primary"))?;
@@ -214,7 +215,7 @@ impl Script<'_> {
         Ok(())
     }
 
-    /// The first provider goes silent, and recovers.
+    /// Makes the first provider accept emails without delivering them until it is demoted, then lets it recover.
     async fn stall(&mut self) -> Result<(), CommandError> {
         let text = "primary goes silent: it accepts emails and delivers none";
         self.switch_to(Fault::Delivery(DeliveryFault::Stall), text)?;

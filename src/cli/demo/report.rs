@@ -1,4 +1,4 @@
-//! What the demo observed, and whether it has passed.
+//! The report of the demo: its timeline, the emails that arrived, and whether the demo has passed.
 
 use std::{collections::HashMap, fmt, time::Duration};
 
@@ -61,8 +61,8 @@ impl DemoReport {
         }
     }
 
-    /// Whether every email is SUCCESS_SENT and arrived exactly once, both working providers were used, and the broken
-    /// one was found.
+    /// Whether every email is SUCCESS_SENT and arrived exactly once, both working providers were used, and the provider
+    /// with the wrong password was reported.
     pub(super) fn has_passed(&self) -> bool {
         let has_delivered_all = self.unsent == 0 && self.misdelivered() == 0;
         let has_used_both = self.was_used(BACKUP) && self.was_used(PRIMARY);
@@ -87,7 +87,8 @@ impl DemoReport {
         self.arrivals.iter().filter(move |arrival| arrival.provider == provider)
     }
 
-    /// Times from the response of `SendEmail` to the arrival through this provider, shortest first.
+    /// For each email that arrived through this provider, the time from the response of `SendEmail` to its arrival. The
+    /// shortest time comes first.
     fn delays(&self, provider: &str) -> Vec<Duration> {
         let mut delays = Vec::new();
         for arrival in self.arrivals_through(provider) {

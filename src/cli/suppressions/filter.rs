@@ -82,7 +82,7 @@ impl EntryFilter {
         })
     }
 
-    /// The error if no entry is from the import that the options name.
+    /// The error for an `--imported-from` or `--import-id` that matches no entry.
     pub(super) fn unknown_import(&self) -> CommandError {
         CommandError::NotFound(match &self.imported_from {
             Some(file) => format!(

@@ -54,7 +54,7 @@ enum DateOrderArg {
     MonthFirst,
 }
 
-/// The entries of a file, and their number for each client and reason.
+/// The entries of a file, split into CSV parts of one call each, and counted by client and reason.
 #[derive(Default)]
 struct Entries {
     parts: CsvParts,
@@ -95,7 +95,7 @@ impl ImportFile {
             json!({ "found": found, "added": added, "skipped": skipped, "invalid": invalid, "format": file_format });
         format.print_line(&json, &format!("{found} found, {added} added, {skipped} skipped, {invalid} invalid\n"))?;
         if added > 0 {
-            // The same file may have been imported for other clients too.
+            // The undo command must name the client, since the same file may have been imported for other clients too.
             let client_option =
                 self.for_client.as_ref().map(|name| format!(" --for-client={name}")).unwrap_or_default();
             output::print_note(&format!(

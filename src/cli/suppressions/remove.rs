@@ -32,7 +32,8 @@ const BATCH_SIZE: usize = 1_000;
 const BULK_OPTIONS: [&str; 9] =
     ["file", "domain", "reason", "since", "before", "added_since", "added_before", "imported_from", "import_id"];
 
-/// `--for-client` alone selects nothing, so that a forgotten address does not remove all entries of a client.
+/// The error if the options select no entries. `--for-client` alone is not enough, so that a forgotten address does not
+/// remove all entries of a client.
 const NOTHING_SELECTED: &str = "name what to remove: <ADDRESS>, --file or a filter; --for-client only narrows these\n  \
                                 for all entries of a client, add --since 1970-01-01T00:00:00Z";
 
@@ -184,7 +185,8 @@ async fn is_imported(
     Ok(client.remove_suppressions(service.request(request)).await?.into_inner().removed > 0)
 }
 
-/// Builds the requests that remove those `entries` that also match `base`, batched by client.
+/// Builds the requests that remove `entries`, in batches for each client. Each request keeps the filter of `base`, so
+/// an entry is removed only if it matches that filter too.
 fn requests_for(base: &RemoveSuppressionsRequest, entries: Vec<NamedEntry>) -> Vec<RemoveSuppressionsRequest> {
     let mut by_client = BTreeMap::<Option<String>, BTreeSet<String>>::new();
     for entry in entries {
@@ -207,7 +209,7 @@ fn requests_for(base: &RemoveSuppressionsRequest, entries: Vec<NamedEntry>) -> V
     requests
 }
 
-/// Makes each request, with all its pages.
+/// Calls `RemoveSuppressions` for each request, page by page, and returns the totals.
 async fn call_all_pages(
     mut requests: Vec<RemoveSuppressionsRequest>,
     service: &ConnectionOptions,

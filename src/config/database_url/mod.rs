@@ -19,7 +19,7 @@ pub(crate) use protection::{ClientIdentity, DatabaseTls, PemSource, SslMode, Ver
 pub(crate) struct DatabaseUrl {
     /// One URL for each server, in order, written so that sqlx parses it correctly. These URLs have no TLS parameters.
     pub servers: Vec<SecretString>,
-    /// Which of them to use.
+    /// Which of the servers to use.
     pub target: Target,
     /// How the connections are protected.
     pub tls: DatabaseTls,
@@ -40,8 +40,8 @@ pub(crate) enum Target {
 
 impl DatabaseUrl {
     /// Parses a URL. Hosts and ports are in its authority or in the parameters `host` and `port`, separated by commas.
-    /// The `PG` variables and the files in `~/.postgresql` give defaults. The error quotes no part of the URL, which
-    /// may hold the password.
+    /// libpq's environment variables (`PGHOST` and so on) and the files in `~/.postgresql` supply the defaults. The
+    /// error quotes no part of the URL, which may hold the password.
     pub(crate) fn parse(url: &str) -> Result<Self, String> {
         Self::parse_with(url, &|name| env::var(name).ok(), env::home_dir().as_deref())
     }
@@ -104,7 +104,7 @@ impl Address {
         if host.is_empty() {
             host = variables("PGHOST").unwrap_or_default();
         }
-        // Without a host, sqlx looks for a socket.
+        // sqlx uses a Unix socket if the host is empty or a path. So if `hostaddr` is given, pass it as the host.
         if host.is_empty() || host.starts_with('/') {
             match ip {
                 "" => protection::refuse_for_socket(parameters)?,
@@ -152,14 +152,14 @@ fn split_authority(rest: &str) -> (&str, &str) {
 fn unescaped_password_character<'a>(authority: &str, path: &'a str) -> Option<&'a str> {
     let (before, after) = path.split_once('@')?;
     let is_password = (authority.contains(':') && !authority.contains('@')) || after.contains('/');
-    // Parameters may contain an `@`.
+    // After a `=`, the `@` belongs to the value of a parameter, and is no mistake.
     (is_password && !before.contains('=')).then(|| &path[..1])
 }
 
 impl Target {
     fn parse(word: &str) -> Result<Self, String> {
         match word {
-            // `prefer-standby` works like `any`: a server that refuses writes is dropped again.
+            // `prefer-standby` works like `any`: Postrider needs to write, so it would leave a standby anyway.
             "any" | "prefer-standby" => Ok(Self::Any),
             "read-write" => Ok(Self::ReadWrite),
             "primary" => Ok(Self::Primary),
@@ -169,7 +169,7 @@ impl Target {
     }
 }
 
-/// The value for one server in a list with commas. A single value applies to all servers.
+/// Returns the value for the server at `index` from a comma-separated list. A single value applies to all servers.
 fn list_item<'a>(list: &'a str, index: usize, name: &str) -> Result<&'a str, String> {
     let found = if list.contains(',') { list.split(',').nth(index) } else { Some(list) };
     found.ok_or_else(|| format!("it has fewer values for {name} than servers"))

@@ -40,7 +40,7 @@ const INTERPRETED: [(&str, &str); 19] = [
     ("requirepeer", "PGREQUIREPEER"),
 ];
 
-/// The names that sqlx has for parameters of libpq.
+/// Alternative parameter names that sqlx accepts, each with the name in libpq.
 const ALIASES: [(&str, &str); 5] = [
     ("ssl-mode", "sslmode"),
     ("ssl-ca", "sslrootcert"),
@@ -55,7 +55,7 @@ pub(super) struct Parameters(Vec<Parameter>);
 pub(super) struct Parameter {
     /// Its name in libpq.
     pub name: String,
-    /// The name or the variable under which it was given, for messages.
+    /// The name that the user wrote, for error messages. It may be an alias or an environment variable.
     pub given_as: String,
     pub value: String,
 }
@@ -120,7 +120,7 @@ impl Parameters {
         self.0.iter().filter(|parameter| parameter.is_passed_on())
     }
 
-    /// A line for each parameter that is unknown.
+    /// Returns a warning for each unknown parameter.
     pub(crate) fn warnings(&self) -> Vec<String> {
         let known: Vec<&str> = PASSED_ON.into_iter().chain(INTERPRETED.map(|(name, _)| name)).collect();
         let mut warnings = Vec::new();
@@ -128,7 +128,7 @@ impl Parameters {
             if parameter.is_passed_on() || known.contains(&parameter.name.as_str()) {
                 continue;
             }
-            // If the value contains an `@`, the name may really be a part of the password.
+            // If the value contains an `@`, the name may really be a part of the password, so do not show it.
             let name = if parameter.value.contains('@') { "…" } else { parameter.name.as_str() };
             let suggestion = nearest(name, known.iter().copied());
             let hint = suggestion.map(|suggestion| format!(", did you mean {suggestion}?")).unwrap_or_default();
@@ -146,7 +146,7 @@ impl Parameter {
     /// Checks a value that is a number or one of a few words.
     fn check(&self) -> Result<(), String> {
         let value = self.value.as_str();
-        // The words that the message lists are the valid ones.
+        // `words` is a text such as "a, b or c". It lists the valid values, and also goes into the error message.
         let one_of = |words: &'static str| {
             let mut valid = words.split([',', ' ']).filter(|choice| !matches!(*choice, "" | "or"));
             (valid.any(|choice| choice.eq_ignore_ascii_case(value)), words)

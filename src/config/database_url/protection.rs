@@ -33,7 +33,7 @@ pub(crate) enum SslMode {
     Verify(Verification),
 }
 
-/// What is required of a server and its certificate.
+/// The rules for verifying a server and its certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Verification {
     /// The only CAs that are trusted; `None` for [those of the system](crate::config::trusted_roots).
@@ -51,7 +51,7 @@ pub(crate) struct Verification {
 /// A client certificate and its private key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ClientIdentity {
-    /// The certificate, followed by those of intermediate CAs.
+    /// The certificate, followed by the certificates of intermediate CAs.
     pub certificate: PemSource,
     /// The certificate's private key.
     pub key: PemSource,
@@ -66,8 +66,8 @@ pub(crate) struct PemSource {
 }
 
 impl DatabaseTls {
-    /// Reads the parameters and the default files in `home`. Adds a warning for each one whose effect may surprise the
-    /// user.
+    /// Reads the parameters and the default files in `home`. Adds a warning for each parameter or file whose effect may
+    /// surprise the user.
     pub(super) fn from_parameters(
         parameters: &Parameters,
         home: Option<&Path>,
@@ -143,7 +143,7 @@ impl PemSource {
     }
 
     /// Names the directory that a relative path starts from, for an error message. The path itself is left out, since
-    /// it may really be a damaged inline key.
+    /// the value may really be a malformed private key that was given inline.
     fn directory_hint(&self) -> String {
         let folder = env::current_dir().ok().filter(|_| self.file().is_some_and(Path::is_relative));
         folder.map(|folder| format!("; the path is relative to {}", folder.display())).unwrap_or_default()
@@ -154,7 +154,7 @@ impl PemSource {
     }
 }
 
-/// Leaves the value out, which may be a private key.
+/// Prints only the name, because the value may be a private key.
 impl fmt::Debug for PemSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.name)
@@ -237,7 +237,8 @@ impl Sources<'_> {
         Ok(Some(identity))
     }
 
-    /// The parameter, or else the default file if it exists.
+    /// Returns the value of `parameter`. If it is not set, returns the file `default` in `~/.postgresql`, if that
+    /// exists.
     fn pem(&self, parameter: &str, default: &str) -> Option<PemSource> {
         if let Some(Parameter { given_as, value, .. }) = self.parameters.get(parameter) {
             return Some(PemSource { name: given_as.clone(), value: value.clone() });
@@ -298,7 +299,8 @@ pub(super) fn refuse_for_socket(parameters: &Parameters) -> Result<(), String> {
     ])
 }
 
-/// Fails for the first parameter that is set. The error is its name, followed by the text beside it.
+/// Fails for the first parameter that is set. The error is the parameter's name, followed by the text that it is paired
+/// with.
 fn refuse_first<const N: usize>(refusals: [(Option<&Parameter>, &str); N]) -> Result<(), String> {
     for (parameter, reason) in refusals {
         if let Some(parameter) = parameter {
