@@ -94,7 +94,7 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     let what = "expected false while database.compression is false, since content in the store is compressed";
     problems.require(!store.write || settings.database.compression, &[&setting_path("write")], &store.write, what);
     check_address(store, problems);
-    if store.role.is_none() && !problems.has_secret(&setting_path("key")) {
+    if store.role.is_none() && !problems.is_secret_given(&setting_path("key")) {
         problems.add(&setting_path("key"), None, "missing, expected the secret of the access key, here or in key_file");
     }
     check_secret(&setting_path("key"), store.key.as_ref(), problems);

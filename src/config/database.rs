@@ -50,7 +50,7 @@ impl EnumValue for Pooling {
 pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     let database = &settings.database;
     match &database.url {
-        None if !problems.has_secret("database.url") => {
+        None if !problems.is_secret_given("database.url") => {
             problems.add("database.url", None, "missing, expected postgres://user:password@host:port/database");
         }
         Some(url) => {

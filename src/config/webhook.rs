@@ -84,7 +84,7 @@ fn check_webhook(path: &str, webhook: &Webhook, settings: &Settings, problems: &
         }
         return;
     };
-    if !problems.has_secret(&at("secret")) && webhook.secret.is_none() {
+    if !problems.is_secret_given(&at("secret")) && webhook.secret.is_none() {
         problems.add_missing(&at("secret"), &at("url"));
     }
     check_url(&at("url"), url, "secret", problems);

@@ -135,7 +135,7 @@ pub(super) fn check(path: &str, kind: Kind, events: &ProviderEvents, problems: &
         problems.require(is_bounce_address(address), &[&at("bounce_address")], address, &what);
     }
     let needs_secret = matches!(kind.authentication(), Authentication::StandardWebhooks | Authentication::Secret);
-    if needs_secret && !problems.has_secret(&at("secret")) {
+    if needs_secret && !problems.is_secret_given(&at("secret")) {
         problems.add(
             &at("secret"),
             None,

@@ -307,7 +307,7 @@ pub(in crate::config) fn check_aws_keys(
         }
         None => {
             let is_temporary = access_key_id.is_some_and(|id| id.starts_with("ASIA"));
-            if is_temporary && !problems.has_secret(&at("session_token")) {
+            if is_temporary && !problems.is_secret_given(&at("session_token")) {
                 let what = "missing, since an access key whose id begins with ASIA is temporary";
                 problems.add(&at("session_token"), None, what);
             }

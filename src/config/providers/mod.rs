@@ -217,7 +217,7 @@ fn check_http(path: &str, http: &HttpProvider, problems: &mut SettingsProblems) 
 fn check_api(path: &str, api: &ApiProvider, problems: &mut SettingsProblems) {
     let at = |key: &str| format!("{path}.{key}");
     let has_role = matches!(&api.service, ApiService::Ses(SesAccount { role: Some(_), .. }));
-    if api.key.is_none() && !problems.has_secret(&at("key")) && !has_role && api.service.has_key() {
+    if api.key.is_none() && !problems.is_secret_given(&at("key")) && !has_role && api.service.has_key() {
         problems.add(&at("key"), None, "missing, expected the account's key, here or in key_file");
     }
     check_secret(&at("key"), api.key.as_ref(), problems);

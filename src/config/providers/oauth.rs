@@ -36,7 +36,7 @@ impl fmt::Debug for OAuth {
 /// Whether the provider at `path` has any of these settings.
 pub(super) fn is_given(path: &str, problems: &SettingsProblems) -> bool {
     let keys = ["token_url", "client_id", "scope", "client_secret", "refresh_token"];
-    keys.into_iter().any(|key| problems.has_secret(&format!("{path}.oauth.{key}")))
+    keys.into_iter().any(|key| problems.is_secret_given(&format!("{path}.oauth.{key}")))
 }
 
 /// Checks that the provider at `path` has the URL, the id and the secret.
@@ -47,7 +47,7 @@ pub(super) fn check(path: &str, oauth: &OAuth, problems: &mut SettingsProblems) 
         ("client_id", "the client id for the token endpoint"),
         ("client_secret", "the secret that belongs to client_id, here or in client_secret_file"),
     ] {
-        if !problems.has_secret(&at(key)) {
+        if !problems.is_secret_given(&at(key)) {
             problems.add(&at(key), None, &format!("missing, expected {what}"));
         }
     }

@@ -63,7 +63,7 @@ fn check_table(path: &str, proxy: &Proxy, problems: &mut SettingsProblems) {
         let what = "expected only a scheme, a host and a port, such as \"http://proxy.example.com:3128\"";
         problems.require(is_bare, &[&url_path], url, what);
     }
-    match (&proxy.username, problems.has_secret(&password_path)) {
+    match (&proxy.username, problems.is_secret_given(&password_path)) {
         (Some(username), true) => {
             // Basic authentication allows no colon in the user name (RFC 7617, section 2).
             problems.require(!username.contains(':'), &[&username_path], username, "expected a name without a colon");

@@ -168,7 +168,7 @@ pub(super) fn check(path: &str, smtp: &SmtpProvider, problems: &mut SettingsProb
 
 fn check_credentials(path: &str, smtp: &SmtpProvider, problems: &mut SettingsProblems) {
     let at = |key: &str| format!("{path}.{key}");
-    let has_password = problems.has_secret(&at("password"));
+    let has_password = problems.is_secret_given(&at("password"));
     let has_token = check_oauth(path, smtp, problems);
     if let Some(username) = &smtp.username {
         problems.require(!username.is_empty(), &[&at("username")], username, "expected a text that is not empty");

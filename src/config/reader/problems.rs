@@ -119,7 +119,7 @@ impl SettingsProblems {
     }
 
     /// Whether the secret was given, as a value or as a file.
-    pub(crate) fn has_secret(&self, path: &str) -> bool {
+    pub(crate) fn is_secret_given(&self, path: &str) -> bool {
         self.is_given(path) || self.is_given(&format!("{path}_file"))
     }
 
