@@ -11,6 +11,7 @@ use super::{Database, StoreError};
 pub(crate) struct IntakePosition {
     /// Identifies the server and the replication slot.
     pub slot: String,
+    /// The log sequence number (LSN).
     pub lsn: i64,
     /// The commit time of the last transaction that was read.
     pub committed_at: Option<OffsetDateTime>,
@@ -25,7 +26,7 @@ pub struct IntakePositions {
 }
 
 impl IntakePositions {
-    /// The position of a source, if its log was ever read. One statement.
+    /// The position of a source, if its log was ever read. Runs one SQL statement.
     pub(crate) async fn intake_position(&self, source: &str) -> Result<Option<IntakePosition>, StoreError> {
         let statement = || {
             sqlx::query_as!(
@@ -38,8 +39,8 @@ impl IntakePositions {
         self.database.general.with_retries("intake_position", statement).await
     }
 
-    /// Stores a position unless a later one is stored; a stored failure stays. Returns `false` if the source has a
-    /// position in another slot. One statement.
+    /// Stores a position unless a later one is stored. A stored failure is kept. Returns `false` if the source's stored
+    /// position belongs to another replication slot. Runs one SQL statement.
     pub(crate) async fn advance_intake(&self, source: &str, position: &IntakePosition) -> Result<bool, StoreError> {
         let statement = || {
             sqlx::query!(
@@ -61,7 +62,8 @@ impl IntakePositions {
         Ok(self.database.general.with_retries("intake_position", statement).await?.rows_affected() == 1)
     }
 
-    /// Removes the position of a source, so that its slot is read from wherever it is. One statement.
+    /// Removes the stored position of a source, so that reading resumes at the replication slot's own position. Runs
+    /// one SQL statement.
     pub(crate) async fn remove_intake_position(&self, source: &str) -> Result<(), StoreError> {
         sqlx::query!("delete from intake_position where source = $1", source).execute(&self.database.general).await?;
         Ok(())

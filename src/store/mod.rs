@@ -1,5 +1,6 @@
 //! Everything that is stored in Postgres. Each group of tables has a type that is cheap to clone, so a caller holds
-//! only what it uses. Only the benchmark, and the SQL intake for the databases of callers, have SQL of their own.
+//! only the types that it uses. The only SQL outside this module is in the benchmark, and in the SQL intake, which
+//! queries the databases of callers.
 //!
 //! The docs of each call say how many statements or transactions it makes. All are committed when it returns.
 
@@ -134,7 +135,7 @@ impl Store {
         self.webhooks.events = self.events.clone();
     }
 
-    /// Logs what the outbox has counted and not logged yet, and closes the connections. Later calls fail.
+    /// Logs the counts of overdue messages that are not logged yet, and closes the connections. Later calls fail.
     pub async fn close(&self) {
         self.outbox.log_overdue();
         self.database.close().await;

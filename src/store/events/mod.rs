@@ -1,4 +1,7 @@
-//! Delivery events and status events in the database: how they are stored, read and removed.
+//! Stores, reads and removes delivery events and status events.
+//!
+//! A delivery event is a provider's report about an email, such as a bounce. A status event says that a message has
+//! ended. Each event has a position: a number that increases in commit order, and that readers use as a cursor.
 
 pub(super) mod blocked;
 pub(super) mod bounces;
@@ -67,7 +70,7 @@ pub struct EventLog {
 }
 
 impl EventLog {
-    /// The addresses that a message or a test email is for; none if it is not stored.
+    /// Returns the recipient addresses of a message or a test email. The list is empty if the id is unknown.
     pub async fn recipient_addresses(&self, id: MessageId) -> Result<Vec<String>, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
@@ -83,7 +86,7 @@ impl EventLog {
         Ok(self.database.general.with_retries("query", statement).await?.unwrap_or_default())
     }
 
-    /// The delivery events of these messages up to a position, in the order of their arrival. One statement.
+    /// The delivery events of these messages up to a position, in the order of their arrival. Runs one SQL statement.
     pub(in crate::store) async fn events_of(
         &self,
         ids: &[Uuid],

@@ -1,10 +1,10 @@
 //! The SQL that finds the position of the newest delivery event of all clients.
 
-/// Like `sqlx::query!`, for a statement that reads the table `newest`. Its one row has the column `position`, which is
-/// null if there are no events. This is a macro because sqlx checks only literal SQL.
+/// Like `sqlx::query!`, but the statement can read the common table expression `newest`. That has one row with the
+/// column `position`, which is null if there are no events. This is a macro because sqlx checks only literal SQL.
 ///
-/// The index of positions begins with the client, so it is read once for each client. Each client that has sent a
-/// message has a lane.
+/// The index is on (client, position), so events are read per client. Every client that has sent an email has a row in
+/// `lane`.
 macro_rules! query_with_newest_position {
     ($statement:literal, $($argument:tt)*) => {
         sqlx::query!(

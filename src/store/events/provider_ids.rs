@@ -13,7 +13,7 @@ use crate::{
 /// An event younger than this may have arrived before the outcome of its attempt was written.
 const RECENT: Duration = Duration::from_secs(10);
 
-/// How long such an event waits for that outcome.
+/// How long to wait before the message of a recent event is looked up a second time.
 const SETTLE_WAIT: Duration = Duration::from_secs(1);
 
 impl EventLog {
@@ -67,7 +67,8 @@ impl EventLog {
     }
 }
 
-/// The provider's id, if the event has no other. Postgres cannot store a NUL, so no message has an id with one.
+/// Returns the provider's message id if the event lacks our id. An id that contains a NUL is skipped, because Postgres
+/// cannot store it and so no message has it.
 fn id_to_look_up(incoming: &IncomingEvent) -> Option<&str> {
     let id = incoming.provider_message_id.as_deref()?;
     (incoming.message_id.is_none() && !id.is_empty() && !id.contains('\0')).then_some(id)

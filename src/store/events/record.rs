@@ -36,13 +36,14 @@ const CODE_LIMIT: usize = 64;
 /// A timestamp further in the future than this is treated as wrong.
 const CLOCK_TOLERANCE: Duration = Duration::from_hours(24);
 
-/// Stores delivery events. Those of concurrent calls are committed together. Clones share one queue.
+/// Stores delivery events. The events of concurrent calls are committed together. Clones share one queue.
 #[derive(Clone)]
 pub struct EventRecorder {
     log: EventLog,
     queue: mpsc::Sender<Call>,
 }
 
+/// A call of [`EventRecorder::record`] that waits for its commit.
 struct Call {
     events: Vec<IncomingEvent>,
     reply: oneshot::Sender<Result<(), StoreError>>,
@@ -157,8 +158,8 @@ fn is_plausible(time: OffsetDateTime, now: OffsetDateTime) -> bool {
     OffsetDateTime::UNIX_EPOCH < time && time < now + CLOCK_TOLERANCE
 }
 
-/// Records the time of any of these stored events that report a suspended account. Runs no statement if there is none.
-/// A duplicate changes nothing, since the time comes from the stored event.
+/// For each stored event that reports a suspended account, records the time of the suspension. Runs no statement if
+/// there is no such event. A duplicate event changes nothing, since the time comes from the stored event.
 async fn record_suspensions(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<()> {
     let suspensions = events.iter().copied().filter(|incoming| incoming.suspends_account());
     let fingerprints: Vec<i64> = suspensions.map(fingerprint).collect();
@@ -183,7 +184,7 @@ async fn record_suspensions(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Res
     statement.execute(tx).await.map(drop)
 }
 
-/// What events need to know of their message.
+/// The columns of a message that are needed to store its events.
 struct FoundMessage {
     id: Uuid,
     client: String,
@@ -191,8 +192,8 @@ struct FoundMessage {
     is_erased: bool,
 }
 
-/// Looks up the messages of these events. One statement for each day, so that an id is looked up only in its own
-/// partition.
+/// Looks up the messages of these events. Runs one SQL statement for each day, so that an id is looked up only in its
+/// own partition.
 async fn find_messages(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<HashMap<Uuid, FoundMessage>> {
     let mut days: BTreeMap<Day, Vec<Uuid>> = BTreeMap::new();
     for id in events.iter().filter_map(|incoming| incoming.message_id).map(MessageId::as_uuid) {
@@ -248,7 +249,8 @@ impl<'a> MatchedEvent<'a> {
         self.message?.recipients.get(self.recipient_index?).map(String::as_str)
     }
 
-    /// The address to suppress, the client (empty for all), and the reason.
+    /// Returns the suppression that the event causes, if any: the address, the client (empty for all clients), and the
+    /// reason.
     fn suppression(&self, complaints: ComplaintScope) -> Option<(&'a str, &'a str, SuppressionReason)> {
         let reason = self.incoming.event.suppression_reason()?;
         let is_complaint = reason == SuppressionReason::Complaint;
@@ -328,7 +330,8 @@ struct StoredCount {
 impl<'a> EventColumns<'a> {
     fn push(&mut self, matched: &MatchedEvent<'a>, now: OffsetDateTime) {
         let IncomingEvent { event, message_id, .. } = matched.incoming;
-        // Retention uses the time in the id, and would never remove an event whose id is far in the future.
+        // Retention goes by the time in the message id, so it would never remove an event whose id is far in the
+        // future.
         let message_id = message_id.filter(|id| is_plausible(id.time(), now));
         self.message_id.push(message_id.map_or(Uuid::nil(), MessageId::as_uuid));
         self.fingerprint.push(matched.fingerprint);
@@ -342,7 +345,7 @@ impl<'a> EventColumns<'a> {
         self.recipient.push(matched.recipient());
         self.provider.push(event.provider.as_str());
         self.code.push(one_line(&event.code, CODE_LIMIT));
-        // The text may contain an address that was erased or removed.
+        // The detail may quote an address, so it is dropped if the message was erased or removed.
         let keeps_detail = matched.message.is_some_and(|message| !message.is_erased);
         self.detail.push(if keeps_detail { one_line(&event.detail, Verdict::DETAIL_LIMIT) } else { String::new() });
     }

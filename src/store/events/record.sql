@@ -1,7 +1,7 @@
 -- Stores delivery events, and adds the suppressions that result from them. For each provider, kind and bounce reason,
 -- it returns how many events were stored, how many of them are about a stored message, and the message of each bounce.
 --
--- A duplicate event changes nothing: an operator may have removed its address from the list meanwhile.
+-- A duplicate event changes nothing: an operator may have removed its address from the suppression list meanwhile.
 --
 --  $1 … $13   the columns of the events
 --  $14 … $17  the suppressions: the fingerprint of the event, address, client and reason
@@ -42,7 +42,7 @@ suppressed as (
         stored.code, stored.detail
     from unnest($14::bigint[], $15::text[], $16::text[], $17::text[]) as entry (fingerprint, address, client, reason)
     join stored on stored.fingerprint = entry.fingerprint
-    -- Imports lock rows in the same order.
+    -- Imports of suppressions lock rows in the same order, which avoids deadlocks.
     order by entry.address collate "C", entry.client collate "C", entry.reason = 'COMPLAINT' desc
     -- A complaint replaces a bounce or an imported entry, so that it survives if an operator removes those in bulk.
     on conflict (address, client) do update

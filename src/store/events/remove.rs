@@ -1,4 +1,4 @@
-//! Handles delivery events whose messages are gone: retention removes them, and until then an erasure must find them.
+//! Removes old events, and erases addresses from delivery events whose messages were already removed.
 
 use std::time::Duration;
 
@@ -29,7 +29,8 @@ impl EventRetention {
     /// Removes, in batches, old status events, and old delivery events whose messages are gone. Messages are removed by
     /// whole days, so this removes nothing until another day has passed retention.
     ///
-    /// Each run publishes the staged status events, which would pile up while nobody reads any.
+    /// Each run also publishes the staged status events, which would otherwise pile up if no stream or webhook reads
+    /// them.
     pub async fn run_once(&mut self) -> Result<(), StoreError> {
         self.log.publish_status_events().await?;
         let age = self.kept_for.max(self.messages.finished);
@@ -75,7 +76,7 @@ impl EventLog {
         Ok(self.database.slow.with_retries("erase", statement).await?.map(Day::from_id))
     }
 
-    /// Erases an address from the events of removed messages with ids in that range.
+    /// Erases an address from the events of removed messages whose ids are in `min_id..below`.
     pub(in crate::store) async fn erase_events_without_message(
         &self,
         address: &EmailAddress,

@@ -30,6 +30,7 @@ deleted as (
     ))
     returning client, position
 ),
+-- Records the highest removed position of each client, so that a stream can detect a gap.
 highest_removed as (
     insert into delivery_event_removed as removed (client, position)
     select client, max(position)

@@ -12,7 +12,7 @@ use crate::{
     store::{StoreError, error::interval},
 };
 
-/// The maximum number of recipients in the status events of one read, unless its first event has more.
+/// The maximum total number of recipients in the status events of one read. The first event is always returned.
 const MAX_RECIPIENTS: i32 = 1_000;
 
 /// Which events a stream reads.
@@ -24,7 +24,7 @@ pub struct StreamSelection {
     pub has_status: bool,
 }
 
-/// A position in a stream. Delivery events and status events each have their own, since retention removes them
+/// A position in a stream. Delivery events and status events have separate positions, since retention removes them
 /// separately.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct StreamPosition {
@@ -32,8 +32,8 @@ pub struct StreamPosition {
     pub delivery: i64,
     /// The position of the last status event, or 0.
     pub status: i64,
-    /// Identifies the subscription to status events, which gets another number after it has lapsed. `None` in a stream
-    /// without status events.
+    /// Identifies the subscription to status events. A subscription that expires and starts again gets a different
+    /// number. `None` in a stream without status events.
     pub subscription: Option<i64>,
 }
 
@@ -74,7 +74,9 @@ struct BoundsRow {
     status_removed: i64,
     status_newest: i64,
     subscription: Option<i64>,
+    /// Whether the subscription must be started or renewed.
     to_subscribe: bool,
+    /// Whether staged status events are waiting to be published.
     to_publish: bool,
 }
 
@@ -89,8 +91,8 @@ impl BoundsRow {
 }
 
 impl EventLog {
-    /// The bounds of these streams, in their order. For those with status events, it first begins or renews the
-    /// subscription, and publishes the staged events. One statement if neither is needed.
+    /// Returns the bounds of these streams, in input order. For streams with status events, it first starts or renews
+    /// the subscription, and publishes the staged events. Runs one SQL statement if neither is needed.
     pub async fn poll_streams(&self, streams: &[StreamSelection]) -> Result<Vec<StreamBounds>, StoreError> {
         let mut rows = self.read_bounds(streams).await?;
         for (stream, _) in zip(streams, &rows).filter(|(_, row)| row.to_subscribe) {
@@ -120,8 +122,8 @@ impl EventLog {
         self.database.general.with_retries("stream_bounds", statement).await
     }
 
-    /// Up to `limit` events that follow a position, and fewer if they have many recipients; `None` if some may be
-    /// missing. Two statements, and a third one for status events.
+    /// Returns up to `limit` events after a position, or fewer if they have many recipients. Returns `None` if events
+    /// after that position may be missing. Runs two SQL statements, and a third one for status events.
     pub async fn events_after(
         &self,
         stream: &StreamSelection,

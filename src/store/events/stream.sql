@@ -31,7 +31,7 @@ from (
     order by position
     limit $4
 ) as stored
--- The limit makes this a lookup in one partition for each event.
+-- `limit 1` forces an index lookup in one partition for each event.
 left join lateral (
     select
         correlation_id, idempotency_key,

@@ -24,7 +24,7 @@ use crate::{
 /// How many times to try the insert if the message that owns a key is removed between two statements.
 const MAX_TRIES: u32 = 3;
 
-/// Options for messages that were accepted at any time and are stored without a lease.
+/// Options that store messages without a lease and skip the clock check, by allowing a skew of 100 years.
 const ANY_TIME: InsertOptions =
     InsertOptions { lease: Duration::ZERO, max_clock_skew: Duration::from_secs(100 * 366 * 24 * 60 * 60) };
 
@@ -54,7 +54,8 @@ pub(crate) struct StoredRow {
     id: Uuid,
     /// Whether this statement inserted the row. If not, the row already existed.
     pub(crate) is_inserted: bool,
-    /// For a claimed message, the input of [`read_suppressed`](crate::store::read_suppressed).
+    /// For a claimed message, the suppression reasons of its recipients, as
+    /// [`read_suppressed`](crate::store::read_suppressed) takes them.
     pub(crate) suppression_reasons: Option<Vec<String>>,
 }
 
@@ -115,7 +116,7 @@ impl Outbox {
         })
     }
 
-    /// The lane of each message. Two statements if this process has not seen one of them yet.
+    /// Returns the lane of each message. Runs two SQL statements if a lane is not cached yet, otherwise none.
     pub(crate) async fn lanes_of(
         &self,
         messages: impl IntoIterator<Item = &NewMessage>,
@@ -124,7 +125,7 @@ impl Outbox {
     }
 
     /// Stores the messages whose idempotency keys are unused, and returns their ids. Skips messages whose id has a time
-    /// far from the database's clock. One statement; a retry stores nothing twice.
+    /// far from the database's clock. Runs one SQL statement; a retry stores nothing twice.
     pub(crate) async fn store(&self, rows: &[NewRow<'_>], lease: Duration) -> Result<StoredMessages, CommitError> {
         let stored =
             measured("accept", self.insert(rows, InsertOptions { lease, max_clock_skew: MAX_CLOCK_SKEW })).await;
@@ -148,7 +149,8 @@ impl Outbox {
         self.unconfirmed.record(lanes, tokens, sent_at, lease);
     }
 
-    /// Inserts the messages whose keys are unused, and returns their ids. One statement; a retry stores nothing twice.
+    /// Inserts the messages whose keys are unused, and returns their ids. Runs one SQL statement; a retry stores
+    /// nothing twice.
     async fn insert(&self, rows: &[NewRow<'_>], options: InsertOptions) -> sqlx::Result<StoredMessages> {
         let stored = match rows {
             [row] if row.new.idempotency.is_none() && !row.new.message.sensitive => {

@@ -2,7 +2,7 @@
 -- are suppressed.
 --
 -- The keys are inserted first and in sorted order, so that concurrent calls cannot deadlock. Nothing is stored twice: a
--- row already exists if the call is retried after a lost reply, or if a request by SQL is read again.
+-- row already exists if the call is retried after a lost reply, or if the SQL intake reads a request again.
 --
 -- A message with a token is stored already claimed by the accepting process. A message is skipped if its `accepted_at`
 -- is too far from the current time: the clock of its process is wrong, and it would go to the wrong day's partition.
@@ -11,9 +11,9 @@
 --  $22, $23   for claimed messages, the token and the provider to try first
 --  $24        the length of their leases
 --  $25        how far `accepted_at` may be from now
---  $26        the ids of the sensitive ones
+--  $26        the ids of the sensitive messages
 --  $27        the size of each content before it was packed
---  $28, $29   when each key expires, and its fingerprint without a sensitive body
+--  $28, $29   when each key expires, and for a sensitive email its fingerprint without the body
 with input as materialized (
     select
         ordinal, id, client, accepted_at, chain,

@@ -1,4 +1,5 @@
-//! Stores copies of messages with their links, so that no recipient gets a second copy by mistake.
+//! Stores copies of messages, each with a link to its first message, so that no recipient gets a second copy by
+//! mistake.
 //!
 //! Every process takes the same advisory lock before it reads the links and stores copies. Copies bypass the commit
 //! queue and the express path, so they do not compete with incoming emails for either.
@@ -37,8 +38,8 @@ pub(crate) enum CopyResult {
 type Conflicts = HashMap<MessageId, Option<MessageId>>;
 
 impl Outbox {
-    /// Stores copies of different messages, and returns the result of each, in their order. One transaction, and one
-    /// more statement if a key was used before.
+    /// Stores copies of different messages, and returns the result of each, in their order. Runs one transaction, and
+    /// one more statement if a key was used before.
     pub(crate) async fn accept_copies(&self, copies: &[NewCopy]) -> Result<Vec<CopyResult>, StoreError> {
         if copies.is_empty() {
             return Ok(Vec::new());

@@ -16,7 +16,7 @@ use crate::{
 
 impl Outbox {
     /// The results for messages whose keys were used before, in their order; `None` if the key is free again, because
-    /// it has expired or its message has been removed. One statement, and a second one to delete expired keys.
+    /// it has expired or its message has been removed. Runs one SQL statement, and a second one to delete expired keys.
     pub(crate) async fn resolve_duplicates(
         &self,
         messages: &[&NewMessage],
@@ -47,7 +47,7 @@ impl Outbox {
     }
 
     /// Looks up idempotency keys and returns a result for each, in input order; `None` if a key is unused or has
-    /// expired. One read-only statement.
+    /// expired. Runs one read-only SQL statement.
     pub async fn find_by_key(
         &self,
         client: &ClientId,
@@ -111,7 +111,7 @@ struct KeyOwner {
 impl KeyOwner {
     /// Decides whether a request with this message's key is a duplicate or reuses the key.
     fn result_for(&self, key: &IdempotencyKey) -> AcceptResult {
-        // A sensitive email that an older version accepted is left with an empty fingerprint.
+        // If an older version accepted a sensitive email, removing the body leaves an empty fingerprint.
         let is_same_without_body = key
             .redacted_fingerprint
             .as_ref()

@@ -1,5 +1,5 @@
--- The messages that own idempotency keys, each with its status. `is_past_expiry` is null for a key that does not
--- expire.
+-- Returns the messages that own these idempotency keys, each with its status. `is_past_expiry` is null for a key that
+-- does not expire.
 --
 --  $1, $2  the clients and their keys
 select

@@ -15,7 +15,7 @@ use crate::{
 };
 
 impl Outbox {
-    /// Returns the given ids that belong to a message or are an alias. One statement.
+    /// Returns the given ids that belong to a message or are an alias. Runs one SQL statement.
     pub(crate) async fn known_ids(&self, ids: &[MessageId]) -> Result<HashSet<MessageId>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let (min_id, max_id) = id_range(&uuids);
@@ -47,7 +47,7 @@ impl Outbox {
         known.into_iter().map(read_id).collect()
     }
 
-    /// Stores pairs of an alias and the id of its message. At most one statement, which is idempotent.
+    /// Stores pairs of an alias and the id of its message. Runs at most one SQL statement, which is idempotent.
     pub(crate) async fn store_aliases(&self, aliases: &[(MessageId, MessageId)]) -> Result<(), StoreError> {
         if aliases.is_empty() {
             return Ok(());
@@ -72,7 +72,7 @@ impl Outbox {
         Ok(())
     }
 
-    /// Maps each given id that is an alias to the id of its message. At most one statement.
+    /// Maps each given id that is an alias to the id of its message. Runs at most one SQL statement.
     pub async fn originals_of(&self, ids: &[MessageId]) -> Result<HashMap<MessageId, MessageId>, StoreError> {
         if ids.is_empty() {
             return Ok(HashMap::new());
@@ -86,13 +86,13 @@ impl Outbox {
         rows.into_iter().map(|row| Ok((read_id(row.id)?, read_id(row.message_id)?))).collect()
     }
 
-    /// Returns the id of the original message if `id` is an alias. One statement.
+    /// If `id` is an alias, returns the id of the message that it refers to. Runs one SQL statement.
     pub(crate) async fn original_of(&self, id: MessageId) -> Result<Option<MessageId>, StoreError> {
         Ok(self.originals_of(&[id]).await?.remove(&id))
     }
 
-    /// Deletes, in batches, the aliases of that day's removed messages. If the day is `oldest`, the first one with
-    /// partitions, this also covers all earlier days, because an older version may have dropped their partitions.
+    /// Deletes, in batches, the aliases of that day's removed messages. `oldest` is the oldest day that has partitions.
+    /// For that day the call also covers all earlier days, because an older version may have dropped their partitions.
     pub(super) async fn trim_aliases(&self, day: Day, oldest: Option<Day>, batch: u32) -> Result<(), StoreError> {
         let (from, to) = day.ids();
         let from = if oldest == Some(day) { Uuid::nil() } else { from };

@@ -1,9 +1,9 @@
--- Replaces the older rows of the tally with their sums, which become the opening balance. Returns how many rows it
--- replaced, not counting those of the previous balance.
+-- Replaces the older rows of the tally with their sums. As in bookkeeping, these sums are called the opening balance.
+-- Returns how many rows it replaced, not counting the rows of the previous balance.
 --
--- The balance's `xact` tells readers where to start: at the first row that remains, or that a running transaction may
--- still add. A row that is newer than every transaction of this server was copied from another server with the
--- database. It is replaced like any other.
+-- `xact` is a transaction ID. The balance's `xact` tells readers where to start: at the first row that remains, or that
+-- a running transaction may still add. If a row's `xact` is higher than every transaction ID of this server, the
+-- database was copied from another server. That row is replaced like any other.
 --
 --  $1  the maximum number of rows
 with bounds as materialized (

@@ -22,7 +22,7 @@ pub(crate) struct NewCopy {
     pub kind: CopyKind,
 }
 
-/// The kind of a copy, which determines the other copies for the same recipient that it conflicts with.
+/// The kind of a copy. It determines whether the copy conflicts with another copy for the same recipient.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CopyKind {
     /// Made by a bulk resend or automatically. It conflicts with any earlier copy, and with a later `Single` or
@@ -30,15 +30,15 @@ pub(crate) enum CopyKind {
     Exclusive,
     /// Requested for one message, which an operator may do more than once.
     Single,
-    /// Sent to another address, which has not had the email. It conflicts with no earlier copy.
+    /// Sent to a different address, which has not received the email. It conflicts with no earlier copy.
     Redirected,
 }
 
-/// A copy that was stored.
+/// The link from a first message to one of its stored copies.
 pub(crate) struct CopyLink {
     /// The id of the copy; `None` if retention has removed it.
     pub copy: Option<MessageId>,
-    /// `None` if an older version has made the copy. It then counts for all recipients.
+    /// The recipients of the copy. `None` if an older version made the copy, which then counts for all recipients.
     recipients: Option<Vec<i16>>,
     is_exclusive: bool,
 }
@@ -74,7 +74,7 @@ impl CopyLink {
     }
 }
 
-/// Reads the links to the copies of these messages, except for canceled copies. One statement.
+/// Reads the links to the copies of these messages, except for canceled copies. Runs one SQL statement.
 ///
 /// A `CANCELED` copy is left out because no provider can have received it, and nothing can retry it. It is included if
 /// it was itself resent. `manage/list/summaries.sql` has the same rule.
@@ -86,7 +86,7 @@ pub(super) async fn read<'e>(database: impl PgExecutor<'e>, first_ids: &[Message
             link.first_id as "first_id!", link.recipients as "recipients?", link.is_exclusive as "is_exclusive!",
             stored.message_id as "copy_id?"
         from copy_link as link
-        -- The limits make these lookups by index for each link.
+        -- `limit 1` forces an index lookup for each link.
         left join lateral (
             select message_id
             from idempotency
@@ -121,7 +121,7 @@ pub(super) async fn read<'e>(database: impl PgExecutor<'e>, first_ids: &[Message
     Ok(links)
 }
 
-/// Links copies that this transaction has stored. One statement.
+/// Stores the links of the copies that this transaction has inserted. Runs one SQL statement.
 pub(super) async fn insert(tx: &mut Tx, copies: &[&NewCopy]) -> sqlx::Result<()> {
     let clients: Vec<&str> = copies.iter().map(|copy| copy.new.message.client.as_str()).collect();
     let keys: Vec<Option<&str>> =
@@ -154,13 +154,14 @@ fn join_indexes(recipients: &[RecipientIndex]) -> String {
 }
 
 impl Outbox {
-    /// Reads the links to the copies of these messages, leaving out the same canceled copies as `read`. One statement.
+    /// Reads the links to the copies of these messages, leaving out the same canceled copies as `read`. Runs one SQL
+    /// statement.
     pub(crate) async fn copy_links(&self, first_ids: &[MessageId]) -> Result<CopyLinks, StoreError> {
         self.database.general.with_retries("query", || read(&self.database.general, first_ids)).await
     }
 
-    /// Deletes, in batches, the links of that day's removed messages. If the day is `oldest`, the first one with
-    /// partitions, this also covers all earlier days, because an older version may have dropped their partitions.
+    /// Deletes, in batches, the links of that day's removed messages. `oldest` is the oldest day that has partitions.
+    /// For that day the call also covers all earlier days, because an older version may have dropped their partitions.
     pub(super) async fn trim_copy_links(&self, day: Day, oldest: Option<Day>, batch: u32) -> Result<(), StoreError> {
         let (from, to) = day.ids();
         let from = if oldest == Some(day) { Uuid::nil() } else { from };

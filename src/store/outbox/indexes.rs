@@ -1,7 +1,8 @@
 //! The indexes that find messages by a recipient, a correlation ID or a provider's ID.
 //!
-//! They belong to each partition and not to its parent, since a migration would block a large outbox while it builds
-//! them. A partition gets them when it is created. Maintenance adds them to those that an older version has created.
+//! The indexes are defined on each partition and not on the parent table, since a migration that built them would block
+//! a large outbox. A partition gets them when it is created. Maintenance adds them to partitions that an older version
+//! has created.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -23,7 +24,7 @@ struct Index {
     parent: &'static str,
     /// The suffix that follows the partition's name in the name of the index.
     name: &'static str,
-    /// What follows the table in `create index`.
+    /// The text after the table name in `create index`. `SCHEMA` is replaced with the name of the schema.
     definition: &'static str,
 }
 
@@ -59,13 +60,13 @@ struct MissingIndex {
     day: Day,
     /// Whether the index exists but is invalid, because its build was interrupted or is still running.
     is_invalid: bool,
-    /// Some process is building an index on that partition.
+    /// Whether any process is building an index on that partition.
     is_busy: bool,
 }
 
 impl Outbox {
     /// Builds the indexes that partitions lack, the newest day first, without blocking writers. Replaces an index whose
-    /// build was interrupted. Stops if another process is building one. One statement if none is missing.
+    /// build was interrupted. Stops if another process is building one. Runs one SQL statement if none is missing.
     pub async fn create_indexes(&self) -> Result<(), StoreError> {
         loop {
             let missing = self.missing_indexes().await?;
@@ -86,7 +87,7 @@ impl Outbox {
         }
     }
 
-    /// The days whose partitions lack an index. One statement.
+    /// The days whose partitions lack an index. Runs one SQL statement.
     pub(super) async fn days_without_indexes(&self) -> Result<BTreeSet<Day>, StoreError> {
         Ok(self.missing_indexes().await?.into_iter().map(|missing| missing.day).collect())
     }
@@ -129,7 +130,7 @@ impl Outbox {
     }
 }
 
-/// The statements that create the indexes of a day's partition of `parent`, for one that is not attached yet.
+/// Returns the statements that create the indexes on a day's partition of `parent`, before it is attached.
 pub(super) fn create_statements(schema: &str, parent: &str, day: Day) -> String {
     let indexes = INDEXES.iter().filter(|index| index.parent == parent);
     indexes.map(|index| format!("create index {};", index.definition_on(schema, day))).collect()

@@ -33,7 +33,7 @@ pub(super) struct LaneCache {
 }
 
 impl LaneCache {
-    /// The lane of each message, in their order. Two statements if one of them is not in the cache.
+    /// Returns the lane of each message, in input order. Runs two SQL statements if a lane is not cached yet.
     pub(super) async fn ids<'a>(
         &self,
         database: &Runner,
@@ -61,7 +61,7 @@ impl LaneCache {
 }
 
 impl Outbox {
-    /// Whether the chain has a lane, or a process has it in its settings. One statement.
+    /// Whether the chain has a lane, or a process has it in its settings. Runs one SQL statement.
     pub(crate) async fn knows_chain(&self, chain: &str) -> Result<bool, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
@@ -78,7 +78,8 @@ impl Outbox {
 
     /// Pauses or resumes a lane, and creates it if it does not exist. No later claim takes anything from a paused lane,
     /// but a process that has not rescanned its lanes may still immediately send the messages that it accepts itself.
-    /// Returns `false`, and does nothing, if the chain has no lane and is in no process's settings. One statement.
+    /// Returns `false`, and does nothing, if the chain has no lane and is in no process's settings. Runs one SQL
+    /// statement.
     pub async fn set_lane_mode(
         &self,
         chain: &str,
@@ -175,11 +176,12 @@ pub struct LaneDue {
 }
 
 impl Outbox {
-    // `list_lanes` and `next_due` run on `frequent`, where every row is found by an index. Elsewhere a statement
-    // without parameters could be planned while the table is empty, and the session would keep that plan.
+    // `list_lanes` and `next_due` use the `frequent` connections, whose settings force index scans. On another
+    // connection, a statement without parameters could be planned while the table is empty, and the session would keep
+    // that plan.
 
-    /// Lists all lanes with their earliest due times. One statement with one index lookup for each lane. A lookup also
-    /// has to skip dead index entries that vacuum could not remove.
+    /// Lists all lanes with their earliest due times. Runs one SQL statement with one index lookup for each lane. A
+    /// lookup also has to skip dead index entries that vacuum could not remove.
     pub async fn list_lanes(&self) -> Result<Vec<LaneDue>, StoreError> {
         let statement = || {
             sqlx::query!(
@@ -219,7 +221,7 @@ impl Outbox {
         Ok(lanes)
     }
 
-    /// Returns the next due time in each of these lanes, after the time given for that lane. One statement.
+    /// Returns the next due time in each of these lanes, after the time given for that lane. Runs one SQL statement.
     pub async fn next_due(
         &self,
         lanes: &[(LaneId, OffsetDateTime)],

@@ -1,5 +1,5 @@
--- Returns the latest messages and test emails that a provider has accepted, and its open trials, each with what the
--- provider has reported about it. Newest first.
+-- Returns the latest messages and test emails that a provider has accepted, and its undecided trials. Each row also has
+-- the provider's reports about that email. Newest first.
 --
 --  $1      the provider
 --  $2, $3  the period in which they were sent; the start is exclusive
@@ -54,10 +54,11 @@ last_test_emails as (
 emails as materialized (
     select
         messages.is_trial, messages.id, messages.sent_at, messages.domain, stored.accepted_at, stored.sender,
+        -- Only the first recipient that was offered to the provider is considered.
         stored.recipients[coalesce(messages.offered[1], 0) + 1] as recipient,
         null::boolean as test_delivered
     from messages
-    -- Finds each row by its id, whatever the planner expects of the size of the table.
+    -- Forces an index lookup per ID, even if the planner estimates that the table is small.
     cross join lateral (
         select accepted_at, sender, recipients
         from message

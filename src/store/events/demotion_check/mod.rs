@@ -1,4 +1,4 @@
-//! The job that demotes providers and brings them back: reads what [`decide`] needs, and stores its decision.
+//! The job that demotes providers and ends their demotions. It reads the input of [`decide`], and stores the decision.
 //!
 //! Every read follows an index and has a limit. So the work of a run does not depend on how many messages are stored,
 //! and grows with the traffic only up to those limits.
@@ -30,7 +30,7 @@ use state::{read_state, write_state};
 /// How many recent messages of all providers are scanned to find the latest ones of one provider.
 const MAX_SCANNED: i64 = 2_000;
 
-/// Decides about one provider, one run at a time. Any number of processes may run it concurrently.
+/// Decides whether one provider is demoted, one run at a time. Any number of processes may run it concurrently.
 pub struct DemotionCheck {
     /// The log that the delivery events are read from.
     pub events: EventLog,
@@ -38,12 +38,12 @@ pub struct DemotionCheck {
     pub provider: String,
     /// The demotion settings of this provider.
     pub settings: DemotionSettings,
-    /// The minimum time between the starts of two runs, over all processes. An earlier run does nothing.
+    /// The minimum time between the starts of two runs, over all processes. A run that starts too soon does nothing.
     pub min_gap: Duration,
 }
 
 impl EventLog {
-    /// The providers that have stored demotions. One statement.
+    /// The providers that have stored demotions. Runs one SQL statement.
     pub async fn demoted_providers(&self) -> Result<Vec<String>, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select provider from provider_state where demotions <> '[]'")
@@ -52,8 +52,8 @@ impl EventLog {
         self.database.general.with_retries("demotion", statement).await
     }
 
-    /// Removes demotions that ended over a day ago, and the state of providers without a decision for a week, after
-    /// which none of it matters. Both contain recipient domains. One statement.
+    /// Removes demotions that ended over a day ago, and the state of providers that were not checked for a week. Both
+    /// contain recipient domains and no longer affect any decision. Runs one SQL statement.
     pub async fn remove_old_demotions(&self) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
@@ -74,7 +74,7 @@ impl EventLog {
 
 impl DemotionCheck {
     /// Makes a decision, and logs the demotions that begin and end. Returns whether the provider's shared state has
-    /// changed, so that processes should read it again. One transaction.
+    /// changed, so that processes should read it again. Runs one transaction.
     pub async fn run_once(&self) -> Result<bool, StoreError> {
         let database = &self.events.database.general;
         let Some((decision, has_changed)) = database.with_retries("demotion", || self.decide_and_save()).await? else {
@@ -84,6 +84,7 @@ impl DemotionCheck {
         Ok(has_changed)
     }
 
+    /// Returns the decision and whether the demotions have changed, or `None` if the last run was too recent.
     async fn decide_and_save(&self) -> sqlx::Result<Option<(Decision, bool)>> {
         let mut tx = self.events.database.general.begin(BY_INDEX).await?;
         let lock = sqlx::query!(
@@ -176,7 +177,7 @@ impl DemotionCheck {
         Ok(reports.collect())
     }
 
-    /// The last emails that were sent, and the open trials of these demotions.
+    /// Returns the provider's most recently sent emails, and the undecided trials of these demotions.
     async fn read_emails(
         &self,
         tx: &mut Tx,

@@ -5,7 +5,7 @@
 --  $4      the maximum number of events to read, of all providers
 --  $5      the replacement for an erased address
 --
--- The index of positions begins with the client, so it is read for each client. `lane` lists all that have sent.
+-- The index is on (client, position), so events are read per client. Every client that has sent has a row in `lane`.
 with newest as materialized (
     select of_client.message_id, of_client.position, of_client.provider, of_client.kind, of_client.cause,
         of_client.recipient, of_client.received_at
@@ -32,7 +32,7 @@ select
     -- An event can arrive before its message is finished.
     least(final.finished_at, newest.received_at) as "sent_at!"
 from newest
--- These find each row by its id, whatever the planner expects of the size of the table.
+-- These joins force an index lookup per ID, even if the planner estimates that the table is small.
 cross join lateral (
     select sender, accepted_at
     from message

@@ -11,7 +11,7 @@ use crate::{
     store::cluster::demotions::StoredTime,
 };
 
-/// Falls back to an empty state if the JSON is unreadable, since later events rebuild it.
+/// Parses the stored state. Unreadable JSON gives an empty state, which later events rebuild.
 pub(super) fn read_state(json: &Value) -> DecisionState {
     let stored = StoredState::deserialize(json).unwrap_or_default();
     DecisionState {

@@ -1,7 +1,8 @@
 //! Stores status events: manages subscriptions to them, assigns their positions, and removes them.
 //!
-//! Triggers on `pending` stage an event in the transaction that ends its message, if the client has a subscription.
-//! Whoever reads events, for a stream or a webhook, first publishes the staged ones.
+//! If a client has a subscription, triggers on `pending` *stage* an event in the transaction that ends a message: they
+//! write it to `status_event_staged`, without a position. Before a stream or a webhook reads events, it *publishes* the
+//! staged events: it moves them to `status_event` and gives them their positions.
 
 mod recipients;
 
@@ -21,7 +22,7 @@ const BATCH: i64 = 2_000;
 const RENEWAL_INTERVAL: Duration = Duration::from_hours(1);
 
 impl EventLog {
-    /// Begins or renews a client's subscription to these kinds. One statement.
+    /// Begins or renews a client's subscription to these kinds. Runs one SQL statement.
     pub(in crate::store) async fn subscribe(
         &self,
         client: &ClientId,
@@ -47,7 +48,7 @@ impl EventLog {
         self.database.general.with_retries("subscribe", statement).await.map(drop)
     }
 
-    /// Gives the staged events of all clients their positions. One statement for every 2,000.
+    /// Gives the staged events of all clients their positions. Runs one SQL statement for each batch of events.
     pub(in crate::store) async fn publish_status_events(&self) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query_file_scalar!("src/store/events/status/publish.sql", BATCH, transaction::EVENT_POSITIONS)

@@ -14,7 +14,7 @@ locked as materialized (
 ),
 moved as (
     delete from status_event_staged
-    -- No row is deleted, and so no position is taken, before the lock is held.
+    -- This condition makes Postgres take the lock before it deletes a row, and so before it assigns a position.
     where exists (select from locked)
         and ordinal = any (array(select ordinal from batch))
     returning ordinal, message_id, ended_at, status, client

@@ -13,11 +13,11 @@ use crate::{
     },
 };
 
-/// An attempt of the message of a status event.
+/// One attempt in the history of a status event's message.
 struct AttemptRow {
-    /// The ordinal of the status event.
+    /// The ordinal (sequence number) of the status event. An event id has it in the field `fingerprint`.
     ordinal: i64,
-    /// Only in the first row.
+    /// The message's addresses. Only the first row of each status event has them.
     recipients: Option<Vec<String>>,
     is_late: bool,
     provider: Option<String>,
@@ -30,7 +30,7 @@ struct AttemptRow {
 }
 
 impl EventLog {
-    /// Fills in the recipients of the status events among `events`. One statement if there are any.
+    /// Fills in the recipients of the status events among `events`. Runs one SQL statement if there are any.
     pub(in crate::store) async fn add_recipients(&self, events: &mut [ClientEvent]) -> Result<(), StoreError> {
         let status_events = events.iter().filter(|stored| matches!(stored.event, EventBody::Status(_)));
         let (ids, ordinals): (Vec<Uuid>, Vec<i64>) =

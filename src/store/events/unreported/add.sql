@@ -1,10 +1,10 @@
--- Reads the next batch of messages whose timeout for a report has passed. Adds those to `unreported` that the provider
--- accepted and that have no delivery event. Returns whether there may be more to read.
+-- Reads the next batch of messages whose report timeout has passed. A message is added to `unreported` if the provider
+-- accepted it and it has no delivery event. Returns whether there may be more to read.
 --
 --  $1  the provider
---  $2  its `sent_until`
+--  $2  the provider's cursor over sent messages (`sent_until`)
 --  $3  the timeout
---  $4  the size of a batch; it is exceeded by messages that were finished at the same time as its last one
+--  $4  the size of a batch; messages that finished at the same time as the last one are included too
 with last_of_batch as materialized (
     select finished_at
     from event
@@ -21,7 +21,7 @@ added as (
     insert into unreported (message_id, sent_at, provider)
     select event.message_id, event.finished_at, $1
     from event
-    -- Finds each row by its id, whatever the planner expects of the size of the table.
+    -- Forces an index lookup per ID, even if the planner estimates that the table is small.
     left join lateral (
         select true as is_found
         from delivery_event

@@ -1,8 +1,8 @@
 //! Counts the sent messages that their provider has not reported on in time.
 //!
-//! Each provider has two cursors: one over sent messages, which adds those without a delivery event to the table
-//! `unreported`, and one over delivery events, which removes them again. So the work of a run depends on the traffic
-//! since the last one, and not on how many messages are stored or unreported.
+//! Each provider has two cursors. The cursor over sent messages adds each message without a delivery event to the table
+//! `unreported`. The cursor over delivery events removes a message again when its event arrives. So the work of a run
+//! depends on the traffic since the last run, and not on how many messages are stored or unreported.
 
 use std::time::Duration;
 
@@ -73,8 +73,8 @@ impl ReportCheck {
         );
         let check = lock.fetch_one(&mut tx).await?;
         let (timeout, batch) = (interval(self.timeout), i64::from(self.batch));
-        // Remove before adding: an event that this statement skips is visible to the next one, which then does not add
-        // its message.
+        // Remove before adding: if the removal moves its cursor past an event, the addition sees that event too, and
+        // does not add its message.
         let remove = sqlx::query_file_scalar!(
             "src/store/events/unreported/remove.sql",
             provider,

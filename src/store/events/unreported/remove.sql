@@ -1,13 +1,13 @@
--- Removes the unreported messages that the next batch of delivery events is about, and a batch of those that are too
--- old. Returns whether there may be more to remove.
+-- Deletes rows from `unreported`: the messages that have an event in the next batch of delivery events, and a batch of
+-- messages that are too old to count. Returns whether there may be more to remove.
 --
 --  $1  the provider
---  $2  its `event_position`
+--  $2  the provider's cursor over delivery events (`event_position`)
 --  $3  how many unreported messages it has; if none, the cursor skips to the newest event
 --  $4  the age at which a message is removed
 --  $5  the size of a batch
 --
--- The index of positions begins with the client, so it is read for each client. `lane` lists all that have sent.
+-- The index is on (client, position), so events are read per client. Every client that has sent has a row in `lane`.
 with clients as materialized (
     select distinct client
     from lane
@@ -21,7 +21,7 @@ newest as materialized (
         where delivery_event.client = clients.client
     ) as of_client
 ),
--- A batch begins at the next event, since a restore leaves a wide gap in the positions.
+-- Start at the oldest unread event, not at the cursor: restoring a backup leaves a wide gap in the positions.
 batch as materialized (
     select coalesce(min(of_client.position) - 1, $2) + $5::bigint as last_position
     from clients
@@ -56,7 +56,7 @@ too_old as materialized (
 removed as (
     delete from unreported
     where message_id = any (array(select message_id from reported union all select message_id from too_old))
-        -- Written so that no index applies: the one by provider would read all rows of the provider.
+        -- Unlike `=`, this cannot use the index on `provider`, which would read all rows of the provider.
         and provider is not distinct from $1
     returning message_id
 )

@@ -63,7 +63,8 @@ fn parse_without_body(version: i16, content: Vec<u8>) -> Option<Email> {
     into_email_without_body(content, ContentKind::from_version(version), None).ok()
 }
 
-/// Encodes an email with the flags of its message. The document type has a column of its own.
+/// Encodes an email. `flags` has the fields that come from its message. The document type is left out, because it has a
+/// column of its own.
 pub(super) fn encode(email: &Email, flags: stored::Content) -> PlainContent {
     let head = head_of(email, flags);
     let body = stored::Content {
@@ -115,11 +116,12 @@ fn head_of(email: &Email, flags: stored::Content) -> stored::Content {
     }
 }
 
-/// A buffer with the field `head_length`, and room for a head and a body of these sizes.
+/// Returns a buffer that starts with the field `head_length`, and has room for a head and a body of these sizes.
 pub(super) fn with_head_length(head_bytes: usize, body_bytes: usize) -> Vec<u8> {
     let head_length = HEAD_LENGTH_FIELD.len() + head_bytes;
     let mut bytes = Vec::with_capacity(head_length + body_bytes);
     bytes.extend(HEAD_LENGTH_FIELD);
+    // The value follows the field's key and length, which take one byte each.
     bytes[2..].copy_from_slice(&i32::try_from(head_length).unwrap_or(i32::MAX).to_be_bytes());
     bytes
 }
@@ -156,6 +158,7 @@ pub(super) fn into_email_without_body(
     document_type: Option<String>,
 ) -> Result<Email, StoreError> {
     if kind == ContentKind::Mime {
+        // A placeholder: an empty `original` would mean that this is not a MIME email.
         content.original = Bytes::from_static(b"\r\n");
     }
     into_email(content, document_type).map(Email::without_body)
@@ -221,6 +224,7 @@ fn from_attachment(attachment: &Attachment) -> stored::Attachment {
     let is_email = attachment.content_type.starts_with(EMAIL_TYPE);
     stored::Attachment {
         filename: attachment.filename.clone(),
+        // Older versions do not know forwarded emails. With this type they send one as an ordinary file.
         content_type: if is_email { "application/octet-stream".to_owned() } else { attachment.content_type.clone() },
         content: attachment.content.clone(),
         content_id: attachment.content_id.clone(),

@@ -1,8 +1,9 @@
 //! Defines the versions of stored content, and reads messages back as they were accepted.
 //!
-//! Content consists of a head and a body. The head has everything that SQL statements search or that maintenance keeps,
-//! and is always stored uncompressed in the row. `encoding.rs` converts between an email and these two parts.
-//! `packing.rs` compresses the body, and may move it to the content store.
+//! Content consists of a head and a body. The head has everything that SQL statements search or that is kept when the
+//! body is removed. It is always stored uncompressed in the row. `encoding.rs` converts between an email and these two
+//! parts. `packing.rs` *packs* the body: it compresses the body, and may move it to the content store (an object
+//! store). Content that is not packed is called *plain*.
 
 mod encoding;
 mod packing;
@@ -60,6 +61,7 @@ impl ContentKind {
         }
     }
 
+    /// Versions 3 and 4 are the packed forms of versions 1 and 2.
     pub(super) const fn packed_version(self) -> i16 {
         self.plain_version() + 2
     }
@@ -128,13 +130,14 @@ impl Outbox {
         Ok(ids.iter().copied().zip(messages).collect())
     }
 
-    /// Whether the message is also sent to suppressed recipients; `false` if its content is gone. One statement.
+    /// Whether the message is also sent to suppressed recipients; `false` if its content is gone. Runs one SQL
+    /// statement.
     pub(crate) async fn ignores_suppression(&self, id: MessageId) -> Result<bool, StoreError> {
         let read = join_all(self.read_contents(&[id], Reader::HeadOnly).await?).await;
         Ok(read.into_iter().flatten().any(|(message, _)| message.ignores_suppression))
     }
 
-    /// Reads whole messages in the order of `ids`, and looks up their recipients in the suppression list. One
+    /// Reads whole messages in the order of `ids`, and looks up their recipients in the suppression list. Runs one SQL
     /// statement. Each message has its own future, so a slow read from the content store does not delay the others.
     pub(crate) async fn contents_to_send(&self, ids: &[MessageId]) -> Result<Vec<MessageRead>, StoreError> {
         self.read_contents(ids, Reader::Provider).await
@@ -232,8 +235,8 @@ impl ParsedRow {
         if let Body::InStore(location) = &self.body { Some(location) } else { None }
     }
 
-    /// Loads the body and builds the message. `part` is the pending read from the content store, if the row has a
-    /// location there and the process has a store.
+    /// Loads the body and builds the message. `part` is the pending read of the body from the content store. It is
+    /// `None` if the body is not there, or if this process has no content store.
     async fn complete(self, id: MessageId, part: Option<PartRead>) -> Result<MessageToSend, StoreError> {
         let part = match part {
             Some(part) => Some(part.await.map_err(|error| match error.kind {

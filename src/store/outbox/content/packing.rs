@@ -39,8 +39,8 @@ const MIN_GAIN_DIVISOR: usize = 50;
 /// Larger content is packed and unpacked on a blocking thread, so that it does not delay other tasks.
 const BLOCKING_BYTES: usize = 1024 * 1024;
 
-/// A version that predates packed content searches only this many bytes of it during an erasure. Content with a longer
-/// head is not packed, so that no address is missed after a rollback to that version.
+/// During an erasure, a Postrider version that predates packing searches only this many bytes of packed content.
+/// Content with a longer head is not packed, so that no address is missed after a rollback to that version.
 const MAX_HEAD_BYTES: usize = ((1 + MAX_OTHER_MAILBOXES) * MAX_MAILBOX_BYTES) as usize;
 
 thread_local! {
@@ -55,7 +55,7 @@ tokio::task_local! {
     static CALL_DEADLINE: Instant;
 }
 
-/// Runs a call that the caller times out after `limit`. Its uploads to a slow content store give up early enough to
+/// Runs a call that times out after `limit`. Uploads to a slow content store within the call give up early enough to
 /// leave time for the response.
 pub(crate) fn with_call_limit<F: Future>(limit: Duration, call: F) -> impl Future<Output = F::Output> {
     CALL_DEADLINE.scope(Instant::now() + limit, call)
@@ -100,8 +100,8 @@ impl Outbox {
         self
     }
 
-    /// Reads bodies from this store, and writes them to it if its settings say so. One statement, and two more if the
-    /// outbox's folder has no name yet.
+    /// Reads bodies from this store, and writes them to it if its settings say so. Runs one SQL statement, and two more
+    /// if the outbox's folder has no name yet.
     pub async fn with_content_store(mut self, store: ContentStore) -> Result<Self, StoreError> {
         let identity = loop {
             if let Some(identity) = self.identity().await? {
@@ -117,7 +117,8 @@ impl Outbox {
         Ok(self)
     }
 
-    /// The name of the outbox's folder in a content store; `None` if no process has had a store. One statement.
+    /// Returns the name of the outbox's folder in the content store, or `None` if no process has ever used a content
+    /// store. Runs one SQL statement.
     pub(crate) async fn identity(&self) -> Result<Option<Uuid>, StoreError> {
         let statement = || sqlx::query_scalar!("select id from outbox_identity").fetch_optional(&self.database.general);
         self.database.general.with_retries("query", statement).await
@@ -183,7 +184,7 @@ impl PlainContent {
         self.with_body(&stored::Content { compressed_body: frame.into(), ..Default::default() })
     }
 
-    /// Builds packed content: the head, followed by these fields in place of the body.
+    /// Builds packed content: the head, followed by `body`, which has the compressed body or its location.
     fn with_body(&self, body: &stored::Content) -> RowContent {
         let head = &self.bytes[self.head.clone()];
         let mut bytes = with_head_length(head.len(), body.encoded_len());

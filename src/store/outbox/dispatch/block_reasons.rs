@@ -9,7 +9,7 @@ use crate::store::{LaneId, Outbox, StoreError};
 /// The maximum size of a stored block reason in bytes. A longer one would not fit into the index.
 const MAX_BYTES: usize = 2000;
 
-/// A stored block reason. The names of the fields are part of the stored data.
+/// A stored block reason. The field names are stored data, and the column is named `obstacle`.
 #[derive(Serialize, Deserialize)]
 struct StoredBlockReason {
     chain: String,
@@ -47,7 +47,8 @@ pub struct UnblockedLane {
 }
 
 impl Outbox {
-    /// Lists the distinct reasons for which messages are blocked. One statement, with one index lookup for each reason.
+    /// Lists the distinct reasons for which messages are blocked. Runs one SQL statement, with one index lookup for
+    /// each reason.
     pub async fn block_reasons(&self) -> Result<Vec<BlockReason>, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
@@ -87,7 +88,7 @@ impl Outbox {
     }
 
     /// Unblocks up to `limit` messages that are blocked for this reason, oldest first. Each becomes due as of its time
-    /// of acceptance, ahead of later messages. Returns the count for each lane. One statement.
+    /// of acceptance, ahead of later messages. Returns the count for each lane. Runs one SQL statement.
     pub async fn unblock(&self, block_reason: &BlockReason, limit: usize) -> Result<Vec<UnblockedLane>, StoreError> {
         let Some(text) = write(block_reason) else { return Ok(Vec::new()) };
         self.unblock_by_text(&text, limit).await
@@ -98,6 +99,7 @@ impl Outbox {
         self.unblock_by_text(ContentFault::StoreUnavailable.as_str(), limit).await
     }
 
+    /// The statement takes the time of acceptance from the first 48 bits (12 hex digits) of each UUIDv7.
     async fn unblock_by_text(&self, text: &str, limit: usize) -> Result<Vec<UnblockedLane>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let statement = || {

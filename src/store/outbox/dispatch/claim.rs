@@ -16,13 +16,13 @@ use crate::{
     message::{MessageId, UnknownOutcome},
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::outbox::dispatch::claim";
 
 /// The maximum number of messages that one statement of [`Outbox::end_overdue`] ends.
 const END_BATCH_SIZE: usize = 1000;
 
-/// A due message. If a claim finds none, there is one row that contains only the time.
+/// A due message. If a claim finds no message, it returns one row that contains only `now`.
 struct ClaimRow {
     now: OffsetDateTime,
     /// The 1-based position of the message's lane in the request.
@@ -41,13 +41,15 @@ struct ClaimRow {
     deferrals: Option<i32>,
     expire_at: Option<OffsetDateTime>,
     give_up_at: Option<OffsetDateTime>,
+    /// Whether the message's policy for an unknown outcome is HOLD.
     hold: Option<bool>,
+    /// Whether `provider` was chosen before this claim. See [`ClaimedMessage::try_first`].
     ask_first: Option<bool>,
     is_start_recorded: Option<bool>,
     provider: Option<String>,
     size_bytes: Option<i64>,
     needs_reclaim: bool,
-    /// Whether the message reached `retry.longest_wait` without a try, and waits for that time once more.
+    /// Whether the message reached `retry.longest_wait` without a try, and gets a second wait of the same length.
     waits_again: bool,
     is_given_up: bool,
 }
@@ -57,7 +59,7 @@ struct ReclaimRow {
     now: OffsetDateTime,
     lane_ordinal: i64,
     id: Uuid,
-    /// Changes with every update of the row.
+    /// The row's `xmin`, which changes with every update of the row.
     version: String,
     rounds: i32,
     accepted_before: bool,
@@ -66,6 +68,7 @@ struct ReclaimRow {
     expire_at: Option<OffsetDateTime>,
     give_up_at: OffsetDateTime,
     hold: bool,
+    /// When the interrupted attempt began, if there is one.
     begun_at: Option<OffsetDateTime>,
     provider: Option<String>,
     may_wait_again: bool,
@@ -91,8 +94,8 @@ impl<'a> LaneColumns<'a> {
 impl Outbox {
     /// Claims and leases due messages, up to the limits of the request.
     ///
-    /// One statement; two more for lanes in which something has to be reclaimed. Lanes after the one with the last
-    /// claimed message were not scanned and are not in the result.
+    /// Runs one SQL statement; two more for lanes in which something has to be reclaimed. Lanes after the one with the
+    /// last claimed message were not scanned and are not in the result.
     pub async fn claim(&self, request: &ClaimRequest) -> Result<ClaimResult, StoreError> {
         let started_at = self.database.clock.now();
         let mut tries = 0;
@@ -332,7 +335,7 @@ fn ending_event(reason: EndReason) -> Option<&'static str> {
         EndReason::Canceled => Some(HistoryKind::Canceled.as_str()),
         EndReason::Expired => Some(HistoryKind::Expired.as_str()),
         EndReason::GaveUp => Some(HistoryKind::GaveUp.as_str()),
-        // The takeover stays the last event in the history.
+        // No entry is added, so the history ends with the reclaim (`TAKEOVER`).
         EndReason::NoRoundLeft => None,
     }
 }
@@ -371,7 +374,7 @@ impl ReclaimRow {
 }
 
 impl ClaimRow {
-    /// The index of its lane in the request; out of range if no message was found.
+    /// Returns the index of the message's lane in the request, or `usize::MAX` if no message was found.
     fn lane(&self) -> usize {
         self.lane_ordinal.and_then(|index| usize::try_from(index - 1).ok()).unwrap_or(usize::MAX)
     }
@@ -410,8 +413,8 @@ impl ClaimRow {
     }
 }
 
-/// Summarizes what was found in each lane. If the total limit was reached, the lanes after that of the last message
-/// were not scanned, and its own lane may have been scanned only in part.
+/// Summarizes what was found in each lane. If the total limit was reached, the scan stopped at the last message: that
+/// message's lane may have been scanned only in part, and later lanes were not scanned.
 fn lane_results(request: &ClaimRequest, found: &[ClaimRow]) -> Vec<LaneResult> {
     if request.limit == 0 {
         return Vec::new();

@@ -20,6 +20,7 @@ pub(in crate::store) fn read_provider(stored: Option<&str>) -> Option<ProviderNa
     stored.filter(|name| *name != NO_PROVIDER).map(ProviderName::new)
 }
 
+/// Attempts as array parameters for a statement, with one element for each attempt.
 #[derive(Default)]
 pub(in crate::store) struct AttemptColumns<'a> {
     pub(in crate::store) id: Vec<Uuid>,
@@ -34,7 +35,9 @@ pub(in crate::store) struct AttemptColumns<'a> {
     pub(in crate::store) code: Vec<String>,
     pub(in crate::store) detail: Vec<String>,
     pub(in crate::store) provider_message_id: Vec<Option<String>>,
+    /// The offered recipients, separated by commas. It is set if they all have the same verdict.
     pub(in crate::store) offered: Vec<Option<String>>,
+    /// The verdict of each recipient as JSON. It is set if the verdicts differ.
     pub(in crate::store) verdicts: Vec<Option<String>>,
     pub(in crate::store) skipped: Vec<Option<String>>,
 }
@@ -111,6 +114,7 @@ macro_rules! query_with_attempts {
 }
 pub(super) use query_with_attempts;
 
+/// Returns the recipients that were accepted in these attempts.
 pub(in crate::store) fn accepted(attempts: &[Attempt]) -> impl Iterator<Item = RecipientIndex> {
     attempts
         .iter()
@@ -215,7 +219,8 @@ struct StoredSkip {
     /// When the provider can be used again, in RFC 3339 format.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     until: Option<String>,
-    /// Whether the provider can be used again at an unknown time. If neither this nor `until` is set, it never can.
+    /// Whether the provider becomes usable again at an unknown time. If neither this nor `until` is set, the skip is
+    /// permanent.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     until_unknown: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -232,7 +237,7 @@ pub(in crate::store) fn skips_to_json(skipped: &[Skip]) -> Option<String> {
         .map(|skip| StoredSkip {
             provider: skip.provider.as_str().to_owned(),
             reason: replace_nul(&skip.reason),
-            // A time that cannot be formatted is never reached.
+            // A time that cannot be formatted is so far away that it is stored as "never".
             until: skip.until.time().and_then(|until| rfc3339::exact(until.to_utc().into()).ok()),
             until_unknown: skip.until == SkipEnd::Unknown,
             cause: skip.cause.as_ref().map(ToString::to_string),

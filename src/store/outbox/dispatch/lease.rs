@@ -14,18 +14,23 @@ use crate::{
     store::{ContentFault, Lease, LeaseStatus, Outbox, Settlement, StoreError, error::interval},
 };
 
+/// The metric label of the statements that record and read the start of an attempt. It keeps its released name.
+const ATTEMPT_START_LABEL: &str = "hand_over";
+
 impl Outbox {
-    /// Records the finished attempts of a round, the recipients that are still open, and the next provider with its
-    /// account. After this call sending may have begun, so a takeover counts as an attempt with an unknown outcome.
+    /// Records the finished attempts of a round, the recipients that are still open, and the next provider with the
+    /// hash of its account. After this call sending may have begun, so if the message is reclaimed, this counts as an
+    /// attempt with an unknown outcome.
     ///
     /// If the lease is lost, nothing is written. If the message was canceled, the attempts are written, but no provider
-    /// may be tried. Takes one statement before the first provider, otherwise one transaction. A retry writes nothing
+    /// may be tried. Runs one SQL statement if `finished` is empty, otherwise a transaction. A retry writes nothing
     /// twice.
     ///
-    /// If a late outcome has shown meanwhile that one of the recipients was accepted, the round and the lease end here:
-    /// the attempts are settled in another transaction, and the other recipients are due immediately.
+    /// An earlier holder of the lease may have reported meanwhile that one of the recipients was accepted (a late
+    /// outcome). Then the lease ends and the round is interrupted: the attempts are settled in another transaction, and
+    /// the other recipients are due immediately.
     ///
-    /// If the database refuses the attempts, they are stored with less of the provider's text.
+    /// If Postgres cannot store the provider's reply text, the write is retried with less of it.
     pub async fn record_attempt_start(
         &self,
         lease: &Lease,
@@ -33,12 +38,19 @@ impl Outbox {
         finished: &[Attempt],
         open: &[RecipientIndex],
         provider: &ProviderName,
-        account: Option<&[u8]>,
+        account_hash: Option<&[u8]>,
     ) -> Result<LeaseStatus, StoreError> {
-        let recorded = self.try_record_attempt_start(lease, round, finished, open, provider, account).await;
+        let recorded = self.try_record_attempt_start(lease, round, finished, open, provider, account_hash).await;
         let retry = |fallback: TextFallback| async move {
-            self.try_record_attempt_start(lease, round, &fallback.reduce_attempts(finished), open, provider, account)
-                .await
+            self.try_record_attempt_start(
+                lease,
+                round,
+                &fallback.reduce_attempts(finished),
+                open,
+                provider,
+                account_hash,
+            )
+            .await
         };
         retry_if_refused(*lease, recorded, retry).await
     }
@@ -50,7 +62,7 @@ impl Outbox {
         finished: &[Attempt],
         open: &[RecipientIndex],
         provider: &ProviderName,
-        account: Option<&[u8]>,
+        account_hash: Option<&[u8]>,
     ) -> Result<LeaseStatus, StoreError> {
         let mut columns = AttemptColumns::default();
         columns.push_all(*lease, round, finished);
@@ -68,7 +80,7 @@ impl Outbox {
                 &open_indexes,
                 accepted,
                 unknown_since,
-                account
+                account_hash
             )
         };
         let statement = || async {
@@ -81,8 +93,8 @@ impl Outbox {
             tx.commit().await?;
             Ok(held)
         };
-        match self.database.general.with_retries("hand_over", statement).await? {
-            // One of the recipients was accepted meanwhile, and nothing was written.
+        match self.database.general.with_retries(ATTEMPT_START_LABEL, statement).await? {
+            // `is_narrowed` means that one of the open recipients was accepted meanwhile. Nothing was written.
             Some(held) if held.is_narrowed => {
                 let partial_round = Round { attempts: finished.to_vec(), ..Round::default() };
                 let settlement = Settlement::new(
@@ -91,7 +103,7 @@ impl Outbox {
                     partial_round,
                     Next::resume(open, provider, self.database.clock.now()),
                 );
-                // The round goes on, so it does not count yet.
+                // The round resumes at the next claim, so it does not count yet.
                 self.settle(&[Settlement { round_spent: false, ..settlement }]).await?;
                 Ok(LeaseStatus::Lost)
             }
@@ -100,17 +112,18 @@ impl Outbox {
         }
     }
 
-    /// Returns the account that [`record_attempt_start`](Self::record_attempt_start) last recorded for an unfinished
-    /// message. Older versions record none. One statement.
+    /// Returns the account hash that [`record_attempt_start`](Self::record_attempt_start) last recorded for an
+    /// unfinished message. Older versions record no hash. Runs one SQL statement.
     pub(crate) async fn recorded_account(&self, id: MessageId) -> Result<Option<Vec<u8>>, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select account from pending where id = $1", id.as_uuid())
                 .fetch_optional(&self.database.general)
         };
-        Ok(self.database.general.with_retries("hand_over", statement).await?.flatten())
+        Ok(self.database.general.with_retries(ATTEMPT_START_LABEL, statement).await?.flatten())
     }
 
-    /// Extends leases to `length` from the current time, and returns the status of each, in input order. One statement.
+    /// Extends leases to `length` from the current time, and returns the status of each, in input order. Runs one SQL
+    /// statement.
     pub async fn renew(&self, leases: &[Lease], length: Duration) -> Result<Vec<(Lease, LeaseStatus)>, StoreError> {
         let (ids, tokens) = lease_columns(leases);
         let statement = || {
@@ -123,7 +136,7 @@ impl Outbox {
                         from unnest($1::uuid[], $2::bigint[]) as lease (id, token)
                         order by id
                     ) as lease
-                    -- Finds each row by its id, whatever the planner expects of the size of the table.
+                    -- Forces an index lookup per ID, even if the planner estimates that the table is small.
                     cross join lateral (
                         select pending.id
                         from pending
@@ -160,7 +173,7 @@ impl Outbox {
     }
 
     /// Releases messages whose sending has not begun. They are due immediately, as before the claim, and no round is
-    /// counted. Returns how many were released; the leases of the others were lost. One statement.
+    /// counted. Returns how many were released; the leases of the others were lost. Runs one SQL statement.
     pub async fn release(&self, leases: &[Lease]) -> Result<u64, StoreError> {
         self.release_after(leases, Duration::ZERO, None).await
     }

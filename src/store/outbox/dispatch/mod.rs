@@ -30,12 +30,12 @@ pub struct ClaimRequest {
     pub limit: usize,
     /// How long the lease lasts.
     pub lease: Duration,
-    /// How many rounds a message may have. A takeover counts as one.
+    /// How many rounds a message may have. An attempt that was interrupted by a lost lease counts as a round.
     pub max_rounds: u32,
     /// The providers that deduplicate by idempotency key. A message that one of them may already have is offered to it
     /// again, even under HOLD.
     pub idempotent: Vec<ProviderName>,
-    /// Whether to take over messages whose lease has expired.
+    /// Whether to reclaim messages whose lease has expired.
     pub may_reclaim: bool,
 }
 
@@ -111,7 +111,7 @@ pub struct ClaimedMessage {
     pub is_start_recorded: bool,
     /// The recipients still open; `None` for all.
     pub open: Option<Vec<RecipientIndex>>,
-    /// The delivery state, including the effects of a takeover.
+    /// The delivery state, including the changes made by a reclaim.
     pub state: DeliveryState,
     /// The size of the encoded content before compression.
     pub size_bytes: u64,
@@ -197,8 +197,8 @@ impl Settlement {
 pub enum SettleResult {
     /// The settlement was stored.
     Done,
-    /// The lease was lost, so the attempts were added to the history as late outcomes. Recipients that they got
-    /// accepted are not tried again, and a message without other open recipients becomes SUCCESS_SENT.
+    /// The lease was lost, so the attempts were added to the history as late outcomes. Recipients that were accepted in
+    /// these attempts are not tried again, and a message without other open recipients becomes SUCCESS_SENT.
     Late,
     /// The message has been removed.
     Gone,
@@ -213,13 +213,14 @@ pub struct MessageStatus {
     pub status: Status,
     /// When it was accepted.
     pub accepted_at: OffsetDateTime,
-    /// When the message is next due. Also `None` while it is blocked: it continues when the cause is gone.
+    /// When the message is next due. It is also `None` for a blocked message, which resumes when its block reason is
+    /// gone.
     pub due_at: Option<OffsetDateTime>,
     /// When it was finished.
     pub finished_at: Option<OffsetDateTime>,
     /// How many rounds have counted toward the limit.
     pub rounds: u32,
-    /// The chain whose providers are tried; for a finished message the one it was accepted for.
+    /// The chain whose providers are tried. For a finished message, this is the chain that was chosen at intake.
     pub chain: String,
     /// The priority of its lane; `None` once it is finished.
     pub priority: Option<Priority>,
@@ -231,8 +232,8 @@ pub struct MessageStatus {
     pub content_fault: Option<block_reasons::ContentFault>,
     /// The providers that the last round skipped since its last attempt.
     pub skipped: Vec<Skip>,
-    /// The only provider that may be tried, if there is one: it may already have the message, which must not be sent
-    /// twice.
+    /// The only provider that may be tried. It is set if that provider may already have the message, and the message
+    /// must not be sent twice.
     pub bound_to: Option<ProviderName>,
     /// The provider that the message waits for, if it waits for one.
     pub provider: Option<ProviderName>,
@@ -242,7 +243,7 @@ pub struct MessageStatus {
     pub document_type: Option<String>,
     /// Its recipients: to, cc, bcc.
     pub recipients: Vec<EmailAddress>,
-    /// The original message, if this one is a resent copy.
+    /// The first message, if this message is a copy.
     pub copy_of: Option<MessageId>,
     /// The copies that were made by resending this message, oldest first.
     pub copies: Vec<MessageId>,
@@ -286,7 +287,7 @@ named_enum! {
     pub enum HistoryKind {
         /// A provider was tried.
         Attempt = "ATTEMPT",
-        /// The message was taken over from a dispatcher whose lease had expired.
+        /// The message was reclaimed from a dispatcher whose lease had expired.
         Takeover = "TAKEOVER",
         /// The message was canceled.
         Canceled = "CANCELED",

@@ -6,7 +6,7 @@
 --  $1, $2  lanes, and for each the earliest due time
 --  $3      the maximum number of messages
 --  $4      whether to read only messages that must be ended; paused lanes are then included
---  $5      whether to take over messages whose lease has expired
+--  $5      whether to reclaim messages whose lease has expired
 --  $6      whether a message that was never tried may wait once more after `retry.longest_wait`
 select
     now() as "now!",
@@ -30,7 +30,8 @@ cross join lateral (
             or pending.expire_at <= now()
             or (
                 pending.give_up_at <= now()
-                -- If nothing is claimed, a message that was never tried keeps waiting. It must not fill the batch.
+                -- When messages are only ended ($4), a message that was never tried keeps waiting, so it is left out of
+                -- the batch.
                 and not ($4 and $6 and pending.rounds = 0 and pending.begun_at is null and not pending.waits_again)
             )
             or (not $4 and pending.status = 'IN_PROCESS')

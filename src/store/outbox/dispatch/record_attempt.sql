@@ -9,7 +9,7 @@
 --  $19       the recipients still open
 --  $20       whether a recipient was accepted in these attempts
 --  $21       when the first of them with an unknown outcome began
---  $22       the account of the provider that is tried next
+--  $22       the account hash of the provider that is tried next
 with held as materialized (
     select id, attempts, open_recipients
     from pending

@@ -1,15 +1,15 @@
-//! Strips a provider's text from an outcome that the database refuses to store. If the outcome were never stored, the
-//! email would be sent again each time its lease expires.
+//! Strips a provider's text from an outcome that Postgres cannot store. If the outcome were never stored, the email
+//! would be sent again each time its lease expires.
 
 use crate::{
     delivery::{Attempt, Next, Skip},
     store::{Lease, Settlement, StoreError},
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::outbox::dispatch::refused_text";
 
-/// What is kept of each text.
+/// How much of each text is kept when the write is retried.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TextFallback {
     /// Only printable ASCII, which every database encoding supports. Other characters become `?`.
@@ -17,7 +17,7 @@ pub(super) enum TextFallback {
     Nothing,
 }
 
-/// As long as the database refuses an outcome, calls `retry` to write it with less text. Returns the last result.
+/// While Postgres rejects the write of an outcome, calls `retry` to write it with less text. Returns the last result.
 pub(super) async fn retry_if_refused<T, Write>(
     lease: Lease,
     mut result: Result<T, StoreError>,
@@ -54,7 +54,7 @@ impl TextFallback {
             for (_, verdict) in &mut outcome.verdicts {
                 (verdict.code, verdict.detail) = (self.reduce(&verdict.code), self.reduce(&verdict.detail));
             }
-            // An ID that stripping would change is useless, so it is dropped.
+            // A provider's ID is useless once it is altered, so it is dropped in that case.
             outcome.provider_message_id.take_if(|id| self.reduce(id) != *id);
             self.reduce_skips(skipped);
         }

@@ -23,7 +23,8 @@ impl Outbox {
     /// Takes one statement for messages that were sent at the first try, one transaction for the others, and another
     /// one for those whose lease was lost. A retry after a lost reply writes nothing twice.
     ///
-    /// If there is only one settlement and the database refuses it, it is stored with less of the provider's text.
+    /// If there is only one settlement and Postgres cannot store it, the write is retried with less of the provider's
+    /// text.
     pub async fn settle(&self, settlements: &[Settlement]) -> Result<Vec<SettleResult>, StoreError> {
         let settled = self.try_settle(settlements).await;
         let [only] = settlements else { return settled };
@@ -121,7 +122,8 @@ impl Outbox {
         Ok(held.into_iter().map(|row| (row.id, row.token)).collect())
     }
 
-    /// Adds late outcomes to the history, one at a time for each message.
+    /// Adds late outcomes to the history. Several outcomes of one message go into separate batches, because the
+    /// statement takes each message only once.
     async fn settle_late(&self, late: &[&Settlement]) -> Result<HashMap<Lease, SettleResult>, StoreError> {
         let mut settled = HashMap::new();
         let mut remaining = late.to_vec();

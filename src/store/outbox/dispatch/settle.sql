@@ -83,7 +83,7 @@ remaining as materialized (
         held.accepted_before
             and case
                 when cardinality(held.next_open) > 0 then cardinality(still.open) = 0
-                -- The process did not know that a recipient had been accepted.
+                -- The dispatcher reports a failure because it did not know that a recipient had been accepted.
                 else held.next_status = 'FAILED_NOT_RETRYABLE' and held.closed
             end as is_sent
     from held
@@ -238,6 +238,7 @@ history as (
         ) as final
         union all
         select
+            -- The highest integer as `nth` sorts this entry after all attempts.
             next_state.id, 2147483647, next_state.ended_by, now(), null, null, null, null, null, null, null, null, null,
             null, next_state.skipped, final.status,
             case when final.status is not null then now() end,

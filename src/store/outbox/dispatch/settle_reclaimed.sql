@@ -1,11 +1,11 @@
--- Stores what `delivery::reclaim` has decided for the messages of `reclaim.sql`, and adds takeovers to the history.
--- Returns the messages that it changed; those without a token have ended.
+-- Stores the decisions of `delivery::reclaim` for the messages of `reclaim.sql`. Each expired lease gets a `TAKEOVER`
+-- entry in the history. Returns the messages that it changed; a message without a token has ended.
 --
 -- A row that has changed since it was read is left alone: its lease was renewed, or it was settled, canceled or
 -- already reclaimed. So no takeover is recorded twice. Rows are locked in the order of their ids, to avoid deadlocks.
 --
 --  $1 … $3  messages, and for each the position of its lane in the request, and a token
---  $4 … $6  for each message: its rounds, since when its outcome is unknown, and whether it waits once more
+--  $4 … $6  for each message: its rounds, when its outcome became unknown, and whether it waits once more
 --  $7, $8   for each message that ends: its status, and the event that ends it, if there is one
 --  $9       for each lane: the provider to try first
 --  $10      the length of the lease
@@ -36,7 +36,7 @@ with decided as materialized (
         ) as decision (id, lane_ordinal, token, rounds, unknown_since, waits_again, status, ended_by, version)
         order by id
     ) as decision
-    -- Finds each row by its id, whatever the planner expects of the size of the table.
+    -- Forces an index lookup per ID, even if the planner estimates that the table is small.
     cross join lateral (
         select pending as message, pending.ctid as row_address
         from pending

@@ -12,7 +12,7 @@ with outcome as materialized (
     from attempts($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) as outcome
     order by id
 ),
--- Finds each row by its id, whatever the planner expects of the size of the table.
+-- Forces an index lookup per ID, even if the planner estimates that the table is small.
 held as materialized (
     select found.id
     from outcome
@@ -49,7 +49,7 @@ history as (
     select
         id, 'ATTEMPT', started_at, round, provider, class, scope, code, detail, provider_message_id, duration_us,
         offered, verdicts, skipped, 'SUCCESS_SENT', now(),
-        -- The round of an accepted message counts.
+        -- The successful round counts too.
         rounds + 1,
         1
     from sent

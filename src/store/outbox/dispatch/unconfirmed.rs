@@ -16,7 +16,7 @@ use crate::{
     },
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::outbox::dispatch::unconfirmed";
 
 /// The initial backoff before a claim is looked up again, in case its statement is still running. It doubles each time.
@@ -71,7 +71,7 @@ impl Outbox {
     }
 
     /// Releases messages that this process has claimed without knowing it, because the reply was lost. Returns how many
-    /// there were. Two statements for each such claim, none otherwise.
+    /// there were. Runs two SQL statements for each such claim, none otherwise.
     pub async fn release_unconfirmed(&self) -> Result<u64, StoreError> {
         let mut released = 0;
         while let Some(mut claim) = self.unconfirmed.take_due() {

@@ -1,4 +1,4 @@
-//! Reads how a message was accepted. Unlike the content, this is kept as long as the message.
+//! Reads facts that were recorded at a message's intake, such as its idempotency key, priority and size.
 
 use uuid::Uuid;
 
@@ -7,7 +7,8 @@ use crate::{
     store::{Outbox, StoreError, day::id_range, error::read_priority, outbox::content::ContentKind},
 };
 
-/// How a message was accepted. No `Debug`, since the key may contain an address.
+/// The facts of a message's intake, which are kept even if its content is removed. No `Debug`, since the key may
+/// contain an address.
 pub(crate) struct Acceptance {
     pub idempotency_key: Option<String>,
     pub priority: Priority,
@@ -16,8 +17,8 @@ pub(crate) struct Acceptance {
 }
 
 impl Outbox {
-    /// Returns each message's content size in bytes before packing, in input order; 0 for an unknown message. One
-    /// statement.
+    /// Returns each message's content size in bytes before packing, in input order; 0 for an unknown message. Runs one
+    /// SQL statement.
     pub(crate) async fn content_sizes(&self, ids: &[MessageId]) -> Result<Vec<usize>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let (min_id, max_id) = id_range(&uuids);
@@ -44,7 +45,7 @@ impl Outbox {
         Ok(sizes.into_iter().map(|size| size.and_then(|bytes| usize::try_from(bytes).ok()).unwrap_or(0)).collect())
     }
 
-    /// Reads how a message was accepted; `None` if there is no such message. One statement.
+    /// Reads how a message was accepted; `None` if there is no such message. Runs one SQL statement.
     pub(crate) async fn acceptance(&self, id: MessageId) -> Result<Option<Acceptance>, StoreError> {
         let statement = || {
             sqlx::query!(

@@ -22,7 +22,7 @@ const MIN_MESSAGES_TO_CACHE: u64 = 10_000;
 /// A count is cached for this multiple of the time that it took.
 const CACHE_FACTOR: u32 = 20;
 
-/// How long a page waits for a count if there is a previous one.
+/// How long a console page waits for a fresh count before it shows the previous count.
 const COUNT_WAIT: Duration = Duration::from_secs(2);
 
 /// The unfinished messages at one time.
@@ -40,9 +40,9 @@ pub(crate) struct Backlog {
 /// The unfinished messages of one lane.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct LaneBacklog {
-    /// Those that are neither scheduled nor failed.
+    /// The number of messages that are neither scheduled nor failed.
     pub waiting: u64,
-    /// Those whose `send_at` is still to come.
+    /// The number of messages whose `send_at` is in the future.
     pub scheduled: u64,
     pub failed: u64,
     pub oldest: Option<OldestWaiting>,
@@ -77,7 +77,7 @@ pub(crate) struct FailedGroup {
     pub last_provider: Option<ProviderName>,
     pub last_outcome: Option<OutcomeClass>,
     pub count: u64,
-    /// Those of them that have not expired, and were not canceled or erased.
+    /// How many of these messages have not expired, and were not canceled or erased.
     pub retryable: u64,
     /// When the first of them failed.
     pub since: OffsetDateTime,
@@ -91,11 +91,11 @@ pub(crate) struct WrongAddresses {
     pub client: String,
     /// The provider that rejected them; `None` if they were suppressed.
     pub provider: Option<ProviderName>,
-    /// Those that failed in the last hour.
+    /// How many of these messages failed in the last hour.
     pub last_hour: u64,
-    /// Those that were accepted today or yesterday (UTC).
+    /// How many of these messages were accepted today or yesterday (UTC).
     pub since_yesterday: u64,
-    /// Those that were accepted today or in the 6 days before.
+    /// How many of these messages were accepted today or in the 6 days before.
     pub last_week: u64,
 }
 
@@ -222,7 +222,7 @@ impl FailedGroup {
     }
 }
 
-/// Counts and caches the backlog. A large one is counted less often, so that open console pages do not slow down
+/// Counts and caches the backlog. A large backlog is counted less often, so that open console pages do not slow down
 /// sending.
 #[derive(Clone)]
 pub(crate) struct BacklogCache {
@@ -255,7 +255,7 @@ impl BacklogCache {
         Self { outbox, counting: Arc::default(), cached: Arc::default() }
     }
 
-    /// The current count, or the previous one while a slow count runs. At most one statement.
+    /// The current count, or the previous one while a slow count runs. Runs at most one SQL statement.
     pub(crate) async fn get(&self) -> Result<Arc<Backlog>, StoreError> {
         let Some(previous) = self.cached.lock().backlog.clone() else { return self.current().await };
         timeout(COUNT_WAIT, self.current()).await.unwrap_or(Ok(previous))

@@ -1,7 +1,7 @@
 -- Counts the unfinished messages of each lane: waiting, scheduled and failed. Failed messages are grouped by status and
--- last attempt, and messages that are being sent by provider. It scans all of `pending`.
+-- last attempt. Messages that are being sent are grouped by provider. It scans all of `pending`.
 --
---  $1, $2  the lowest ids of yesterday, and of the first of the last 7 days
+--  $1, $2  the lowest possible id of yesterday, and the lowest possible id of the day 6 days ago
 with counted as (
     select
         lane,
@@ -14,9 +14,9 @@ with counted as (
         case when failed_at is not null then last_class end as last_class,
         case when begun_at is not null then provider end as called_provider,
         count(*) as count,
-        -- For failed messages, the conditions of `retry.sql`.
+        -- This count is used only for failed messages. It has the conditions of `retry.sql`.
         count(*) filter (where not cancel_requested and (expire_at is null or expire_at > now())) as retryable,
-        -- For wrong addresses: those that failed in the last hour, and those that were accepted in the last days.
+        -- These counts are used only for messages that failed because of wrong addresses.
         count(*) filter (where failed_at > now() - interval '1 hour') as last_hour,
         count(*) filter (where id >= $1) as since_yesterday,
         count(*) filter (where id >= $2) as last_week,

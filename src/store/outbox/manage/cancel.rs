@@ -1,5 +1,5 @@
-//! Cancels messages. One that is being sent stays with its dispatcher: what happens after the current attempt is
-//! decided by [`crate::delivery::next`].
+//! Cancels messages. A message that is being sent stays with its dispatcher, and [`crate::delivery::next`] decides what
+//! happens after the current attempt.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -34,7 +34,7 @@ impl Outbox {
     /// A message that is being sent stays IN_PROCESS, and no further provider is tried. Returns `None` for unknown
     /// messages, and for those of other clients if `client` is given.
     ///
-    /// One statement, and a second, read-only one if a message was already finished. It is safe to retry.
+    /// Runs one SQL statement, and a second, read-only one if a message was already finished. It is safe to retry.
     pub async fn cancel(
         &self,
         ids: &[MessageId],
@@ -71,20 +71,21 @@ impl Outbox {
         Ok(ids.iter().map(|id| statuses.get(id).copied()).collect())
     }
 
-    /// Cancels messages of any client, and returns the resulting status of those that it changed. One statement. A
-    /// retry after a lost reply returns only the messages that the first try did not cancel.
+    /// Cancels messages of any client, and returns the resulting status of those that it changed. Runs one SQL
+    /// statement. A retry after a lost reply returns only the messages that the first try did not cancel.
     pub async fn cancel_many(&self, ids: &[MessageId]) -> Result<Vec<Status>, StoreError> {
         let found = self.cancel_unfinished(ids, None, DryRun::No).await?;
         Ok(found.into_iter().filter(|found| found.is_canceled).map(|found| found.status).collect())
     }
 
-    /// What [`cancel_many`](Self::cancel_many) would return, without canceling anything. One statement.
+    /// Returns the same result as [`cancel_many`](Self::cancel_many), without canceling anything. Runs one SQL
+    /// statement.
     pub(crate) async fn count_cancelable(&self, ids: &[MessageId]) -> Result<Vec<Status>, StoreError> {
         let found = self.cancel_unfinished(ids, None, DryRun::Yes).await?;
         Ok(found.into_iter().filter(|found| found.is_canceled).map(|found| found.status).collect())
     }
 
-    /// Cancels those that are not finished, unless it is a dry run, and returns their status.
+    /// Cancels the unfinished messages among `ids`, unless it is a dry run, and returns their resulting status.
     async fn cancel_unfinished(
         &self,
         ids: &[MessageId],

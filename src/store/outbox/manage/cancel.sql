@@ -8,7 +8,7 @@
 --
 --  $1      the messages
 --  $2      the client that sent them; null: any
---  $3, $4  the first and the last of the ids
+--  $3, $4  the lowest and the highest id, so that only the partitions between them are read
 --  $5      whether to change nothing, and only return the result
 with input as materialized (
     select wanted.id
@@ -24,7 +24,7 @@ with input as materialized (
     ) as message
     order by wanted.id
 ),
--- Finds each row by its id, whatever the planner expects of the size of the table.
+-- Forces an index lookup per ID, even if the planner estimates that the table is small.
 locked as materialized (
     select
         found.id, found.status, found.rounds, found.attempts, found.unknown_since, found.accepted_before,

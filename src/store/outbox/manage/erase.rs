@@ -30,7 +30,7 @@ const BATCH: usize = 500;
 const FORCE_INDEX_LOOKUPS: &str =
     "set local enable_seqscan = off; set local enable_hashjoin = off; set local enable_mergejoin = off;";
 
-/// Replaces an erased address. Nobody can have this one (RFC 2606, section 2).
+/// Replaces an erased address. Nobody can own an address under `.invalid` (RFC 2606, section 2).
 pub(crate) const ERASED_ADDRESS: &str = "erased@erased.invalid";
 
 /// Whether messages are erased, or only counted.
@@ -61,18 +61,19 @@ pub struct ErasureResult {
 #[derive(Default)]
 struct ErasureCandidates {
     examined: usize,
+    /// The lowest id that was examined.
     last: Option<Uuid>,
     to_be_sent: u64,
     to_erase: Vec<Uuid>,
-    /// Those that have the address as their sender.
+    /// The messages that have the address as their sender.
     from_address: BTreeSet<Uuid>,
     /// Messages of any day that share their content with one in `to_erase`, through a resend to another address.
     linked: BTreeSet<Uuid>,
 }
 
 impl ErasureCandidates {
-    /// Adds the linked messages. A message counts as still to be sent if a linked one is, so that a later erasure finds
-    /// both.
+    /// Adds the linked messages. If a linked message is still to be sent, the matching message is skipped too, so that
+    /// a later erasure finds both.
     async fn add_linked(&mut self, tx: &mut Tx, pattern: &AddressPattern) -> sqlx::Result<()> {
         if self.to_erase.is_empty() {
             return Ok(());
@@ -96,8 +97,8 @@ impl Outbox {
     /// An erased message remains as a record: the address, the content and the replies of providers are removed. The
     /// addresses of other people in it stay. A second call finds nothing more.
     ///
-    /// Four statements for a part without such a message; one more transaction for every few hundred messages. Each is
-    /// short, and waits only while retention empties the same day.
+    /// Runs four SQL statements if no message matches, and one more transaction for every few hundred matches. Each
+    /// transaction is short, and waits only while retention empties the same day.
     pub async fn erase(
         &self,
         address: &EmailAddress,
@@ -194,8 +195,8 @@ impl Outbox {
         Ok(candidates)
     }
 
-    /// Erases messages of one day. Returns how many it erased, and how many it skipped because they are to be sent
-    /// after all.
+    /// Erases messages of one day. Returns how many it erased, and how many it skipped because they have been queued
+    /// again since they were found.
     async fn erase_messages(&self, address: &EmailAddress, day: Day, ids: &[Uuid]) -> sqlx::Result<(u64, u64)> {
         let (min_id, max_id) = id_range(ids);
         let pattern = AddressPattern::new(address.as_str());
@@ -238,7 +239,7 @@ impl Outbox {
     }
 
     /// Begins a transaction for removing content from messages of these days. Waits while retention is emptying one of
-    /// the days, because retention would put back copies that it made before the removal.
+    /// the days: retention saves the rows that it keeps and writes them back, which would restore the removed content.
     pub(in crate::store) async fn begin_with_content_locks(
         &self,
         days: impl IntoIterator<Item = Day>,

@@ -5,8 +5,8 @@
 -- The rows of `pending` are locked before this statement begins, so that it sees the latest state of each message. A
 -- failed message is canceled, so that no version retries it.
 --
--- An idempotency key that contains the address is deleted, and with it the protection against a retried call. Others
--- stay, so that a retried call does not send the message again.
+-- An idempotency key that contains the address is deleted, and with it the protection against a retried call. Other
+-- keys stay, so that a retried call does not send the message again.
 --
 --  $1      the messages
 --  $2, $3  the lowest and the highest id, so that only the partitions between them are read

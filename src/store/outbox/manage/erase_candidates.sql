@@ -26,7 +26,7 @@ with examined as materialized (
     cross join lateral (
         select substring(
             content for case
-                -- For content that was removed, this is 0.
+                -- Bytes 3 to 6 hold the length of the head. For content that was removed, the result is 0.
                 when content_version >= 2 then ('x' || encode(substring(content from 3 for 4), 'hex'))::bit(32)::integer
                 else (cardinality(recipients) + $8::integer) * $7::integer
             end

@@ -1,4 +1,4 @@
-//! Stored messages: read their status, list, cancel, retry and erase them.
+//! Reads the status of stored messages, and lists, cancels, retries and erases them.
 
 pub(super) mod acceptance;
 pub(super) mod backlog;
@@ -45,16 +45,17 @@ struct StatusRow {
     priority: Option<String>,
     is_paused: bool,
     lacks_dispatcher: bool,
+    /// The stored block reason or content fault.
     obstacle: Option<String>,
     provider: Option<String>,
     correlation_id: String,
     document_type: Option<String>,
     recipient_count: i32,
-    /// Only in the first row.
+    /// Set only in the first row of each message.
     recipients: Option<Vec<String>>,
-    /// Only in the first row.
+    /// Set only in the first row of each message.
     copy_of: Option<Uuid>,
-    /// Only in the first row. `None` for a link whose copy was not stored, or is gone.
+    /// Set only in the first row of each message. An element is `None` if its copy was not stored, or is gone.
     copies: Option<Vec<Option<Uuid>>>,
     kind: Option<String>,
     at: Option<OffsetDateTime>,
@@ -77,8 +78,8 @@ struct StatusRow {
 
 impl Outbox {
     /// Returns the status and history of messages from one consistent snapshot, in the order of `ids`. Leaves out
-    /// unknown messages, and those of other clients if `client` is given. One statement, and a second one if there are
-    /// delivery events.
+    /// unknown messages, and those of other clients if `client` is given. Runs one SQL statement, and a second one if
+    /// there are delivery events.
     pub async fn status(&self, ids: &[MessageId], client: Option<&ClientId>) -> Result<Vec<MessageStatus>, StoreError> {
         let snapshots = self.statuses(ids, client).await?;
         snapshots.into_iter().map(|snapshot| snapshot.status).collect()
@@ -161,11 +162,11 @@ impl Outbox {
     }
 }
 
-/// A message as it was read.
+/// The status of a message at the time when it was read.
 #[derive(Debug)]
 pub struct StatusSnapshot {
     pub id: MessageId,
-    /// Its version, to ask for later changes.
+    /// The version of the status. Pass it to [`Outbox::changes`] to get only later changes.
     pub version: StatusVersion,
     /// Its status, or why that cannot be read.
     pub status: Result<MessageStatus, StoreError>,

@@ -1,4 +1,5 @@
-//! Moves messages of chains that no process has any more to the default chain, and retries failed messages.
+//! Retries failed messages, and moves orphaned messages to the default chain. A message is orphaned if no sending
+//! process has its chain in its settings.
 
 use std::time::Duration;
 
@@ -23,8 +24,8 @@ impl Outbox {
     /// priority and client. Does nothing while no process sends for the default chain. Returns how many messages it
     /// moved.
     ///
-    /// One statement if there is nothing to move. Leased messages are left alone until their lease expires, and those
-    /// of a paused lane until it is resumed.
+    /// Runs one SQL statement if there is nothing to move. Leased messages are left alone until their lease expires,
+    /// and those of a paused lane until it is resumed.
     pub async fn requeue_orphans(&self) -> Result<u64, StoreError> {
         let mut moved = 0;
         for (orphan, priority, client) in self.orphaned_lanes().await? {
@@ -126,8 +127,8 @@ pub struct RetryOptions {
 
 impl Outbox {
     /// Requeues the failed messages among `ids` with a fresh count of rounds, and returns how many there were in each
-    /// lane. One statement. If it is retried after a lost reply, it counts only the messages that the first try did not
-    /// requeue.
+    /// lane. Runs one SQL statement. If it is retried after a lost reply, it counts only the messages that the first
+    /// try did not requeue.
     pub async fn retry(&self, ids: &[MessageId], retry: RetryOptions) -> Result<Vec<(LaneId, u64)>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let RetryOptions { include_outcome_unknown, longest_wait, dry_run, limit } = retry;

@@ -19,7 +19,7 @@ with input as materialized (
     from unnest($1::uuid[]) as wanted (id)
     order by id
 ),
--- Finds each row by its id, whatever the planner expects of the size of the table.
+-- Forces an index lookup per ID, even if the planner estimates that the table is small.
 locked as materialized (
     select found.id, found.lane, found.status, found.is_untried, found.may_be_sent
     from input
@@ -51,7 +51,7 @@ retried as (
         hold = pending.hold and locked.status <> 'FAILED_OUTCOME_UNKNOWN',
         ask_first = locked.may_be_sent,
         provider = case when locked.may_be_sent then pending.last_provider end,
-        -- If no recipient is open, all were refused, and all are tried again.
+        -- If no recipient is open, all were refused. Null means that all of them are tried again.
         open_recipients = case
             when cardinality(pending.open_recipients) > 0 then pending.open_recipients
         end,

@@ -8,8 +8,8 @@
 --
 --  $1      the messages
 --  $2      the client that sent them; null: any
---  $3, $4  the first and the last of the ids
---  $5      for each the version that the caller knows; null: none
+--  $3, $4  the lowest and the highest id
+--  $5      for each message, the version that the caller knows, or null
 --  $6      how long a process counts as running after its last heartbeat
 select
     message.id as "id!", latest_version.version as "version!", message.client as "client!",
@@ -85,7 +85,7 @@ left join lateral (
     where pending.id = wanted.id
     limit 1
 ) as pending on true
--- It may have moved to another chain since it was accepted.
+-- The chain comes from the lane, because the message may have moved to another chain since it was accepted.
 left join lane on lane.id = pending.lane
 left join lateral (
     select status, finished_at, rounds

@@ -8,7 +8,7 @@ use crate::message::MessageId;
 /// The prefix of a token that points into the exact matches.
 const EXACT: &str = "exact-";
 
-/// The parts of a list. Each has the newest messages first.
+/// The phases in which a list returns its messages. Each phase has the newest messages first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Phase {
     /// The exact matches of a search.
@@ -17,7 +17,8 @@ pub(crate) enum Phase {
     Remaining,
 }
 
-/// A position in a list. Still to be listed are the messages of this phase with lower ids, and all of a later phase.
+/// A position in a list. The list continues with the messages of this phase whose ids are lower than `below`, and then
+/// with the next phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PageCursor {
     pub(in crate::store) phase: Phase,

@@ -1,4 +1,4 @@
-//! Conditions for messages, and how many unfinished messages match them.
+//! Defines the filter that selects messages, and counts the unfinished messages that match a filter.
 
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -91,7 +91,7 @@ pub(crate) struct MatchCounts {
     pub cancelable: u64,
     /// How many of the cancelable messages may have been sent.
     pub cancelable_maybe_sent: u64,
-    /// Those whose `send_at` is still to come.
+    /// How many of the messages have a `send_at` in the future.
     pub scheduled: u64,
 }
 
@@ -155,8 +155,8 @@ impl Filter {
 }
 
 impl Outbox {
-    /// Counts the unfinished messages that match a filter, which must name their statuses and must not
-    /// [need events](Filter::needs_events). One statement.
+    /// Counts the unfinished messages that match a filter, which must name their statuses and must not [need
+    /// events](Filter::needs_events). Runs one SQL statement.
     pub(crate) async fn count_matching(&self, filter: &Filter) -> Result<MatchCounts, StoreError> {
         let statuses = filter.status_names().unwrap_or_default();
         let (min_id, below) = filter.ids();
@@ -191,7 +191,8 @@ impl Outbox {
     }
 }
 
-/// Returns the lowest possible id for `time` plus `later_ms`.
+/// Returns the lowest possible id for `time` plus `later_ms`. The first 48 bits of a UUIDv7 are its time in
+/// milliseconds.
 fn first_id_at(time: OffsetDateTime, later_ms: i128) -> Uuid {
     let ms = time.unix_timestamp_nanos().div_euclid(1_000_000) + later_ms;
     Uuid::from_u128(u128::try_from(ms).unwrap_or(0) << 80)

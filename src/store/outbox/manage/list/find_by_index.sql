@@ -11,7 +11,7 @@
 --  $5      correlation IDs and providers' IDs, in lower case
 --  $6      idempotency keys
 --  $7      message IDs
---  $8      the number of unordered rows from which the result is incomplete
+--  $8      the limit for unordered rows; if it is reached, the result is incomplete
 --
 -- The index of providers' IDs is case-sensitive. So `spelling` extends a prefix letter by letter, in both cases, and
 -- drops a prefix as soon as no index entry begins with it.
@@ -63,7 +63,7 @@ unordered (id) as materialized (
     limit $8
 ),
 candidate (id) as (
-    -- With a comparison of rows and no equality, no other index has this order.
+    -- A row comparison instead of an equality forces this index, since no other index gives this order.
     select found.id
     from address
     cross join lateral (

@@ -1,7 +1,8 @@
 //! Lists and searches messages, with limited work for each page.
 //!
-//! A list goes through the days, newest first, one window of messages at a time: `window.rs` chooses them, and
-//! `summaries.rs` keeps those that match. A search does that twice: for its exact matches, then for the rest.
+//! A list goes through the days, newest first, one window at a time. A window is a batch of message ids: `window.rs`
+//! chooses the ids, and `summaries.rs` keeps the messages that match. A search does that twice: first for its exact
+//! matches, then for its partial matches.
 
 mod cursor;
 mod filter;
@@ -45,7 +46,7 @@ const PAGE_TIME: Duration = Duration::from_millis(300);
 /// A page ends after so many bytes of addresses, subjects and replies, well below the 4 MiB that gRPC clients accept.
 const PAGE_BYTES: usize = 1 << 20;
 
-/// Which messages to list: those that match all that is set.
+/// Selects the messages to list. A message must match every condition that is set.
 #[derive(Clone, Default)]
 pub struct ListQuery {
     /// The conditions, which are the same as for bulk actions.
@@ -72,10 +73,10 @@ pub struct Page {
 }
 
 impl Outbox {
-    /// Up to `limit` messages that match, from the cursor on.
+    /// Returns up to `limit` matching messages, starting at the cursor.
     ///
-    /// One statement to find the days with such messages, then up to two transactions for each window. Messages that
-    /// arrive meanwhile are newer, so they do not shift the pages.
+    /// Runs one SQL statement to find the days with such messages, then up to two transactions for each window.
+    /// Messages that arrive meanwhile are newer, so they do not shift the pages.
     pub async fn list(&self, query: &ListQuery, from: Option<PageCursor>, limit: usize) -> Result<Page, StoreError> {
         Box::pin(self.page(query, Subjects::Read, from, limit)).await
     }
@@ -166,7 +167,7 @@ impl Outbox {
             let window = match found {
                 Some(window) => window,
                 None => {
-                    // The rest of the day is scanned too.
+                    // There is no usable index result, so this window and the rest of the day are scanned.
                     lookup = None;
                     self.scan(&criteria.query.filter, bounds).await?
                 }

@@ -1,7 +1,8 @@
 //! The text of a search, and which messages match it.
 //!
-//! An exact match is one that an index finds: `find_by_index.sql` finds it, and `summaries.sql` recognizes it. All
-//! other matches are partial ones. They are decided here, so letter case does not depend on the locale of the database.
+//! An exact match is a message that an index finds: `find_by_index.sql` finds it, and `summaries.sql` verifies it. All
+//! other matches are partial. They are decided here in Rust, so that case folding does not depend on the locale of the
+//! database.
 
 use unicode_normalization::UnicodeNormalization as _;
 
@@ -16,13 +17,14 @@ const MAX_BYTES: usize = 1_000;
 /// The minimum number of hexadecimal digits for a match on the end of a message ID. Fewer would match by chance.
 const MIN_ID_SUFFIX_DIGITS: usize = 6;
 
-/// What somebody searches for. No `Debug`, since it may be an address or a subject.
+/// A parsed search text. No `Debug`, since it may be an address or a subject.
 #[derive(Clone)]
 pub struct SearchText {
     /// The text as it was entered, trimmed.
     whole: String,
-    /// What is between the angle brackets of `Name <address>`; else the whole text.
+    /// The address if the text has the form `Name <address>`, otherwise the whole text.
     bare: String,
+    /// The text without surrounding quotation marks, case-folded by [`fold`].
     folded: String,
     folded_bare: String,
     /// The case-folded words. The list is never empty.
@@ -99,7 +101,7 @@ impl SearchText {
             || self.id_suffix.is_some_and(|(end, mask)| message.id.as_u128() & mask == end)
     }
 
-    /// Whether the text is this folded label, with or without punctuation around it.
+    /// Whether the search text equals a case-folded label (a tag, for example), ignoring punctuation around the text.
     fn is_label(&self, label: &str) -> bool {
         label == self.folded || matches!(self.words.as_slice(), [word] if word == label)
     }

@@ -108,7 +108,7 @@ struct SummaryRow {
 
 impl Outbox {
     /// Returns up to `wanted` matching messages of the window, newest first, and the part of the window that was
-    /// examined. At most one transaction.
+    /// examined. Runs at most one transaction.
     pub(super) async fn examine(
         &self,
         criteria: Criteria<'_>,

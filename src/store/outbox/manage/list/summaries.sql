@@ -125,7 +125,7 @@ left join lateral (
         and pending.id is null
     limit 1
 ) as final on true
--- Of the recipients that match, the one whose latest event is the worst.
+-- Selects the matching recipient whose latest event is the worst.
 left join lateral (
     select
         true as is_found, latest.kind::text as kind, latest.bounce_reason::text as bounce_reason, latest.permanent,
@@ -145,7 +145,7 @@ left join lateral (
             kind in ('BOUNCED', 'COMPLAINED') desc,
             position desc
     ) as latest on latest.recipient_index = listed.ordinal - 1
-    -- In a search for one of its recipients, the others do not count.
+    -- If the query names one of the message's recipients, its other recipients are ignored.
     where (
             coalesce($9, $18) is null
             or listed.address ~ coalesce($9, $18)

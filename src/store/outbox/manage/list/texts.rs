@@ -7,7 +7,8 @@ use uuid::Uuid;
 
 use crate::store::{database::Tx, day::id_range};
 
-/// How many bytes of each content are read at first. With a few recipients, the subject ends within them.
+/// How many bytes of each message's content the first statement reads. This includes the subject if there are few
+/// recipients.
 const INITIAL_PREFIX_BYTES: i32 = 384;
 
 /// The field `subject` of `stored::Content`. Before it come the mailboxes, and `head_length` if there is one.
@@ -32,7 +33,8 @@ pub(super) struct MessageTexts {
     pub subject: Option<String>,
 }
 
-/// Reads the texts of these messages, in any order. One statement, and more if a subject comes after many mailboxes.
+/// Reads the texts of these messages, in any order. Runs one SQL statement, and more if a subject comes after many
+/// mailboxes.
 pub(super) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<MessageTexts>> {
     let (mut texts, mut length) = (Vec::with_capacity(ids.len()), INITIAL_PREFIX_BYTES);
     while !ids.is_empty() {

@@ -20,8 +20,8 @@ const TRACE_ID_DIGITS: usize = 32;
 /// If an unordered index returns this many matches for a day, scanning the day in order is faster.
 const TOO_MANY_UNORDERED: i64 = 5_000;
 
-/// A GIN index is only read by a bitmap scan. Without sorting, the other indexes are read in order, and only as far as
-/// needed.
+/// Planner settings for the index lookup. Bitmap scans are on, because a GIN index supports no other scan. Sorting is
+/// off, so that the other indexes are read in order, and only as far as needed.
 const LOOKUP_SETTINGS: &str =
     "set local enable_seqscan = off; set local enable_bitmapscan = on; set local enable_sort = off;";
 
@@ -31,9 +31,9 @@ const LOOKUP_SETTINGS: &str =
 pub(super) struct Lookup {
     /// A recipient, in any letter case.
     pub address: Option<AddressPattern>,
-    /// A correlation ID or a provider's ID, with ASCII letters in lower case.
+    /// Correlation IDs or providers' message IDs, with ASCII letters in lower case.
     pub names: Vec<String>,
-    /// An idempotency key.
+    /// Idempotency keys.
     pub keys: Vec<String>,
     pub ids: Vec<Uuid>,
 }
@@ -71,9 +71,9 @@ pub(super) struct IdWindow {
     pub ids: Vec<Uuid>,
     /// The content size of each message in `ids`.
     sizes: Vec<i64>,
-    /// The work for the contents that are read, in the unit of [`WINDOW`].
+    /// The work of reading the content of these messages, in the unit of [`WINDOW`].
     pub read_work: usize,
-    /// Whether no more follow within the bounds.
+    /// Whether this is the last window within the bounds.
     pub is_last: bool,
 }
 
@@ -95,14 +95,16 @@ impl IdWindow {
             }
             length += 1;
         }
-        self.is_last &= length == self.ids.len();
+        if length < self.ids.len() {
+            self.is_last = false;
+        }
         self.ids.truncate(length);
     }
 }
 
 impl Outbox {
     /// Finds the next window through the indexes; `None` if they cannot give a complete answer. The day must have its
-    /// indexes. One transaction.
+    /// indexes. Runs one transaction.
     pub(super) async fn find_by_index(&self, lookup: &Lookup, bounds: Bounds) -> Result<Option<IdWindow>, StoreError> {
         let Some(spellings) = lookup.address.as_ref().map_or(Some(Vec::new()), AddressPattern::index_spellings) else {
             return Ok(None);
@@ -135,8 +137,8 @@ impl Outbox {
         self.database.slow.with_retries("examine", statement).await
     }
 
-    /// The next messages of the day. If the filter selects only unfinished ones, finished ones are not read, however
-    /// many there are. One transaction.
+    /// Returns the next window by reading the day's ids in order. If the filter selects only unfinished messages,
+    /// finished messages are not read. Runs one transaction.
     pub(super) async fn scan(&self, filter: &Filter, bounds: Bounds) -> Result<IdWindow, StoreError> {
         let has_statuses = !filter.statuses.is_empty();
         let only_unfinished =
