@@ -15,7 +15,7 @@ impl Backoff {
         Self { first, max, next: first }
     }
 
-    /// Returns the delay before the next retry, and doubles the one after it.
+    /// Returns the delay before the next retry. Each call returns twice the previous delay, up to `max`.
     pub(crate) fn next_delay(&mut self) -> Duration {
         let delay = self.next;
         self.next = doubled(delay, 1).min(self.max);

@@ -1,5 +1,6 @@
-//! The cursors of `StreamEvents`: a version, a position, and a checksum. Without the checksum, a cursor that is damaged
-//! or belongs to another client would skip events unnoticed.
+//! Encodes and decodes the cursors with which a client resumes `StreamEvents`. A cursor consists of a version, a
+//! position, and a checksum. Without the checksum, a cursor that is damaged or belongs to another client would skip
+//! events unnoticed.
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use tonic::Status;
@@ -7,10 +8,11 @@ use tonic::Status;
 use super::errors;
 use crate::{message::ClientId, sha256, store::StreamPosition};
 
-/// The first byte of the cursor of a stream without status events.
+/// The version byte of a cursor for a stream that has only delivery events.
 const DELIVERY_ONLY: u8 = 1;
 
-/// The first byte of a cursor with status events. Older versions, which would skip those events, refuse such a cursor.
+/// The version byte of a cursor for a stream that also has status events. Older releases refuse this version, so they
+/// cannot skip those events by mistake.
 const WITH_STATUS: u8 = 2;
 
 pub(super) fn write_cursor(client: &ClientId, position: StreamPosition) -> String {
@@ -25,11 +27,13 @@ pub(super) fn write_cursor(client: &ClientId, position: StreamPosition) -> Strin
 }
 
 pub(super) fn read_cursor(client: &ClientId, cursor: &str) -> Result<StreamPosition, Status> {
+    // Encoding the position again and comparing the result verifies the version and the checksum.
     let position = decode(cursor).filter(|position| write_cursor(client, *position) == cursor);
     position.ok_or_else(|| errors::invalid_field("cursor", "is not a cursor that StreamEvents gave to this client"))
 }
 
 fn decode(cursor: &str) -> Option<StreamPosition> {
+    // The longest cursor has 31 bytes (version, three numbers, checksum), rounded up here to whole base64 groups.
     let mut bytes = [0; 33];
     URL_SAFE_NO_PAD.decode_slice(cursor, &mut bytes).ok()?;
     match bytes[0] {

@@ -17,13 +17,14 @@ use crate::{
 const PROCESS: &str = "";
 const EMAIL: &str = EmailServiceServer::<EmailApi>::NAME;
 const OPERATOR: &str = OperatorServiceServer::<OperatorApi>::NAME;
-/// Not a service but a warning: NOT_SERVING while everything works, but partitions for the coming days are missing.
+/// A name that only signals a warning. It is NOT_SERVING if partitions for the coming days are missing, even though
+/// emails are still accepted.
 const DAYS_AHEAD: &str = "postrider.outbox.days_ahead";
 
-/// Another warning: NOT_SERVING while a chain has no available provider, so that accepted messages only wait.
+/// A name that is NOT_SERVING while a chain has no available provider, so that its messages have to wait.
 const PROVIDERS: &str = "postrider.providers";
 
-/// Another warning: NOT_SERVING while a source of the SQL intake has a problem.
+/// A name that is NOT_SERVING while a source of the SQL intake has a problem.
 const SQL_INTAKE: &str = "postrider.sql_intake";
 
 /// Sets the statuses that `grpc.health.v1` reports. Clones share them.
@@ -80,7 +81,7 @@ impl GrpcHealth {
         }
     }
 
-    /// Ends all health watches. They have no end of their own, and would keep the server from stopping.
+    /// Ends all `Health.Watch` streams. They never end by themselves, and would keep the server from stopping.
     pub(super) async fn end_watches(&self) {
         let mut reporter = self.reporter.clone();
         for name in self.names() {

@@ -16,7 +16,7 @@ pub(super) fn apply(headers: &HeaderMap, request: &mut pb::SendEmailRequest) -> 
     apply_with_suffix(headers, request, "")
 }
 
-/// Gives each request without a key one made of the header and the request's index, such as `order-1[0]`.
+/// For each request that has no key, builds a key from the header and the request's index, such as `order-1[0]`.
 pub(super) fn apply_to_batch(headers: &HeaderMap, requests: &mut [pb::SendEmailRequest]) -> Result<(), Status> {
     if !headers.contains_key(HEADER) {
         return Ok(());
@@ -54,7 +54,8 @@ mod tests {
 
     use super::*;
 
-    /// The keys of a batch whose requests have these keys of their own, or the error.
+    /// Applies the header `values` to a batch of requests with `request_keys`. Returns the resulting keys, or the
+    /// error.
     fn keys(values: &[&[u8]], request_keys: &[&str]) -> Result<Vec<String>, String> {
         let header = |value: &&[u8]| (HeaderName::from_static(HEADER), HeaderValue::from_bytes(value).expect("valid"));
         let request = |key: &&str| pb::SendEmailRequest { idempotency_key: (*key).to_owned(), ..Default::default() };

@@ -19,7 +19,7 @@ use super::{
     health::GrpcHealth,
     layers::{
         access::MAX_ANONYMOUS_REQUEST_BYTES, auth::Auth, deadline::Deadline, memory_limit::MemoryLimit,
-        refusals::RecordRefusals, span::Traced, wire_check::Requests,
+        refusals::RecordRefusals, span::Traced, wire_check::RequestSchemas,
     },
     operator_service::OperatorApi,
     stream_events::EventStreams,
@@ -119,7 +119,7 @@ impl Api {
             .layer_fn(|inner| Auth::new(inner, clients.clone()))
             // Outside the services, so that slow uploads count too.
             .layer_fn(|inner| Deadline { inner, max_timeout: server.call_timeout })
-            // Innermost, next to the services whose errors it replaces.
+            // Innermost, so that it sees only the errors of tonic and of the services.
             .map_response(add_error_details(server.max_request_bytes))
             .service(routes(email.clone(), &readiness, settings)?);
         let stop_timeout = async {
@@ -171,8 +171,8 @@ fn routes(
         .send_compressed(CompressionEncoding::Gzip)
         .send_compressed(CompressionEncoding::Zstd);
     let files = FileDescriptorSet::decode(proto::DESCRIPTORS).expect("the build script writes valid descriptors");
-    // Inside the deadline, which ends an upload that never completes and so releases its memory.
-    let memory = MemoryLimit::new(budget, max_request_bytes, Requests::new(&files), rules);
+    // This runs inside the deadline layer, so an upload that never completes is ended and releases its memory.
+    let memory = MemoryLimit::new(budget, max_request_bytes, RequestSchemas::new(&files), rules);
     Ok(routes
         .add_service(memory.around(email))
         .add_service(memory.around(operator))
@@ -182,8 +182,8 @@ fn routes(
         .prepare())
 }
 
-/// Describes the contract, the health protocol, and the details of `google.rpc`. Without the latter, a client that
-/// learns types by reflection cannot print the details of an error.
+/// Builds the reflection service for Postrider's API, the health protocol, and the error details of `google.rpc`.
+/// Without the error details, a client that learns types by reflection could not print them.
 fn reflection() -> tonic_reflection::server::Builder<'static> {
     tonic_reflection::server::Builder::configure()
         .register_encoded_file_descriptor_set(proto::DESCRIPTORS)
@@ -199,7 +199,7 @@ fn hold_memory(mut response: Response<Body>) -> Response<Body> {
     }
 }
 
-/// Replaces the errors of tonic itself. They have no details, which distinguishes them from those of the services.
+/// Replaces the errors that tonic itself produces. It recognizes them by their missing error details.
 ///
 /// For a request that is too large, tonic answers OUT_OF_RANGE or RESOURCE_EXHAUSTED, depending on compression, and
 /// callers retry the latter. For an unreadable request it answers INTERNAL, as if the server were at fault. For an

@@ -1,7 +1,9 @@
 //! `StreamEvents`: sends a client its events in the order of their commits.
 //!
-//! One poller reads the newest position of all streaming clients with a single statement. A stream reads events only
-//! when it is behind that position and its caller has taken the previous response.
+//! Events are numbered by their position in the event log. A selection is a client, and whether its stream includes
+//! status events besides delivery events. One poller reads the newest position of every selection with a single SQL
+//! statement. A stream reads events only when it is behind that position and its caller has taken the previous
+//! response.
 
 use std::{collections::HashMap, iter::zip, slice, sync::Arc, time::Duration};
 
@@ -33,9 +35,10 @@ use crate::{
 pub(super) type StreamItem = Result<pb::StreamEventsResponse, Status>;
 
 /// The most events in one response.
-const BATCH: u32 = 200;
+const MAX_EVENTS_PER_RESPONSE: u32 = 200;
 
-/// The most streams of a process, whatever `server.max_watchers` allows: each may hold a response in memory.
+/// The maximum number of streams in a process, even if `server.max_watchers` is higher. Each stream may hold a response
+/// in memory.
 const MAX_STREAMS: usize = 1_000;
 
 /// How many streams read events concurrently. The limit leaves database connections for other calls.
@@ -186,7 +189,7 @@ impl EventStreams {
         after: StreamPosition,
     ) -> Result<Option<Vec<ClientEvent>>, StoreError> {
         let _permit = self.reads.acquire().await;
-        self.events.events_after(&selection, after, BATCH).await
+        self.events.events_after(&selection, after, MAX_EVENTS_PER_RESPONSE).await
     }
 }
 
@@ -235,8 +238,8 @@ impl EventStream {
     }
 }
 
-/// Where a stream continues after a cursor. If the caller asks for status events and had not asked before, it
-/// gets those that are still kept after the cursor.
+/// Returns the position at which a stream resumes from `cursor`. If the caller asks for status events and the cursor
+/// comes from a stream without them, the stream gets the retained status events after the cursor's position.
 fn resume(cursor: StreamPosition, bounds: StreamBounds) -> StreamPosition {
     let StreamBounds { removed, newest } = bounds;
     if cursor.subscription.is_some() == newest.subscription.is_some() {

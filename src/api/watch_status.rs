@@ -1,7 +1,7 @@
 //! `WatchStatus`: sends the status of a message to clients whenever it changes.
 //!
-//! One poller reads the changes of all watched messages with a single statement. It needs no notifications: it sees
-//! what is in the tables, whichever process wrote it.
+//! A watch is one open `WatchStatus` call. One poller reads the changes of all watched messages with a single SQL
+//! statement. It needs no notifications, because it sees the changes of every process in the database.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -39,7 +39,8 @@ pub(super) type StatusUpdate = Result<pb::WatchStatusResponse, Status>;
 /// The state of one `WatchStatus` call.
 struct StatusStream {
     context: ApiContext,
-    /// The ID in the request, which may be an alias of the watched message.
+    /// The ID in the request. It may be an alias: the ID given to a request that turned out to duplicate the watched
+    /// message.
     requested_id: MessageId,
     until_failed: bool,
     until_reported: bool,
@@ -152,7 +153,7 @@ pub(super) fn may_watch(total: usize, client_total: usize, limit: usize) -> bool
     total < limit_for_client
 }
 
-/// What a poll has found about a message.
+/// The result of a poll for one message.
 #[derive(Clone, Debug)]
 enum PollResult {
     Message(Arc<MessageStatus>, StatusVersion),
@@ -239,7 +240,7 @@ impl StatusPoller {
         Some(Subscription { client: client.clone(), id, first_poll, results, poller: self.clone() })
     }
 
-    /// Ends every watch, and lets none begin.
+    /// Ends every watch, including any that is opened later.
     pub(super) fn stop(&self) {
         self.stop.cancel();
     }
@@ -322,7 +323,7 @@ impl Watched {
         may_watch(total, client_total, limit)
     }
 
-    /// Begins a poll. Returns its number, and the messages with the versions that are known.
+    /// Begins a poll. Returns its number, and the ID of each watched message with its last published version.
     fn begin(&mut self) -> (u64, Vec<(MessageId, Option<StatusVersion>)>) {
         self.polls += 1;
         let now = Instant::now();
@@ -337,6 +338,8 @@ impl Watched {
     }
 
     fn publish(&mut self, poll: u64, versions: &[(MessageId, Option<StatusVersion>)], changes: Vec<StatusSnapshot>) {
+        // A message that was polled without a version is always returned if it exists. So those that remain in this set
+        // were not found.
         let mut missing: HashSet<MessageId> =
             versions.iter().filter(|(_, version)| version.is_none()).map(|(id, _)| *id).collect();
         for StatusSnapshot { id, version, status } in changes {

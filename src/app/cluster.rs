@@ -1,7 +1,7 @@
 //! Cooperation with other processes on the same database: heartbeats, notifications, and the shared state and limits of
 //! provider accounts.
 //!
-//! Failures are retried, and nothing depends on success: processes also poll the database.
+//! A failed task is retried. Correctness does not depend on these tasks, because processes also poll the database.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -31,12 +31,13 @@ use crate::{
 /// The minimum time between two updates for other processes. It batches the changes of a provider whose health flaps.
 const SHARE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Shares the state and limits of provider accounts with other processes. A process has one if it sends, or if it tells
-/// clients why their messages are waiting.
+/// Shares the state and limits of provider accounts with other processes. It exists in a process that sends, and in one
+/// that serves the API, which tells clients why their messages are waiting.
 pub(super) struct ProviderSync {
     cluster: Cluster,
     notifier: Notifier,
     providers: ManagedProviders,
+    /// This process's share of each provider's limits, which are divided among the processes that use the account.
     shares: Mutex<BTreeMap<ProviderName, LimitShare>>,
     /// The version of the shared state that was last read.
     states_version: AtomicI64,
@@ -101,7 +102,7 @@ impl ProviderSync {
         Ok(())
     }
 
-    /// Reads the shared state, and the modes that operators have set.
+    /// Reads the shared state of the providers, including the modes (on, off, drain) that operators have set.
     pub(super) async fn read(&self) -> Result<(), StoreError> {
         self.read_shared_state(false).await
     }
@@ -154,7 +155,7 @@ impl ProviderSync {
     }
 }
 
-/// How often a process sends a heartbeat. Two heartbeats fit into the time after which it counts as gone.
+/// How often a process sends a heartbeat. Other processes consider it gone only after more than two intervals.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(12);
 
 /// The delay before a failed heartbeat is retried.
@@ -163,10 +164,10 @@ const HEARTBEAT_RETRY_DELAY: Duration = Duration::from_secs(1);
 /// How often a process polls its problem sources. A problem that begins or ends triggers a heartbeat.
 const PROBLEMS_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How often to look for messages whose chain is not in the settings of any process that sends.
+/// How often to look for orphans: messages whose chain is not in the settings of any process that sends.
 const ORPHAN_INTERVAL: Duration = Duration::from_secs(4 * HEARTBEAT_INTERVAL.as_secs());
 
-/// The delay before looking for such messages after a reload has removed a chain from this process.
+/// The delay before looking for orphans after a reload has removed a chain from this process.
 const REMOVED_CHAIN_DELAY: Duration = Duration::from_secs(1);
 
 /// How often a process that sends reads the state of providers while it cannot listen for notifications. A process that
@@ -202,7 +203,7 @@ pub(super) struct ClusterMember {
 
 impl ClusterMember {
     /// Sends the first heartbeat, and reads the shared state. This comes before the first claim, so that providers
-    /// known to be down are not called. Returns what was announced.
+    /// known to be down are not called. Returns the `Member` record that the heartbeat announced.
     pub(super) async fn join(&self) -> Arc<Member> {
         let member = self.member.get();
         self.send_heartbeat(&member).await;
@@ -327,7 +328,7 @@ impl ClusterMember {
         }
     }
 
-    /// Moves messages to the default chain if their own is not in the settings of any process that sends.
+    /// Moves messages to the default chain if their chain is not in the settings of any process that sends.
     async fn requeue_orphans(&self) {
         if let Some(moved) = log_and_continue("move messages of unknown chains", self.outbox.requeue_orphans().await)
             && moved > 0

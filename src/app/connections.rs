@@ -15,7 +15,7 @@ use crate::{
     store::{Store, StoreError},
 };
 
-/// The steps of testing the database, the content store and each provider.
+/// The results of testing the database, the content store and each provider, step by step.
 pub(crate) struct ConnectionTests {
     pub database: Vec<CheckStep>,
     /// Empty if there is no content store.
@@ -73,7 +73,8 @@ async fn is_suppressed(store: &Store, message: &Message) -> Option<bool> {
     }
 }
 
-/// Returns the provider's name and its steps. A test email is sent only if `is_suppressed` is known.
+/// Returns the provider's name and the results of its test. No test email is sent if `is_suppressed` is `None`, which
+/// means that the suppression list could not be read.
 async fn test_provider(
     settings: &Settings,
     name: &str,
@@ -92,15 +93,15 @@ async fn test_provider(
     (name.to_owned(), steps)
 }
 
-/// Why the regular test email cannot be sent, if its addresses are invalid or not allowed.
+/// Returns a warning if the periodic test email cannot be sent because its addresses are invalid or not allowed.
 pub(super) fn test_email_warning(settings: &Settings) -> Option<String> {
     let addresses = TestAddresses { from: settings.checks.from.clone()?, to: settings.checks.to.clone()? };
     let violations = test_message(settings, "", &addresses, OffsetDateTime::now_utc()).err()?;
     Some(format!("checks: no test email can be sent: {}", violations.summary()))
 }
 
-/// Checks the content store in the outbox's folder. If the outbox's identity cannot be read, it uses the folder of the
-/// nil UUID.
+/// Tests the content store. Each outbox has its own folder there, named after the outbox's UUID. If that UUID cannot be
+/// read, the test uses the folder of the nil UUID.
 async fn test_content_store(settings: &Settings, store: Option<&Store>) -> Vec<CheckStep> {
     let content_store = match ContentStore::new(&settings.content_store) {
         Ok(Some(content_store)) => content_store,

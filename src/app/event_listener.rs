@@ -12,7 +12,8 @@ use crate::{
     event_receiver::{EventEndpoints, serve_events},
 };
 
-/// Returns the address, if there is one, and the part that serves it until `stop` is canceled.
+/// Returns the bound address, and a future that serves it until `stop` is canceled. If this process receives no events,
+/// there is no address and the future only waits for `stop`.
 pub(super) async fn open(
     settings: &Settings,
     services: &Services<'_>,

@@ -31,10 +31,10 @@ const NO_PARTITION_INTERVAL: Duration = Duration::from_secs(1);
 /// The longest time between two counts for metrics: about as often as metrics are usually collected.
 const COUNT_INTERVAL: Duration = Duration::from_secs(15);
 
-/// The longest time between two counts of unreported messages.
+/// The longest time between two counts of unreported messages: sent messages whose delivery event is overdue.
 const UNREPORTED_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The longest time between two runs that send blocked emails again.
+/// The longest time between two runs of the job that sends copies to blocked recipients.
 const RESEND_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The delay before the tally is compacted again. The shorter one applies if the last run found something to compact.
@@ -88,8 +88,8 @@ impl Maintenance {
     /// Checks which partitions exist, and creates the missing ones if this process has the role `maintain`.
     pub(super) async fn check_partitions(&self) {
         let Some(mut status) = self.read_partition_status().await else { return };
-        let is_short = !status.is_ready_for_intake || status.ahead < self.retention.days_ahead;
-        if is_short && self.roles.has(Role::Maintain) {
+        let lacks_partitions = !status.is_ready_for_intake || status.ahead < self.retention.days_ahead;
+        if lacks_partitions && self.roles.has(Role::Maintain) {
             if let Some(created) =
                 self.log_failure(CREATE_PARTITIONS, self.outbox.create_partitions(self.retention.days_ahead)).await
                 && created > 0
@@ -161,8 +161,8 @@ impl Maintenance {
         }
     }
 
-    /// Resends blocked emails. While no client has `resend_blocked`, it only removes queue entries that no process
-    /// handles.
+    /// Sends copies to blocked recipients. While no client has the setting `resend_blocked`, it only clears the queue
+    /// of these recipients, provided that no other process runs the job.
     async fn resend_blocked(&self, operator: &Operator) {
         const JOB: &str = "send blocked emails again";
         let period = self.retention.interval.min(RESEND_INTERVAL);
@@ -249,6 +249,7 @@ impl Maintenance {
         }
     }
 
+    /// Sweeps the content store: deletes the objects that no message needs.
     async fn sweep(&self, retention: &mut RetentionJob) {
         let sweep = retention.sweep().inspect_err(|error| self.sweeps.record_failed(error));
         let Some(objects) = self.log_failure("sweep the content store", sweep).await else { return };
@@ -261,11 +262,11 @@ impl Maintenance {
         }
     }
 
-    /// Builds the indexes of partitions that an older version has created.
+    /// Builds the search indexes that are missing from partitions created by an older version.
     async fn create_indexes(&self) {
         loop {
             self.log_failure("build the indexes for searches", self.outbox.create_indexes()).await;
-            // Partitions are created days before they are used.
+            // A long interval is enough, because partitions are created days before they are used.
             tokio::time::sleep(self.retention.interval * 10).await;
         }
     }
@@ -314,14 +315,14 @@ impl Maintenance {
 
 /// Logs when partitions begin to run short, and when there are enough again.
 fn log_change(before: PartitionStatus, now: PartitionStatus) {
-    let was_short = before.ahead < FEW_PARTITIONS;
-    let is_short = now.ahead < FEW_PARTITIONS;
+    let lacked_partitions = before.ahead < FEW_PARTITIONS;
+    let lacks_partitions = now.ahead < FEW_PARTITIONS;
     let days_ahead = now.ahead;
     if before.is_ready_for_intake && !now.is_ready_for_intake {
         tracing::error!(days_ahead, "there are no tables for what is accepted now: messages are refused");
-    } else if is_short && !was_short {
+    } else if lacks_partitions && !lacked_partitions {
         tracing::warn!(days_ahead, "there are tables for only a few days ahead; without one, messages are refused");
-    } else if was_short && !is_short {
+    } else if lacked_partitions && !lacks_partitions {
         tracing::info!(days_ahead, "there are enough tables ahead again");
     }
 }

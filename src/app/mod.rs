@@ -1,4 +1,4 @@
-//! Starts and stops the parts of a process in order.
+//! Starts and stops the parts of a process in order. A part is a long-running task, such as the dispatcher or the API.
 //!
 //! Start: database, providers and their shared state, partitions, dispatcher, maintenance, and the API and SMTP last,
 //! so that nothing is accepted before it can be sent. A process starts only the parts that its roles need.
@@ -140,7 +140,7 @@ pub(crate) fn stop_limit(settings: &Settings) -> Duration {
 }
 
 impl App {
-    /// Starts all parts that the roles of the process need, or none.
+    /// Starts all parts that the roles of the process need. After an error, no part is left running.
     pub async fn start(settings: &Settings) -> Result<Self, StartError> {
         let early = Box::pin(EarlyParts::start(settings)).await?;
         // The future is boxed, since it holds every part and is too large for the stacks of its callers.
@@ -230,8 +230,8 @@ impl App {
         })
     }
 
-    /// Creates the reloader of this process. `source` is what it was started from, and `files` are the files that the
-    /// settings name.
+    /// Creates the reloader of this process. `source` is where its settings were read from, and `files` are the files
+    /// that the settings name.
     pub(crate) fn reloader(&self, source: SettingsSource, files: BTreeSet<PathBuf>) -> Reloader {
         Reloader::new(self.parts.clone(), source, files)
     }
@@ -335,7 +335,7 @@ async fn bind_api(settings: &Settings) -> Result<(TcpListener, SocketAddr), Star
     Ok((listener, address))
 }
 
-/// Serves the console on the web port. Returns the part that ends the sessions of removed keys.
+/// Serves the console on the web port. Returns the part that ends a console session when its API key is removed.
 async fn start_console(
     services: &Services<'_>,
     context: &ApiContext,

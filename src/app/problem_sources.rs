@@ -1,4 +1,5 @@
-//! Reports problems that readiness and maintenance detect: missing partitions, failing calls and missed sweeps.
+//! Reports problems that readiness and maintenance detect: missing partitions, failing calls and missed sweeps. A sweep
+//! deletes the objects that no message needs from the content store.
 
 use std::sync::Arc;
 
@@ -46,7 +47,7 @@ impl ProblemSource for MissingPartitions {
     }
 }
 
-/// Reports failing calls, except those that a problem of the database or the content store explains.
+/// Reports failing send calls, unless a known problem of the database or the content store already explains them.
 pub(super) struct UnexplainedCalls {
     pub(super) calls: CallResults,
     pub(super) readiness: ReadinessInputs,
@@ -87,7 +88,8 @@ impl SweepFailures {
         *self.missed.lock() = None;
     }
 
-    /// Counts a failed sweep, unless the database or the store is down: that is reported as a problem of its own.
+    /// Counts a failed sweep, unless the database or the content store is down. An outage is reported as a separate
+    /// problem.
     pub(super) fn record_failed(&self, error: &StoreError) {
         if !concerns_all_statements(error) && self.is_store_up() {
             self.record_missed(error.to_string());

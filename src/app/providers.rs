@@ -38,13 +38,14 @@ pub(super) fn build(
     Ok(providers)
 }
 
-/// Reads the operator's modes if a provider was added, so that a provider that is turned off gets no message.
+/// If a provider was added, reads the modes that operators have set, so that a provider that is turned off gets no
+/// message.
 pub(super) async fn read_modes(providers: &mut [ConfiguredProvider], in_use: &ManagedProviders, cluster: &Cluster) {
     let in_use = in_use.adapters();
     if providers.iter().all(|provider| in_use.iter().any(|adapter| adapter.name() == provider.adapter.name())) {
         return;
     }
-    // After an error, the next heartbeat reads them.
+    // An error is ignored, because the next heartbeat reads the modes too.
     let modes = cluster.provider_modes().await.unwrap_or_default();
     for provider in providers {
         provider.mode = modes.get(provider.adapter.name().as_str()).copied().unwrap_or(ProviderMode::On);
@@ -52,7 +53,8 @@ pub(super) async fn read_modes(providers: &mut [ConfiguredProvider], in_use: &Ma
 }
 
 /// Builds the providers and the content store as `serve` would, without connecting, and returns the errors and the
-/// warnings. Missing variables of an AWS role are only a warning, since they exist only where the service runs.
+/// warnings. Missing environment variables for an AWS role are only a warning, since they exist only where the service
+/// runs.
 pub(crate) fn check_providers(settings: &Settings) -> (Vec<String>, Vec<String>) {
     let mut errors = Vec::new();
     let mut warnings = Vec::new();

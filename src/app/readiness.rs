@@ -24,14 +24,14 @@ use crate::{
 /// An operator is warned if partitions exist for fewer days ahead than this.
 pub(super) const FEW_PARTITIONS: u32 = 2;
 
-/// What readiness depends on.
+/// The states from which readiness is computed.
 #[derive(Clone)]
 pub(super) struct ReadinessInputs {
     pub(super) database: watch::Receiver<DatabaseState>,
     pub(super) partitions: watch::Receiver<PartitionStatus>,
     /// Whether every chain has an available provider.
     pub(super) chains: watch::Receiver<bool>,
-    /// The most serious problem of a source of the SQL intake.
+    /// The most serious problem among the sources of the SQL intake.
     pub(super) sql_intake: watch::Receiver<Option<&'static str>>,
     /// Whether the content store works, or there is none.
     pub(super) content_store: watch::Receiver<bool>,
@@ -77,7 +77,7 @@ pub(super) fn observe_database(inputs: ReadinessInputs) {
     });
 }
 
-/// How often the chains are polled. The end of a cooldown causes no notification.
+/// How often the chains are polled. Polling is needed because nothing signals the end of a cooldown.
 const CHAINS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Polls whether every chain has an available provider, until dropped. It calls no provider. A process without chains
@@ -108,20 +108,20 @@ const TEST_WRITE_INTERVAL: Duration = Duration::from_secs(20);
 /// The delay before the next test write after a failure.
 const TEST_WRITE_RETRY_DELAY: Duration = Duration::from_secs(2);
 
-/// How often a process that does not claim pings the database. Others notice a failure when they claim.
+/// How often a process that does not claim pings the database. A process that claims notices a failure without pings.
 const PING_INTERVAL: Duration = Duration::from_secs(4);
 
 /// How long claims may fail, while emails can still be stored, before the database counts as faulty. This tolerates one
 /// slow statement, or outcomes that are still to be written.
 const CLAIM_GRACE_PERIOD: Duration = Duration::from_secs(10);
 
-/// Monitors whether the database can store, claim and update messages. Accepted emails prove that it can. Without any,
-/// the monitor makes a test write.
+/// Monitors whether the database can store, claim and update messages. Accepted emails prove that it can. While no
+/// emails arrive, the monitor makes test writes.
 pub(super) struct DatabaseMonitor {
     pub(super) outbox: Outbox,
     /// The error that currently stops claims, if any. A process that does not claim has no receiver.
     pub(super) claiming: Option<watch::Receiver<Option<StoreError>>>,
-    /// Since when claims have failed although emails can be stored.
+    /// The time at which claims began to fail while test writes still succeeded.
     pub(super) claims_fail_since: Option<Instant>,
     pub(super) database: watch::Sender<DatabaseState>,
     /// Notified when there is no partition for today.

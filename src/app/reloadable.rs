@@ -36,9 +36,9 @@ pub(super) struct ReloadableParts {
     pub(super) clients: Reloadable<ClientDirectory>,
     pub(super) event_sources: Reloadable<EventSources>,
     pub(super) webhooks: Webhooks,
-    /// What this process tells others about itself.
+    /// The description of this process that its heartbeats publish to other processes.
     pub(super) member: Reloadable<Member>,
-    /// The fingerprint of the settings that the parts were built from.
+    /// The fingerprint of the settings that the parts were built from. A reload compares it to find what has changed.
     pub(super) fingerprint: Reloadable<Fingerprint>,
     content_store: Option<Arc<ContentStore>>,
     cluster: Cluster,
@@ -123,8 +123,8 @@ impl ReloadableParts {
         Ok(BuiltParts { providers, event_sources, webhooks })
     }
 
-    /// Replaces each part before those that refer to it: a chain before its routes, and a policy before the client's
-    /// key.
+    /// Replaces the parts in the order of their dependencies: a chain before the routes that name it, and a client's
+    /// policy before its API key becomes valid.
     fn replace(&self, built: BuiltParts, settings: Settings, changes: &Changes) -> Result<(), StartError> {
         let chains = self.providers.replace(built.providers, &settings.chains)?;
         if let Some(store) = &self.content_store {

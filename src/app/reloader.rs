@@ -1,8 +1,9 @@
 //! Decides when the settings are reloaded, and reports the result.
 //!
 //! SIGHUP reads the settings file again. A change of a file that the settings name, such as a secret, also causes a
-//! reload. That reload uses the last accepted version of the settings file, so edits to it still wait for SIGHUP. If
-//! the table that names the changed file has such an edit, the changed file waits for SIGHUP too.
+//! reload. That reload uses the last accepted version of the settings file, so edits to the settings file still wait
+//! for SIGHUP. Exception: if the TOML table that names the changed file was edited since then, the file's new content
+//! also waits for SIGHUP.
 
 use std::{collections::BTreeSet, fs, path::PathBuf};
 
@@ -25,8 +26,8 @@ pub(crate) struct Reloader {
     source: SettingsSource,
     files: BTreeSet<PathBuf>,
     detector: ChangeDetector<FilesHash>,
-    /// The failure of the last SIGHUP. Only another SIGHUP clears it, since a changed secret does not load the refused
-    /// settings file.
+    /// The failure of the last SIGHUP. Only another SIGHUP clears it, because a reload for a changed file does not load
+    /// the refused settings file.
     signal_failure: Option<ReloadFailure>,
     files_failure: Option<ReloadFailure>,
 }
@@ -35,8 +36,8 @@ type FilesHash = [u8; 32];
 
 impl Reloader {
     pub(super) fn new(parts: ReloadableParts, source: SettingsSource, files: BTreeSet<PathBuf>) -> Self {
-        let member = parts.member.clone();
-        telemetry::observe_reloads(move || member.get().reload_failure().is_some());
+        let cluster_member = parts.member.clone();
+        telemetry::observe_reloads(move || cluster_member.get().reload_failure().is_some());
         Self { parts, source, files, detector: ChangeDetector::new(None), signal_failure: None, files_failure: None }
     }
 
@@ -99,9 +100,10 @@ impl Reloader {
         let source = self.source.clone();
         let in_use = self.parts.settings.get();
         let files = self.files.clone();
-        let applied = self.parts.fingerprint.get();
-        let read =
-            move || source.reload_files(&in_use, &applied).map(|reloaded| (reloaded, hash_files(&source, &files)));
+        let settings_fingerprint = self.parts.fingerprint.get();
+        let read = move || {
+            source.reload_files(&in_use, &settings_fingerprint).map(|reloaded| (reloaded, hash_files(&source, &files)))
+        };
         let result = match read_files(read).await {
             // A file has changed during the read. A later check handles it.
             Ok((_, hash_afterwards)) if hash_afterwards != hash => return,
@@ -140,7 +142,8 @@ async fn read_files<T: Send + 'static, E: ToString>(
 }
 
 /// Hashes the watched files, following symbolic links. A file that is missing, unreadable or a pipe counts as empty.
-/// The settings file is included, since reverting an edit there can unblock a changed file.
+/// The settings file is included: a changed file may be waiting because of an edit there, and must be reloaded if that
+/// edit is reverted.
 fn hash_files(source: &SettingsSource, files: &BTreeSet<PathBuf>) -> FilesHash {
     let mut hasher = sha256::Hasher::default();
     for file in files.iter().map(PathBuf::as_path).chain(source.regular_file()) {

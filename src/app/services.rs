@@ -40,7 +40,7 @@ use crate::{
     telemetry::{self, OutboxGauges},
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::app::cell";
 
 /// The delay doubles with each retry, so the start waits about 13 s in all for the database.
@@ -53,7 +53,7 @@ pub(super) struct Services<'a> {
     pub(super) store: Store,
     pub(super) registry: ProviderRegistry,
     pub(super) parts: ReloadableParts,
-    /// Each part that detects problems which only this process can see registers here.
+    /// The sources of problems that only this process can detect. Each part registers its source here.
     pub(super) problems: ProblemSources,
     /// Wakes the dispatcher when the API accepts a message.
     notifier: Notifier,
@@ -61,7 +61,7 @@ pub(super) struct Services<'a> {
     claiming: watch::Sender<Option<StoreError>>,
     /// Whether every chain has an available provider.
     chains_ready: watch::Sender<bool>,
-    /// The most serious problem of a source of the SQL intake.
+    /// The most serious problem among the sources of the SQL intake.
     source_warning: watch::Sender<Option<&'static str>>,
     /// Whether the content store has passed its last check, or there is none.
     content_store_ready: watch::Sender<bool>,
@@ -258,7 +258,7 @@ impl<'a> Services<'a> {
         }
     }
 
-    /// What the readiness of the process depends on.
+    /// Subscribes to the states from which the readiness of the process is computed.
     pub(super) fn readiness(&self, monitor: &DatabaseMonitor, maintenance: &Maintenance) -> ReadinessInputs {
         ReadinessInputs {
             database: monitor.database.subscribe(),
@@ -300,7 +300,8 @@ impl<'a> Services<'a> {
         Ok(readers.run().boxed())
     }
 
-    /// Builds what the gRPC services and the console need. Every process uses the `Operator` in it, whatever its roles.
+    /// Builds the shared state of the gRPC services and the console. Every process needs its `Operator`, regardless of
+    /// roles.
     pub(super) fn api_context(&self, intake: Intake, process: SharedProcessState) -> ApiContext {
         let settings = self.settings;
         let store = self.store.clone();

@@ -13,7 +13,7 @@ use crate::{
     store::{Outbox, Store, StoreError},
 };
 
-/// The age of the expired day, in days: well beyond the default retention.
+/// The age of an [`ExpiredDay`], in days. It is well beyond the default retention.
 const DAYS_AGO: i64 = 9;
 
 /// One in this many messages of the expired day has only just finished, so retention must keep it.
@@ -23,7 +23,7 @@ const KEPT_ONE_IN: u64 = 1000;
 const STATISTICS_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// A schema of the benchmark with the tables of the outbox.
+/// A temporary Postgres schema with the tables of the outbox.
 #[derive(Clone)]
 pub(super) struct Schema {
     pub(super) settings: config::Database,
@@ -32,12 +32,12 @@ pub(super) struct Schema {
 }
 
 impl Schema {
-    /// Creates the schema. [`Schema::remove`] must follow.
+    /// Creates the schema. The caller must drop it with [`Schema::remove`].
     pub(super) async fn create(url: &SecretString) -> Result<Self, StoreError> {
         let schema = format!("postrider_bench_{:016x}", rand::random::<u64>());
         let settings = config::Database { url: Some(url.clone()), schema, ..config::Database::default() };
         let outbox = Store::connect(&settings, url).await?.outbox;
-        // Backlogs and baselines compress content, as the service does.
+        // Allow the newest content format, so that the benchmark compresses content as the service does.
         outbox.set_common_version(i16::MAX);
         outbox.database().migrate().await?;
         outbox.create_partitions(config::Retention::default().days_ahead).await?;
@@ -272,7 +272,7 @@ impl ExpiredDay {
         messages.div_ceil(KEPT_ONE_IN)
     }
 
-    /// Whether at most `messages` messages of this day are left. The query stops after one more than that.
+    /// Whether at most `messages` messages of this day are left. The query counts no further than `messages + 1`.
     pub(super) async fn has_at_most(&self, messages: u64) -> sqlx::Result<bool> {
         let next_day = MessageId::new_at(self.start + time::Duration::DAY).as_uuid();
         let found = format!("(select from message where id < '{next_day}' limit {}) as found", messages + 1);

@@ -1,17 +1,18 @@
-//! What each call requires of its client: nothing, a known client, or a scope.
+//! Defines the access that each method requires: none, an authenticated client, or a client with a certain scope (a
+//! permission such as `send` or `operate`).
 
 use crate::config::ClientScope;
 
 /// The size limit for health and reflection requests. They hold only a name, and unauthenticated clients may send them.
 pub(in crate::api) const MAX_ANONYMOUS_REQUEST_BYTES: usize = 4 * 1024;
 
-/// What a call requires of its client. A call that is not listed requires a known client.
+/// The access that a method requires. A method that `for_path` does not list requires an authenticated client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::api) enum RequiredAccess {
-    /// No authentication. Load balancer probes have no key, and reflection only returns the contract, which is public.
+    /// No authentication. Load balancer probes have no key, and reflection only returns the public API definition.
     Nothing,
     Client,
-    /// A client with that scope, or one that includes it.
+    /// A client that has this scope, or a wider scope that includes it.
     Scope(ClientScope),
 }
 

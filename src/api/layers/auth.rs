@@ -1,5 +1,5 @@
-//! Authenticates and authorizes each call before its body is read, so that unknown clients cannot make the server hold
-//! 40 MB.
+//! Authenticates and authorizes each call before its body is read, so that unknown clients cannot make the server
+//! buffer large requests.
 
 use std::{
     future::ready,
@@ -82,8 +82,9 @@ where
 }
 
 impl<S> Auth<S> {
-    /// Authenticates and authorizes a call, and sets `x-client-id` to the authenticated client for the services. A call
-    /// that needs no authentication gets a permit instead, which it holds until it ends.
+    /// Authenticates and authorizes a call, and sets `x-client-id` to the authenticated client for the services. For a
+    /// call that needs no authentication, returns a permit that limits how many of these calls are open. The call holds
+    /// the permit until it ends.
     fn authenticate<B>(&self, request: &mut Request<B>) -> Result<Option<OwnedSemaphorePermit>, Status> {
         let metadata_bytes = metadata_bytes(request)?;
         let clients = self.clients.get();
@@ -119,7 +120,7 @@ impl<S> Auth<S> {
 
     /// Attaches a `Grant` to a streaming call, so that the stream ends when its client loses access.
     fn grant_stream<B>(&self, request: &mut Request<B>) {
-        // The service refuses an invalid client name.
+        // If the client name is invalid, no grant is needed: the service refuses the call.
         if is_stream(request.uri().path())
             && let Ok(client) = client_id(request.headers())
         {
@@ -160,18 +161,18 @@ fn is_stream(path: &str) -> bool {
 /// many concurrent calls.
 const MAX_METADATA_BYTES: usize = 16 * 1024;
 
-/// What HTTP/2 adds to the name and value of each field (RFC 9113, section 6.5.2).
-const FIELD_BYTES: usize = 32;
+/// The overhead in bytes that HTTP/2 counts for each header field (RFC 9113, section 6.5.2).
+const FIELD_OVERHEAD_BYTES: usize = 32;
 
-/// The size of the metadata, with the path and its query.
+/// Returns the size of the metadata, including the path and its query. Fails if it exceeds the limit.
 fn metadata_bytes<B>(request: &Request<B>) -> Result<usize, Status> {
-    let fields = request.headers().iter().map(|(name, value)| name.as_str().len() + value.len() + FIELD_BYTES);
+    let fields = request.headers().iter().map(|(name, value)| name.as_str().len() + value.len() + FIELD_OVERHEAD_BYTES);
     let path = request.uri().path_and_query().map_or(0, |path| path.as_str().len());
     let bytes = path + fields.sum::<usize>();
     if bytes > MAX_METADATA_BYTES { Err(errors::metadata_too_large(MAX_METADATA_BYTES)) } else { Ok(bytes) }
 }
 
-/// A client may send its own name, but not that of another client.
+/// Checks that `x-client-id`, if present, names the authenticated client.
 fn check_name(headers: &HeaderMap, client: &KnownClient) -> Result<(), Status> {
     let is_another = headers.get_all(CLIENT_ID).iter().any(|name| name != client.name.as_str());
     if is_another { Err(errors::client_mismatch()) } else { Ok(()) }

@@ -40,7 +40,7 @@ where
         let limit = self.max_timeout.min(callers_limit);
         let answer = self.inner.call(request);
         if limit.is_zero() {
-            // Timers round up to the next tick, which may be after the caller's deadline, so this uses none.
+            // Poll once without a timer: a timer rounds up to the next tick, which may be after the caller's deadline.
             return Box::pin(async move { answer.now_or_never().unwrap_or_else(deadline_response) });
         }
         let answer = tokio::time::timeout(limit, with_call_limit(limit, answer));
@@ -52,8 +52,8 @@ fn deadline_response<E>() -> Result<Response<Body>, E> {
     Ok(errors::deadline_passed().into_http())
 }
 
-/// Shortens the caller's timeout, so that the answer still arrives in time. The difference is more than a tick of
-/// tokio's timers, which is a millisecond.
+/// Shortens the caller's timeout, so that the response still arrives in time. The margin is longer than one tick of
+/// tokio's timers (a millisecond).
 fn subtract_margin(timeout: Duration) -> Duration {
     let margin = (timeout / 10).clamp(Duration::from_millis(2), Duration::from_millis(5));
     let remaining = timeout.saturating_sub(margin);

@@ -19,7 +19,7 @@ use http_body::Frame;
 use tonic::{Status, body::Body, server::NamedService};
 use tower::Service;
 
-use super::wire_check::{self, Message, Requests};
+use super::wire_check::{self, MessageSchema, RequestSchemas};
 use crate::{
     api::{context, errors},
     config::Reloadable,
@@ -38,7 +38,7 @@ tokio::task_local! {
 pub(in crate::api) struct MemoryLimit {
     budget: MemoryBudget,
     max_request_bytes: usize,
-    requests: Arc<Requests>,
+    schemas: Arc<RequestSchemas>,
     rules: Reloadable<IntakeRules>,
 }
 
@@ -48,10 +48,10 @@ impl MemoryLimit {
     pub(in crate::api) fn new(
         budget: MemoryBudget,
         max_request_bytes: usize,
-        requests: Requests,
+        schemas: RequestSchemas,
         rules: Reloadable<IntakeRules>,
     ) -> Self {
-        Self { budget, max_request_bytes, requests: Arc::new(requests), rules }
+        Self { budget, max_request_bytes, schemas: Arc::new(schemas), rules }
     }
 
     /// Wraps a service, so that its requests count against the budget.
@@ -84,7 +84,7 @@ where
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        let MemoryLimit { budget, max_request_bytes, requests, rules } = &self.limit;
+        let MemoryLimit { budget, max_request_bytes, schemas, rules } = &self.limit;
         let policies = &rules.get().policies;
         let reservation = Arc::new(budget.reserve());
         // The service refuses an invalid client name later.
@@ -94,7 +94,7 @@ where
         };
         let call = Call {
             reservation: reservation.clone(),
-            message: requests.for_call(request.uri().path()),
+            schema: schemas.for_call(request.uri().path()),
             limits: policy.list_limits(),
         };
         let is_compressed = request.headers().contains_key("grpc-encoding");
@@ -109,18 +109,19 @@ where
 /// A call whose request is not decoded yet.
 struct Call {
     reservation: Arc<ReservedMemory>,
-    /// The type of the request, if it has lists.
-    message: Option<Arc<Message>>,
+    /// The request's protobuf schema, if it has repeated fields.
+    schema: Option<Arc<MessageSchema>>,
     limits: ListLimits,
 }
 
 impl Call {
     fn reserve(&self, request: &[u8]) -> Result<(), Status> {
-        let needed = match &self.message {
-            Some(message) => wire_check::memory(request, message, &self.limits)?,
+        let needed = match &self.schema {
+            Some(schema) => wire_check::memory(request, schema, &self.limits)?,
             None => request.len(),
         };
-        // The lists are so long that the request can never fit, so return an error that the caller does not retry.
+        // If the encoded request fits in the budget but its repeated fields can never fit once decoded, return an error
+        // that callers do not retry.
         let max = self.reservation.budget().max_for_one();
         if request.len() <= max && needed > max {
             return Err(errors::request_needs_too_much_memory(max));
@@ -129,14 +130,14 @@ impl Call {
     }
 }
 
-/// Reserves the memory that the current call's request will take once it is decoded. Until here, only its frames were
-/// counted, and they may have been compressed.
+/// Reserves the memory that the current call's request will take once it is decoded. Before this, only the bytes on the
+/// wire were reserved, and they may have been compressed.
 pub(in crate::api) fn reserve_for_request(request: &[u8]) -> Result<(), Status> {
     // Without a current call, the codec is decoding a response in a client, and nothing is reserved.
     CALL.try_with(|call| call.reserve(request)).unwrap_or(Ok(()))
 }
 
-/// Counts a request body as it arrives. Beyond the budget, the body ends with the error that answers the call.
+/// Reserves memory for a request body as it arrives. If the budget is exceeded, the body fails with RESOURCE_EXHAUSTED.
 struct CountedBody {
     body: Body,
     reservation: Arc<ReservedMemory>,

@@ -25,7 +25,8 @@ use crate::{
 
 const SENDING_CALLS: [&str; 2] = ["/postrider.v1.EmailService/SendEmail", "/postrider.v1.EmailService/SendEmailBatch"];
 
-/// Records the errors of `SendEmail` and `SendEmailBatch`. The service records those of single emails in a batch.
+/// Records the errors that fail a whole `SendEmail` or `SendEmailBatch` call. The service itself records the errors of
+/// individual emails in a batch.
 #[derive(Clone)]
 pub(in crate::api) struct RecordRefusals<S> {
     pub(in crate::api) inner: S,
@@ -47,7 +48,8 @@ pub(in crate::api) fn caller_ip(extensions: &Extensions) -> Option<IpAddr> {
     extensions.get::<Peer>().map(|peer| peer.address.ip())
 }
 
-/// A request extension that the service sets, because only the service decodes the request and sees `validate_only`.
+/// A flag that this layer adds to the request and that the service sets. Only the service decodes the request and can
+/// see `validate_only`.
 #[derive(Clone, Default)]
 struct ValidateOnly(Arc<AtomicBool>);
 

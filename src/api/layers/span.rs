@@ -1,4 +1,4 @@
-//! The server span of each call: its method and status, without content or addresses.
+//! Creates a tracing span for each call. It records the method and the status, but no email content or addresses.
 //!
 //! Health checks and reflection get no span: they come every few seconds and are of no interest.
 
@@ -114,7 +114,7 @@ fn code_name(code: Code) -> &'static str {
     }
 }
 
-/// The full names of all calls in the contract, such as `postrider.v1.EmailService/SendEmail`.
+/// Returns the full names of all methods in the descriptors, such as `postrider.v1.EmailService/SendEmail`.
 pub(in crate::api) fn methods(descriptors: &[u8]) -> BTreeSet<Arc<str>> {
     let files = FileDescriptorSet::decode(descriptors).expect("the build script writes valid descriptors").file;
     let mut names = BTreeSet::new();

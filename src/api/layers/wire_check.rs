@@ -1,9 +1,10 @@
 //! Calculates from the protobuf wire format how much memory a request will take, before it is decoded.
 //!
-//! An empty list entry has two bytes on the wire and up to a thousand once decoded, so the size of a request says
-//! little. Entries are counted against the limits of the contract and of the client's policy. A list that is slightly
-//! too long passes: validation reports it later with all other violations, and in a batch only that email fails. A list
-//! that would take much memory fails the call.
+//! A list is a repeated field. An empty list entry takes two bytes on the wire and up to a thousand once decoded, so
+//! the encoded size of a request says little. Entries are therefore counted against the limits of the API and of the
+//! client's policy. A list that is slightly too long passes: validation reports it later with all other violations, and
+//! in a batch only that email fails. If the excess entries would take more than `TOLERATED_BYTES`, the whole call
+//! fails.
 
 use std::{collections::HashMap, mem::size_of, sync::Arc};
 
@@ -20,7 +21,7 @@ use crate::{policy::ListLimits, proto::v1 as pb};
 /// The most memory that entries beyond their limits may take in one request.
 const TOLERATED_BYTES: usize = 1024 * 1024;
 
-/// List entries that are counted together, each group with its own limit.
+/// A group of lists whose entries count toward one limit. For example, `to`, `cc` and `bcc` are all `Recipients`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Entries {
     Requests,
@@ -83,24 +84,24 @@ impl Entries {
     }
 }
 
-/// The request types of the contract, by the paths of their calls.
+/// The request schema of each gRPC method, by the method's path. It is `None` if the request has no lists.
 #[derive(Debug)]
-pub(in crate::api) struct Requests(HashMap<String, Option<Arc<Message>>>);
+pub(in crate::api) struct RequestSchemas(HashMap<String, Option<Arc<MessageSchema>>>);
 
-/// A message type with lists, or with fields that have lists. Other fields are left out.
+/// The fields of a protobuf message type that are lists or contain lists, by field number. Other fields are left out.
 #[derive(Debug, Default)]
-pub(in crate::api) struct Message(HashMap<u32, Field>);
+pub(in crate::api) struct MessageSchema(HashMap<u32, Field>);
 
 #[derive(Debug)]
 struct Field {
     name: String,
     list: Option<&'static List>,
-    /// Whether entries are numbers, of which one field can hold many.
+    /// Whether the entries are numbers, which protobuf can pack into a single field on the wire.
     is_packable: bool,
-    message: Option<Arc<Message>>,
+    message: Option<Arc<MessageSchema>>,
 }
 
-impl Requests {
+impl RequestSchemas {
     pub(in crate::api) fn new(files: &FileDescriptorSet) -> Self {
         let mut types = HashMap::new();
         for file in &files.file {
@@ -111,15 +112,15 @@ impl Requests {
             for service in &file.service {
                 for method in &service.method {
                     let path = format!("/{}.{}/{}", file.package(), service.name(), method.name());
-                    requests.insert(path, Message::read(method.input_type(), &types, &mut Vec::new()));
+                    requests.insert(path, MessageSchema::read(method.input_type(), &types, &mut Vec::new()));
                 }
             }
         }
         Self(requests)
     }
 
-    /// The request type of a call; `None` if it has no lists.
-    pub(in crate::api) fn for_call(&self, path: &str) -> Option<Arc<Message>> {
+    /// Returns the request schema of a method; `None` if the request has no lists.
+    pub(in crate::api) fn for_call(&self, path: &str) -> Option<Arc<MessageSchema>> {
         self.0.get(path).cloned().flatten()
     }
 }
@@ -132,7 +133,7 @@ fn add_types<'a>(scope: &str, messages: &'a [DescriptorProto], types: &mut HashM
     }
 }
 
-impl Message {
+impl MessageSchema {
     fn read(name: &str, types: &HashMap<String, &DescriptorProto>, ancestors: &mut Vec<String>) -> Option<Arc<Self>> {
         assert!(
             !ancestors.iter().any(|outer| outer == name),
@@ -161,7 +162,7 @@ impl Message {
 
 /// Why a request is not decoded.
 enum WireError {
-    /// The bytes are not a valid message.
+    /// The bytes are not valid protobuf.
     Unreadable,
     /// A list is much too long.
     TooMany { field: String, entries: Entries },
@@ -174,7 +175,7 @@ impl From<prost::DecodeError> for WireError {
 }
 
 /// Returns how many bytes of memory the decoded request takes, or an error if it must not be decoded.
-pub(in crate::api) fn memory(request: &[u8], message: &Message, limits: &ListLimits) -> Result<usize, Status> {
+pub(in crate::api) fn memory(request: &[u8], message: &MessageSchema, limits: &ListLimits) -> Result<usize, Status> {
     let mut check = Check { limits, bytes: request.len(), excess_bytes: 0 };
     match check.read(request, message, &mut Counts::default()) {
         Ok(()) => Ok(check.bytes),
@@ -187,6 +188,7 @@ pub(in crate::api) fn memory(request: &[u8], message: &Message, limits: &ListLim
     }
 }
 
+/// Adds up the decoded size of one request while its wire format is scanned.
 struct Check<'a> {
     limits: &'a ListLimits,
     bytes: usize,
@@ -195,9 +197,9 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
-    /// Counts the list entries of a message. `counts` carries over, because protobuf merges a singular field that
-    /// occurs twice.
-    fn read(&mut self, mut bytes: &[u8], message: &Message, counts: &mut Counts) -> Result<(), WireError> {
+    /// Counts the list entries of a protobuf message. `counts` is shared with nested messages in singular fields: if
+    /// such a field occurs twice, protobuf merges the two values and joins their lists.
+    fn read(&mut self, mut bytes: &[u8], message: &MessageSchema, counts: &mut Counts) -> Result<(), WireError> {
         while !bytes.is_empty() {
             let (number, wire_type) = decode_key(&mut bytes)?;
             let Some(field) = message.0.get(&number) else {
@@ -212,7 +214,7 @@ impl Check<'_> {
             let length = usize::try_from(decode_varint(&mut bytes)?).map_err(|_| WireError::Unreadable)?;
             let (content, rest) = bytes.split_at_checked(length).ok_or(WireError::Unreadable)?;
             bytes = rest;
-            // In a packed field, each varint ends with its only byte below 128.
+            // To count the varints in a packed field, count their last bytes: only those are below 128.
             let entries = if field.is_packable { content.iter().filter(|byte| **byte < 0x80).count() } else { 1 };
             self.count(field, entries, counts)?;
             let Some(message) = &field.message else { continue };
@@ -261,8 +263,8 @@ mod tests {
     const SEND_BATCH: &str = "/postrider.v1.EmailService/SendEmailBatch";
     const LIST: &str = "/postrider.v1.OperatorService/ListMessages";
 
-    fn requests(descriptors: &[u8]) -> Requests {
-        Requests::new(&FileDescriptorSet::decode(descriptors).expect("descriptors"))
+    fn requests(descriptors: &[u8]) -> RequestSchemas {
+        RequestSchemas::new(&FileDescriptorSet::decode(descriptors).expect("descriptors"))
     }
 
     /// Returns the memory that the request takes, or the first field that is refused.
@@ -289,7 +291,7 @@ mod tests {
     fn every_list_of_every_request_has_a_limit_and_no_other_is_listed() {
         let requests = requests(proto::DESCRIPTORS);
         assert_eq!(requests.0.len(), 7 + 23);
-        fn names(message: &Message, found: &mut Vec<&'static str>) {
+        fn names(message: &MessageSchema, found: &mut Vec<&'static str>) {
             for field in message.0.values() {
                 found.extend(field.list.map(|list| list.name));
                 field.message.iter().for_each(|message| names(message, found));

@@ -1,4 +1,5 @@
-//! Reads the filters, selections and page tokens of calls about messages, and converts what they return.
+//! Parses the filters, selections and page tokens of operator calls about messages, and converts the results to
+//! protobuf.
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use prost::Message as _;
@@ -119,7 +120,7 @@ fn read_ids(message_ids: &[String]) -> Result<Vec<MessageId>, Status> {
     if violations.is_empty() { Ok(ids) } else { Err(violations.into()) }
 }
 
-/// Reads which messages are to be listed.
+/// Reads the filter and the search text of a `ListMessages` request.
 pub(super) fn read_query(request: &pb::ListMessagesRequest) -> Result<ListQuery, Status> {
     let mut filter = read_filter("filter", request.filter.clone())?;
     let search = match request.search.as_str() {
@@ -204,7 +205,8 @@ fn read_cause(value: i32) -> Option<EventCause> {
     EventCause::ALL.into_iter().find(|&cause| to_proto::event_cause(cause) as i32 == value)
 }
 
-/// The first byte of a page token is its `Phase`: this value or `EXACT`.
+/// The first byte of a page token encodes the [`Phase`] of the list: its exact search matches, or the remaining
+/// messages.
 const REMAINING: u8 = 1;
 const EXACT: u8 = 2;
 
@@ -213,9 +215,9 @@ const QUERY_HASH_BYTES: usize = 8;
 
 /// Builds the token for the next page. It is valid only with the same `filter`, `search` and `delivery`.
 pub(super) fn write_token(list: &pb::ListMessagesRequest, cursor: PageCursor) -> String {
-    let (phase, below) = cursor.into_parts();
+    let (phase, below_id) = cursor.into_parts();
     let first = if phase == Phase::Exact { EXACT } else { REMAINING };
-    URL_SAFE_NO_PAD.encode([&[first][..], &below, &query_hash(list)].concat())
+    URL_SAFE_NO_PAD.encode([&[first][..], &below_id, &query_hash(list)].concat())
 }
 
 /// Reads a page token; `None` stands for the beginning of the list.
@@ -229,26 +231,27 @@ pub(super) fn read_token(list: &pb::ListMessagesRequest, token: &str) -> Result<
         Some((&EXACT, rest)) => (Phase::Exact, rest),
         _ => return Err(unknown_token()),
     };
-    let (&below, hash) = rest.split_first_chunk::<16>().ok_or_else(unknown_token)?;
+    let (&below_id, hash) = rest.split_first_chunk::<16>().ok_or_else(unknown_token)?;
     if hash.len() != QUERY_HASH_BYTES {
         return Err(unknown_token());
     }
     if hash != query_hash(list) {
         return Err(errors::invalid_field("page_token", "belongs to a list with another filter"));
     }
-    Ok(Some(PageCursor::from_parts(phase, below)))
+    Ok(Some(PageCursor::from_parts(phase, below_id)))
 }
 
 fn unknown_token() -> Status {
     errors::invalid_field("page_token", "is not a token from an earlier answer")
 }
 
-/// Hashes the query that a page token is bound to. A missing filter equals an empty one. Without `search` and
-/// `delivery`, only the filter is hashed, so the token matches that of older versions without those fields.
+/// Hashes the query that a page token is bound to. A missing filter equals an empty one. If `search` and `delivery` are
+/// not set, only the filter is hashed, so tokens stay compatible with older versions that lack those fields.
 fn query_hash(list: &pb::ListMessagesRequest) -> [u8; QUERY_HASH_BYTES] {
     let mut input = list.filter.as_ref().map(|filter| filter.encode_to_vec()).unwrap_or_default();
     let search = pb::ListMessagesRequest { search: list.search.clone(), delivery: list.delivery, ..Default::default() };
-    // The filter uses the same field numbers, so appending the raw bytes would be ambiguous. Append their hash.
+    // Append a hash of these fields, not their bytes: the filter uses the same field numbers, so two different queries
+    // could give the same bytes.
     if search.encoded_len() > 0 {
         input.extend_from_slice(&sha256::hash(search.encode_to_vec()));
     }

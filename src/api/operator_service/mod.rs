@@ -1,7 +1,7 @@
 //! `OperatorService`. Each call reads its request, calls [`Operator`], and converts the result.
 //!
-//! To add a call, declare it in `proto/` and write it here. It needs the scope `operate`, unless `api/layers/access.rs`
-//! names another. Its rules and its entry in the audit log belong in [`crate::operator`].
+//! To add a call, declare it in `proto/` and implement it here. It needs the scope `operate`, unless
+//! `api/layers/access.rs` names another scope. Its logic and its audit log entry belong in [`crate::operator`].
 
 mod messages;
 mod overview;
@@ -35,8 +35,8 @@ use crate::{
     suppression_csv::Import,
 };
 
-/// How long `ListLanes` waits for its counts before it answers without them. Counting millions of messages is slow, and
-/// that is when operators need the lanes most.
+/// How long `ListLanes` waits for the message counts before it answers without them. Counting is slow when millions of
+/// messages are waiting, which is when operators need the list most.
 const LANE_COUNT_WAIT: Duration = Duration::from_secs(5);
 
 #[derive(Clone)]
@@ -100,6 +100,7 @@ impl OperatorService for OperatorApi {
         let (actor, pb::RetryMessagesRequest { selection, dry_run, include_outcome_unknown, explain }) =
             split_actor(request);
         let selection = messages::read_selection(selection)?;
+        // The scope `support` may only retry a single message by its ID. Anything more needs `operate`.
         if !may_operate && !matches!(&selection, Selection::Ids(ids) if ids.len() == 1) {
             return Err(errors::scope_missing(ClientScope::Operate));
         }
@@ -326,14 +327,14 @@ impl OperatorService for OperatorApi {
     }
 }
 
-/// Splits a request into the actor for the audit log and the message. Without `[clients]`, callers name themselves; an
-/// invalid name is recorded as `default`.
+/// Splits a request into the actor (the caller, as the audit log records it) and the protobuf message. If the settings
+/// have no `[clients]`, callers choose their own name; an invalid name is recorded as `default`.
 fn split_actor<T>(request: Request<T>) -> (Actor, T) {
     let client = client_id(request.metadata().as_ref()).unwrap_or_else(|_| ClientId::new(DEFAULT_CLIENT));
     (Actor { client, source: AuditSource::Grpc }, request.into_inner())
 }
 
-/// Reads a page size; `None` if the request names none.
+/// Reads a page size. Returns `None` for 0, which means "not set".
 fn read_page_size(size: i32) -> Result<Option<usize>, Status> {
     let size = usize::try_from(size).map_err(|_| errors::invalid_field("page_size", "is below 0"))?;
     Ok((size > 0).then_some(size))

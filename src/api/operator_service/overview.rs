@@ -1,4 +1,4 @@
-//! Converts the deliveries and the clients of the overview to protobuf.
+//! Converts the delivery counts and the per-client statistics of `GetOverview` to protobuf.
 
 use tonic::Status;
 

@@ -25,7 +25,8 @@ pub(super) fn problem(problem: Problem) -> pb::Problem {
     }
 }
 
-/// Removes what the scope `monitor` may not see, as the console does.
+/// Clears the texts that may contain an email address, which the scope `monitor` may not see. The console does the
+/// same.
 pub(super) fn hide_addresses(problem: &mut Problem) {
     problem.reply.clear();
     if may_hold_address(&problem.detail) {

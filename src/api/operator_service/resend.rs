@@ -1,4 +1,5 @@
-//! Reads the requests of `ResendMessage` and `ResendMessages`, and converts what they return.
+//! Parses the requests of `ResendMessage` and `ResendMessages`, and converts the results to protobuf. In both requests,
+//! the field `not_through` names a provider that must not send the copy.
 
 use tonic::Status;
 

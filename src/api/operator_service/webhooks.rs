@@ -22,7 +22,8 @@ pub(super) fn read_retry(request: &pb::RetryWebhooksRequest) -> Result<(ClientId
     Ok((client, Some(event)))
 }
 
-/// Reads an optional client name. The filters have their own reader, because the released error texts differ.
+/// Reads an optional client name. Filters parse client names with another function, because their error texts differ
+/// and must stay as released.
 pub(super) fn read_client(name: &str) -> Result<Option<ClientId>, Status> {
     match name {
         "" => Ok(None),

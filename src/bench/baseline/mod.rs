@@ -1,4 +1,5 @@
-//! Baselines: what this machine does without Postrider, measured in the same run.
+//! Measures baselines: the rates that this machine reaches without the Postrider service. They are measured in the same
+//! run as the service, for comparison.
 
 pub(super) mod smtp;
 pub(super) mod sql;
@@ -42,7 +43,7 @@ pub(super) async fn insert_callers(
     Ok((server, callers))
 }
 
-/// Calls per second to a handler that does nothing.
+/// Measures the gRPC calls per second to a handler that does nothing.
 async fn echo(testbed: &Testbed<'_>, callers: usize, messages: u64) -> Result<f64, BenchError> {
     let handle = |_: SendEmailRequest| ready(Ok(SendEmailResponse::default()));
     let server = GrpcServer::start(Router::new().fallback(move |request| answer(request, handle))).await?;

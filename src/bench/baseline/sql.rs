@@ -17,10 +17,10 @@ use crate::{
     store::{ClaimRequest, ClaimedMessage, LaneClaim, LaneDue, Outbox, Settlement},
 };
 
-/// Messages per statement: Postrider's default.
+/// The number of messages per SQL statement. It is the same as Postrider's default.
 pub(in crate::bench) const STATEMENT_BATCH: usize = 100;
 
-/// Concurrent clients: enough to keep both Postgres and the client busy.
+/// The number of concurrent database clients. Two keep both Postgres and the benchmark busy.
 pub(in crate::bench) const CLIENTS: usize = 2;
 
 /// Accepts, claims and settles `messages` messages in an empty outbox, one step after the other. The claim step
@@ -72,7 +72,7 @@ pub(super) async fn accept_in_batches(
     divide(clients, numbers, batch as u64, accept).await
 }
 
-/// A claim for one batch of whatever is due.
+/// Builds a request that claims one batch of due messages from all lanes.
 pub(in crate::bench) async fn claim_request(outbox: &Outbox) -> Result<ClaimRequest, BenchError> {
     let lanes = outbox.list_lanes().await?.into_iter().map(|due: LaneDue| LaneClaim {
         lane: due.lane.id,
@@ -131,7 +131,7 @@ fn settlement(claimed: &ClaimedMessage, outbox: &Outbox) -> Settlement {
     }
 }
 
-/// Contents per commit when writing in batches.
+/// The number of email contents per commit when writing in batches.
 pub(in crate::bench) const WRITE_BATCH: u64 = 100;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
