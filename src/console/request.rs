@@ -1,4 +1,5 @@
-//! Reads a request, and gives pages what they need: its parameters, the session and the actions of operators.
+//! Parses a request to the console, and gives each page its context: the parameters, the session and the [`Operator`]
+//! that carries out actions.
 
 use std::{sync::Arc, time::Duration};
 
@@ -21,7 +22,7 @@ use crate::{
     store::{Outbox, Store},
 };
 
-/// The largest form: enough for the 1,000 message IDs that one call takes.
+/// The maximum size of a form. It is enough for 1,000 message IDs, the limit for one bulk action.
 const MAX_FORM_BYTES: usize = 48 * 1024;
 
 const FORM_TIMEOUT: Duration = Duration::from_secs(10);
@@ -31,7 +32,7 @@ pub(super) struct ParsedRequest {
     pub method: Method,
     /// The path after `/console/`.
     pub page: String,
-    /// The form of a POST, else the query.
+    /// The form fields of a POST request, or the query parameters of a GET or HEAD request.
     pub parameters: Parameters,
     pub headers: HeaderMap,
 }
@@ -51,7 +52,8 @@ impl ParsedRequest {
         Ok(Self { method: head.method, page, parameters, headers: head.headers })
     }
 
-    /// Protects against cross-site request forgery: by the token, and by what the browser says about the form's origin.
+    /// Protects against cross-site request forgery. The form must contain the expected token, and the `Sec-Fetch-Site`
+    /// header, if present, must not say that the form comes from another origin.
     pub(crate) fn check_form_token(&self, expected: &str) -> Result<(), PageError> {
         let is_same_origin =
             self.headers.get("sec-fetch-site").is_none_or(|site| site == "same-origin" || site == "none");
@@ -84,14 +86,14 @@ impl PageContext {
         if self.may(access) { Ok(self) } else { Err(PageError::ScopeMissing(access)) }
     }
 
-    /// Hides `text` from the scope `monitor`. Use it for addresses, content, and provider responses, which may quote
-    /// either.
+    /// Hides `text` if the session has only the `monitor` scope. Use it for addresses, content, and provider responses,
+    /// which may quote either.
     pub(crate) fn hide_from_monitor<'a>(&self, text: &'a str) -> &'a str {
         if self.may(Access::Inspect) || text.is_empty() { text } else { "(hidden)" }
     }
 
-    /// Hides `text` from the scope `monitor` if it may contain an address. Use it for text from a caller or a provider
-    /// that normally has none.
+    /// Like [`Self::hide_from_monitor`], but hides `text` only if it may contain an address. Use it for text from a
+    /// caller or a provider that normally contains no address.
     pub(crate) fn hide_if_address<'a>(&self, text: &'a str) -> &'a str {
         if may_hold_address(text) { self.hide_from_monitor(text) } else { text }
     }
@@ -106,7 +108,7 @@ impl PageContext {
         self.console.store()
     }
 
-    /// The operator checks no scope. The routes in `mod.rs` do that.
+    /// [`Operator`] does not check the session's scope. The routes in `mod.rs` do that.
     pub(crate) fn operator(&self) -> &Operator {
         &self.console.operator
     }

@@ -1,4 +1,5 @@
-//! Removes the sessions of keys that have left the settings, so that they stay ended if a key is put back.
+//! Deletes the console sessions of API keys that were removed from the settings. Otherwise such a session would become
+//! valid again if its key were added back.
 
 use std::{sync::Arc, time::Duration};
 
@@ -10,7 +11,8 @@ use crate::{
     store::SessionStore,
 };
 
-/// How long the start of a process waits for the removal. A database may answer reads while its commits hang.
+/// How long a starting process waits for the sessions to be deleted. The wait is limited because a database may answer
+/// reads while its commits hang.
 const START_TIMEOUT: Duration = Duration::from_secs(5);
 
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -21,7 +23,7 @@ pub(crate) struct Revocations {
     store: SessionStore,
     last_settings: Arc<Settings>,
     /// Whether the database may still have sessions of removed keys.
-    is_due: bool,
+    needs_cleanup: bool,
 }
 
 impl Revocations {
@@ -29,27 +31,28 @@ impl Revocations {
     pub(crate) async fn start(current: &Reloadable<Settings>, store: SessionStore) -> Self {
         let last_settings = current.get();
         let result = timeout(START_TIMEOUT, store.end_sessions_except(&key_ids(&last_settings))).await;
-        Self { current: current.clone(), store, last_settings, is_due: !matches!(result, Ok(Ok(()))) }
+        Self { current: current.clone(), store, last_settings, needs_cleanup: !matches!(result, Ok(Ok(()))) }
     }
 
     /// Ends the sessions of keys that a reload removes. Never returns.
     pub(crate) async fn run(self) {
-        let Self { current, store, mut last_settings, mut is_due } = self;
-        // The keys whose sessions stay valid: those in every version of the settings since the last successful removal.
+        let Self { current, store, mut last_settings, mut needs_cleanup } = self;
+        // A key's sessions stay valid only if the key was in every version of the settings since the last successful
+        // deletion.
         let mut valid_keys = key_ids(&last_settings);
         loop {
             tokio::select! {
                 biased;
-                () = end_other_sessions(&store, valid_keys.clone()), if is_due => {
+                () = end_other_sessions(&store, valid_keys.clone()), if needs_cleanup => {
                     valid_keys = key_ids(&last_settings);
-                    is_due = false;
+                    needs_cleanup = false;
                 }
                 reloaded = current.replaced(&last_settings) => {
                     let keys = key_ids(&reloaded);
-                    if is_due {
+                    if needs_cleanup {
                         valid_keys.retain(|key| keys.contains(key));
                     } else {
-                        is_due = valid_keys.iter().any(|key| !keys.contains(key));
+                        needs_cleanup = valid_keys.iter().any(|key| !keys.contains(key));
                         valid_keys = keys;
                     }
                     last_settings = reloaded;

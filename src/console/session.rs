@@ -3,10 +3,11 @@
 //! The cookie is a random value, signed with the hash of the API key that was used to sign in. The key that verifies
 //! the signature identifies the client. So a session ends when its key is removed from the settings, and a forged
 //! cookie costs no query. The database stores the hash of the whole cookie, so that all processes know the session and
-//! when it ends. `revocation.rs` keeps a session ended if its key is put back.
+//! when it ends. `revocation.rs` deletes the sessions of a removed key, so that adding the key back does not revive
+//! them.
 //!
-//! A trusted proxy sends its key and the user's name with each request. The name is signed with the cookie, so such a
-//! session works only through the proxy, and only for that user.
+//! A trusted proxy sends its key and the user's name with each request. The cookie's signature also covers that name,
+//! so the session works only through the proxy, and only for that user.
 
 use std::{num::NonZeroU32, time::Duration};
 
@@ -25,7 +26,8 @@ use crate::{
     store::{Actor, AuditAction, AuditLog, AuditSource, SessionStore, StoreError},
 };
 
-/// How long a page waits for the renewal of its session. A database may answer reads while its commits hang.
+/// How long a page waits for the renewal of its session. The wait is limited because a database may answer reads while
+/// its commits hang.
 const RENEWAL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The maximum length in bytes of a user name from a proxy. It equals the maximum length of an email address.
@@ -113,7 +115,7 @@ impl Sessions {
     }
 
     /// The keys that may authenticate this request. For a request from a proxy, that is only the proxy's key, bound to
-    /// the user that it names. For any other request, it is all keys that do not belong to a proxy.
+    /// the user that it names. Any other request may use every key that does not belong to a proxy.
     fn keys_for(&self, request: &HeaderMap) -> Vec<SignInKey> {
         let keys = sign_in_keys(&self.settings.get()).into_iter();
         let Some(proxy_key) = request.get(PROXY_KEY_HEADER) else {
@@ -152,14 +154,16 @@ impl Sessions {
         Ok(Some(session))
     }
 
-    /// The session of a request, unless it has ended. A request that a person made restarts the idle timeout.
+    /// The session of a request, unless it has ended. Each request restarts the idle timeout, except for a page's
+    /// automatic live updates.
     pub(crate) async fn find(&self, request: &HeaderMap) -> Result<Option<Session>, StoreError> {
         let Some(session) = self.verify(request) else {
             return Ok(None);
         };
         let idle = self.store.session_idle_time(&session.hash()).await?;
         let Some(idle) = idle.filter(|idle| *idle < self.idle_timeout) else { return Ok(None) };
-        // Renew only occasionally, to save writes. A failed renewal is ignored, so that pages can still be read.
+        // To save writes, renew only after a sixtieth of the idle timeout has passed. A failed renewal is ignored, so
+        // that pages can still be read.
         if idle > self.idle_timeout / 60
             && !headers::is_live_update(request)
             && let Ok(Err(error)) = timeout(RENEWAL_TIMEOUT, self.store.renew_session(&session.hash())).await
@@ -169,7 +173,7 @@ impl Sessions {
         Ok(Some(session))
     }
 
-    /// Whether the form is among the latest that the session has submitted, to any process.
+    /// Whether the session has recently submitted this form, to this process or to another one.
     pub(crate) async fn has_submitted(&self, session: &Session, form_key: &str) -> Result<bool, StoreError> {
         self.store.has_submitted(&session.hash(), &sha256::hash(form_key)).await
     }

@@ -1,4 +1,4 @@
-//! The requests to a bucket, each with a time limit and metrics.
+//! Sends requests to the S3 bucket. Each request has a time limit and is recorded in the metrics.
 
 use std::{
     error::Error,
@@ -37,7 +37,7 @@ use crate::{
     telemetry,
 };
 
-/// The region in signatures if the settings name none. Stores without regions expect it.
+/// The region used to sign requests if the settings name none. Stores that have no regions expect this value.
 const DEFAULT_REGION: &str = "us-east-1";
 
 /// Retries are few and quick, since a caller or a send slot waits.
@@ -51,7 +51,7 @@ pub(super) struct Bucket {
     /// The bucket's URL, for error messages and check results.
     pub(super) address: String,
     client: AmazonS3,
-    /// Deletes with a request for each object, since some stores lack `DeleteObjects`.
+    /// A client that sends one delete request for each object, since some stores lack `DeleteObjects`.
     single_delete_client: AmazonS3,
     needs_single_deletes: AtomicBool,
     keys: Reloadable<AwsKeys>,
@@ -93,7 +93,7 @@ impl Bucket {
         Ok(())
     }
 
-    /// Returns the version of the object, if the bucket has versions.
+    /// Returns the version of the object, if versioning is enabled for the bucket.
     pub(super) async fn write(&self, path: &Path, parts: PutPayload) -> Result<Option<String>, RequestError> {
         let written = self.request("write", parts.content_length() as u64, self.client.put(path, parts)).await?;
         // While versioning is suspended, the version of each object is `null`.
@@ -109,7 +109,7 @@ impl Bucket {
         Ok(bytes)
     }
 
-    /// The folders in a folder.
+    /// Lists the direct subfolders of `folder`.
     pub(super) async fn folders(&self, folder: &Path) -> Result<Vec<Path>, RequestError> {
         Ok(self.request("list", 0, self.client.list_with_delimiter(Some(folder))).await?.common_prefixes)
     }
@@ -117,7 +117,7 @@ impl Bucket {
     /// Lists a page of at most 1,000 files below a folder, starting after `after`. If there are more, it also returns
     /// the page's last file as the next cursor.
     ///
-    /// It uses no continuation token, since that of SeaweedFS 4.09 skips the rest of a nested folder.
+    /// It uses no continuation token, because in SeaweedFS 4.09 that token skips the rest of a nested folder.
     pub(super) async fn files(
         &self,
         folder: &Path,
@@ -168,7 +168,7 @@ impl Bucket {
         self.request("delete", 0, deleted.try_collect::<()>()).await
     }
 
-    /// The timeout of a request that transfers this many bytes.
+    /// The timeout of a request that transfers this many bytes: the configured timeout plus one second per megabyte.
     pub(super) fn time_limit(&self, bytes: u64) -> Duration {
         self.timeout + Duration::from_secs(bytes / 1_000_000)
     }
@@ -265,7 +265,7 @@ fn status_and_code(text: &str) -> String {
     reason.trim_end_matches([':', ' ']).to_owned()
 }
 
-/// Gives the client the same TLS and the same rules for proxies and redirects as providers have.
+/// Makes `object_store` use our HTTP client, which handles TLS, proxies and redirects as it does for providers.
 #[derive(Debug)]
 struct Connector(HttpClient);
 

@@ -1,4 +1,5 @@
-//! Checks the store regularly and after failed requests, and resumes requests that work again.
+//! Checks the content store regularly and after failed requests. Suspended reads and uploads are resumed when a check
+//! shows that they work again.
 
 use std::{
     sync::atomic::{AtomicBool, Ordering::Relaxed},
@@ -34,7 +35,7 @@ const KEEPS_VERSIONS: &str = "the bucket has versions, so deleting frees no spac
 /// The state that is kept between checks.
 #[derive(Default)]
 pub(super) struct CheckState {
-    /// The first step that has failed.
+    /// The first failed step of the last check; `None` if no step failed.
     failed_step: Mutex<Option<CheckStep>>,
     has_warned_of_versions: AtomicBool,
     /// The test object that could not be deleted. The next check overwrites it, so that failing checks do not fill the
@@ -54,15 +55,16 @@ impl ContentStore {
         self.checks.failed_step.lock().is_none() && !self.health.is_suspended()
     }
 
-    /// Lists the folder. If content is written to the store, also writes, reads and deletes a small object. Suspends
-    /// what does not work, and resumes what does.
+    /// Lists the folder. If content is written to the store, also writes, reads and deletes a small object. Reads and
+    /// uploads are suspended or resumed according to the result.
     pub async fn check(&self) -> Vec<CheckStep> {
         let folder = format!("{}/{}", self.bucket.address, self.settings.prefix.trim_matches('/'));
         let listed = self.days().await.map(drop);
         let listed = listed.map_err(|error| RequestError::new(error.kind, format!("{folder}: {error}")));
         let mut steps = vec![step("list", &listed, &format!("{folder} was listed"))];
 
-        // A denied list is still an answer: an access key without the list permission may be allowed to read.
+        // If listing is denied, the store still counts as reachable: an access key without the list permission may be
+        // allowed to read.
         let unanswered = listed.err().filter(|error| error.kind != RequestErrorKind::Denied);
         match &unanswered {
             Some(error) => self.health.record_check_failure(error.clone()),
@@ -97,7 +99,8 @@ impl ContentStore {
             *self.checks.leftover_object.lock() = None;
         }
         steps.push(match (&deleted, version) {
-            // The result is inconclusive, since the access key may lack the permission to read the lifecycle rules.
+            // With versioning, deleting frees space only if the bucket has a lifecycle rule. We cannot tell whether it
+            // has one, since the access key may lack the permission to read the rules.
             (Ok(()), Some(_)) => CheckStep::new("delete", StepResult::Inconclusive, KEEPS_VERSIONS),
             _ => step("delete", &deleted, "it was deleted"),
         });

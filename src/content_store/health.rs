@@ -15,7 +15,7 @@ use tokio::time::Instant;
 
 use super::{ContentStore, RequestError, RequestErrorKind};
 
-/// Reads are suspended when this many objects have begun to fail since the last successful read.
+/// Reads are suspended when this many different objects have had their first failure since the last successful read.
 const MAX_FAILURES: u32 = 3;
 
 /// How many failing objects are remembered.
@@ -35,7 +35,7 @@ struct Reads {
     suspension: Option<ReadSuspension>,
     /// The objects whose last read failed, each with the time of its first failure.
     failing: HashMap<Path, Instant>,
-    /// How many objects have begun to fail since the last successful read. Denied reads do not count.
+    /// How many objects have had their first failure since the last successful read. Denied reads do not count.
     failures: u32,
     /// Whether a read has failed since the last check.
     needs_check: bool,
@@ -49,7 +49,7 @@ enum ReadSuspension {
 }
 
 impl Health {
-    /// Reads from that object, unless reads are suspended.
+    /// Runs `request`, which reads the object at `path`, unless reads are suspended.
     pub(super) async fn read<T>(
         &self,
         path: &Path,
@@ -99,7 +99,8 @@ impl Health {
     }
 
     /// Records that the store answered a check. If reads were suspended by timeouts, they stay suspended for
-    /// `timeout_cooldown`. They may hang again, each holding a send slot, so other emails get their turn first.
+    /// `timeout_cooldown`. Reads may hang again, and each hanging read holds a send slot, so the cooldown lets emails
+    /// that do not need the store go first.
     pub(super) fn record_check_success(&self, timeout_cooldown: Duration) {
         let mut reads = self.reads.lock();
         reads.needs_check = false;
@@ -196,7 +197,8 @@ impl ContentStore {
         self.health.check_writes()
     }
 
-    /// Whether reads are expected to work. After several objects have failed, only a successful read restores this.
+    /// Whether reads are expected to work. After several objects have failed in a row, this stays false until a read
+    /// succeeds or a check shows that an outage is over.
     pub(crate) fn is_readable(&self) -> bool {
         self.health.is_readable()
     }

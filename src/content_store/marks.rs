@@ -1,4 +1,5 @@
-//! Marks are empty objects named `PREFIX/OUTBOX/marks/UUID`. They let databases that share a folder detect each other.
+//! Detects databases that share a folder of the content store. Each database writes marks, which are empty objects
+//! named `PREFIX/OUTBOX/marks/UUID`, and can list the marks of the others.
 
 use std::time::Duration;
 

@@ -47,7 +47,7 @@ const DAY_FOLDER: &[BorrowedFormatItem<'_>] = format_description!("[year][month]
 /// Parts of an object that are at most this far apart are read by one request, with the bytes between them.
 const MAX_GAP_BYTES: u64 = 256 * 1024;
 
-/// The store of one outbox.
+/// The content store of one outbox.
 pub struct ContentStore {
     settings: ContentStoreSettings,
     bucket: Bucket,
@@ -60,7 +60,7 @@ pub struct ContentStore {
     failures: Failures,
 }
 
-/// Why a request to the store has failed. The text has no secret.
+/// Why a request to the store has failed. The error text contains no secrets.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct RequestError {
@@ -77,7 +77,7 @@ pub enum RequestErrorKind {
     Timeout,
     /// The bucket, the object or the end of the object is missing.
     NotFound,
-    /// The store refuses the key, or the key lacks a permission.
+    /// The store refuses the access key, or that key lacks a permission.
     Denied,
     /// The request failed for another reason, such as a refused connection or a server error.
     Other,
@@ -110,7 +110,7 @@ pub(crate) struct SealedPart {
     key: PartKey,
 }
 
-/// The read of one part. It begins when it is polled.
+/// A future that reads one part. No request is sent until it is polled.
 pub(crate) type PartRead = BoxFuture<'static, Result<SealedPart, RequestError>>;
 
 impl SealedPart {
@@ -132,7 +132,7 @@ impl SealedPart {
 }
 
 impl ContentStore {
-    /// The store of the settings, if they name a bucket. Opens no connection.
+    /// Creates the store, or returns `None` if the settings name no bucket. It does not connect yet.
     pub fn new(settings: &ContentStoreSettings) -> Result<Option<Self>, SettingsError> {
         let Some(bucket) = &settings.bucket else { return Ok(None) };
         Ok(Some(Self {
@@ -147,7 +147,7 @@ impl ContentStore {
         }))
     }
 
-    /// Binds the store to the outbox with this identity and clock.
+    /// Sets the outbox's ID, which names its folder, and the clock that is used to name objects.
     pub(crate) fn for_outbox(self, outbox: Uuid, clock: Clock) -> Self {
         Self { outbox, clock, ..self }
     }
@@ -207,8 +207,8 @@ impl ContentStore {
         Ok(folders.iter().filter_map(|folder| Date::parse(folder.filename()?, DAY_FOLDER).ok()).collect())
     }
 
-    /// Deletes the objects of a day that were uploaded before that time and are not needed; returns how many. Other
-    /// files in the folder stay.
+    /// Deletes the objects of `day` that were uploaded before `before` and are not in `needed`. Returns how many were
+    /// deleted. Other files in the folder stay.
     pub(crate) async fn delete_unneeded(
         &self,
         day: Date,
@@ -232,7 +232,7 @@ impl ContentStore {
         }
     }
 
-    /// Whether the file is an object of that day that was uploaded before that time and is not needed.
+    /// Whether the file is an object of `day` that was uploaded before `before` and is not in `needed`.
     fn is_unneeded(&self, path: &Path, day: Date, needed: &HashSet<Uuid>, before: OffsetDateTime) -> bool {
         let Some(object) = uuid_in_filename(path) else { return false };
         if *path != self.path_of(day, object) || needed.contains(&object) {

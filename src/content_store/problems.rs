@@ -1,4 +1,4 @@
-//! Reports a store that fails its check, or whose requests fail.
+//! Reports a problem to operators while the content store fails its check or requests to it fail.
 
 use parking_lot::Mutex;
 use time::{Duration, OffsetDateTime};

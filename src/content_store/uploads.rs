@@ -1,7 +1,7 @@
-//! The upload queue: the parts of concurrent callers are written as one object.
+//! The upload queue. It combines the parts (encrypted message bodies) of concurrent callers into one object.
 //!
-//! There is no batching timer: an upload begins as soon as a slot is free, and takes the parts that are waiting then.
-//! The callers of an object are answered together, so their rows are committed together too.
+//! There is no batching timer: an upload begins as soon as the concurrency limit allows, and takes the parts that are
+//! waiting then. The callers of an object are answered together, so their rows are committed together too.
 
 use std::{collections::VecDeque, ops::Range, sync::Arc, time::Duration};
 
@@ -21,10 +21,11 @@ use crate::config::WhenUnavailable;
 const MAX_OBJECT_PARTS: usize = 128;
 const MAX_OBJECT_BYTES: usize = 4 * 1024 * 1024;
 
-/// The least time between two warnings about slow uploads.
+/// The minimum time between two warnings about slow uploads.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The parts that wait for an upload. The queue has no limit of its own: the callers bound it.
+/// The parts that wait for an upload. The queue has no limit of its own: each part has a waiting caller, so the number
+/// of callers limits its length.
 pub(super) struct UploadQueue {
     waiting: Mutex<VecDeque<Upload>>,
     running: Semaphore,
@@ -53,7 +54,8 @@ impl UploadQueue {
         error
     }
 
-    /// Takes the parts of the next object, which all belong to one day. Parts whose callers have gone are dropped.
+    /// Takes the parts of the next object, which all belong to one day. A part is dropped if its caller has stopped
+    /// waiting.
     fn next_object(&self) -> Vec<Upload> {
         let mut waiting = self.waiting.lock();
         let mut parts: Vec<Upload> = Vec::new();
@@ -116,7 +118,7 @@ impl ContentStore {
         if self.uploads.waiting.lock().is_empty() {
             return;
         }
-        // Calls that have arrived but were not processed yet can still join the object.
+        // Yield once, so that calls that have just arrived can add their parts to this object.
         tokio::task::yield_now().await;
         let parts = self.uploads.next_object();
         let Some(first) = parts.first() else { return };
@@ -129,7 +131,7 @@ impl ContentStore {
         for Upload { bytes, answer, .. } in parts {
             let range = offset..offset + bytes.len() as u64;
             offset = range.end;
-            // The caller may have gone.
+            // The caller may have stopped waiting.
             drop(answer.send(written.clone().map(|()| (object, range))));
         }
     }

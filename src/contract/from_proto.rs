@@ -1,5 +1,5 @@
-//! Converts requests from protobuf to domain types. Only errors of protobuf values are found here, such as unknown enum
-//! values and times out of range.
+//! Converts requests from protobuf to domain types. It detects only invalid protobuf values, such as unknown enum
+//! values and times out of range. The policy validates the rest.
 
 use prost_types::Timestamp;
 use time::{Duration, OffsetDateTime};
@@ -66,7 +66,7 @@ fn attachment(attachment: pb::Attachment) -> DraftAttachment {
     }
 }
 
-/// Reads a time. The range is that of `google.protobuf.Timestamp`, years 1 to 9999.
+/// Reads a time. It must lie in the years 1 to 9999, the range of `google.protobuf.Timestamp`.
 pub(crate) fn time(field: &str, time: Option<Timestamp>) -> Result<Option<OffsetDateTime>, Violation> {
     let Some(Timestamp { seconds, nanos }) = time else { return Ok(None) };
     let is_valid_fraction = (0..1_000_000_000).contains(&nanos);
@@ -110,7 +110,8 @@ fn unknown_outcome(value: i32) -> Result<UnknownOutcome, Violation> {
     }
 }
 
-/// Whether the filter has a condition that older versions ignore.
+/// Whether the filter selects by recipient domain, delivery event or cause. Older versions of Postrider ignore these
+/// fields.
 pub(crate) fn has_recipient_filter(filter: &pb::MessageFilter) -> bool {
     !filter.recipient_domain.is_empty() || filter.delivery != 0 || filter.cause != 0
 }

@@ -1,5 +1,5 @@
-//! Reads a `SendEmailRequest` in protobuf's JSON form, for the SQL function, calls by HTTP and `postrider send`. The
-//! policy validates the values.
+//! Reads a `SendEmailRequest` from protobuf's JSON form. The SQL function, the HTTP API and `postrider send` use this
+//! form. The values are validated later, by the policy.
 
 use std::{
     collections::HashMap,
@@ -28,7 +28,8 @@ use crate::{
     proto::v1,
 };
 
-/// The maximum number of JSON values in a request. A decoded value takes far more memory than its shortest text.
+/// The maximum number of JSON values in a request. The size limit alone is not enough, because a value of a few bytes
+/// takes far more memory once it is decoded.
 pub(crate) const MAX_VALUES: usize = 50_000;
 
 /// How much of a value an error quotes.
@@ -49,7 +50,8 @@ impl JsonError {
         Self::Field { field: field.into(), cause: cause.into(), message: format!("{field}: {value} {cause}") }
     }
 
-    /// Builds the error for an unknown field or a value of the wrong type. serde's errors differ only in their text.
+    /// Builds the error for an unknown field or a value of the wrong type. serde has no error codes for these cases, so
+    /// this function inspects the error text.
     pub(crate) fn from_serde(field: String, error: &serde_json::Error) -> Self {
         let message = error.to_string().replace(", expected a sequence", ", expected a list");
         let text = message.trim_end_matches(&format!(" at line {} column {}", error.line(), error.column()));
@@ -372,7 +374,7 @@ fn decode_base64(text: &str) -> Option<Vec<u8>> {
         GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
     );
     let text = text.split_once(";base64,").map_or(text, |(_, content)| content);
-    // The usual form needs no copy.
+    // Standard base64 without line breaks is decoded directly, without a cleaned copy.
     if let Ok(content) = ENGINE.decode(text) {
         return Some(content);
     }

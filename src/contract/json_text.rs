@@ -10,7 +10,8 @@ const LONG_STRING_BYTES: usize = 64 * 1024;
 /// How much of a long name an error shows.
 const SHOWN_NAME_BYTES: usize = 240;
 
-/// Counts the commas and opening brackets outside of strings: one precedes each value in a list or an object.
+/// Estimates the number of JSON values by counting the commas and opening brackets outside of strings. Each value in a
+/// list or an object follows one of these characters.
 pub(crate) fn count_values(mut json: &[u8]) -> usize {
     let mut count = 0;
     while let Some((byte, rest)) = json.split_first() {
@@ -30,12 +31,12 @@ pub(crate) fn shortened(json: &[u8]) -> Option<Vec<u8>> {
     while let Some(string) = next_long_string(json, copied_bytes) {
         short.extend_from_slice(&json[copied_bytes..string.start]);
         if json[string.end..].trim_ascii_start().starts_with(b":") {
-            // A name keeps its beginning, up to the first escape sequence.
+            // This string is a field name. Keep its beginning, up to the first escape sequence.
             let prefix = &json[string.start + 1..][..SHOWN_NAME_BYTES];
             let prefix = prefix.split(|byte| *byte == b'\\').next().unwrap_or_default();
             short.extend_from_slice(format!("\"{}…\"", String::from_utf8_lossy(prefix)).as_bytes());
         } else {
-            // This is base64 too, so it is valid wherever a long string is.
+            // The placeholder "long" is valid base64, so it is accepted in every field that may hold a long string.
             short.extend_from_slice(b"\"long\"");
         }
         copied_bytes = string.end;
@@ -64,7 +65,7 @@ fn next_long_string(json: &[u8], mut from: usize) -> Option<Range<usize>> {
     None
 }
 
-/// What follows the closing quote of a string.
+/// Returns the text after the closing quote of a string. `json` must begin just after the opening quote.
 fn after_string(mut json: &[u8]) -> &[u8] {
     while let Some(at) = memchr::memchr2(b'"', b'\\', json) {
         if json[at] == b'"' {

@@ -1,4 +1,5 @@
-//! Converts between the messages of `proto/` and domain types. gRPC, the SQL function and the commands share it.
+//! Converts between the protobuf types of the API contract (`proto/`) and domain types. The gRPC API, the SQL function
+//! and the command line all use these conversions.
 
 pub(crate) mod from_proto;
 pub(crate) mod json_request;

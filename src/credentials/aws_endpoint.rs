@@ -1,4 +1,4 @@
-//! The URLs of AWS services, by the region and by the environment variables of the AWS SDKs.
+//! Finds the URL of an AWS service from the region and from the environment variables that the AWS SDKs read.
 
 use reqwest::Url;
 
@@ -14,25 +14,27 @@ pub(crate) enum AwsService {
     Sts,
 }
 
-/// An environment variable; an empty one counts as not set.
+/// Reads an environment variable. An empty value counts as not set.
 pub(crate) fn environment(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
-/// Whether an environment variable is set to "true", in any case.
+/// Whether an environment variable is set to "true", ignoring case.
 pub(crate) fn is_true(value: Option<String>) -> bool {
     value.is_some_and(|value| value.eq_ignore_ascii_case("true"))
 }
 
 impl AwsService {
-    /// The URL that a variable names, or else the service's host in the region.
+    /// Returns the endpoint URL from the environment if one is set, and otherwise the service's default URL in the
+    /// region. `variable` looks up an environment variable.
     pub(crate) fn url(self, region: &str, variable: impl Fn(&str) -> Option<String>) -> Result<Url, SettingsError> {
-        let own = match self {
+        let service_variable = match self {
             Self::Ses => "AWS_ENDPOINT_URL_SESV2",
             Self::Sts => "AWS_ENDPOINT_URL_STS",
         };
-        let named = [own, "AWS_ENDPOINT_URL"].into_iter().find_map(|name| Some((name, variable(name)?)));
-        match named.filter(|_| !is_true(variable("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"))) {
+        let configured =
+            [service_variable, "AWS_ENDPOINT_URL"].into_iter().find_map(|name| Some((name, variable(name)?)));
+        match configured.filter(|_| !is_true(variable("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"))) {
             Some((name, url)) => parse_url(&url)
                 .map_err(|_| SettingsError::new(name, "expected an http:// or https:// URL without credentials")),
             None => parse_url(&format!("https://{}", self.host(region, variable))),
@@ -46,7 +48,7 @@ impl AwsService {
         let name = match self {
             Self::Ses if is_fips => "email-fips",
             Self::Ses => "email",
-            // In GovCloud, the usual host is the one for FIPS.
+            // In GovCloud, the default STS host is also the FIPS endpoint.
             Self::Sts if is_fips && (is_dual_stack || !region.starts_with("us-gov-")) => "sts-fips",
             Self::Sts => "sts",
         };

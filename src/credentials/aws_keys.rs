@@ -1,4 +1,4 @@
-//! The keys that sign requests to AWS: those in the settings, or the temporary ones of a role.
+//! The keys that sign requests to AWS: either fixed keys from the settings, or the temporary keys of an IAM role.
 
 use std::sync::Arc;
 
@@ -51,7 +51,7 @@ impl AwsKeys {
         Ok(Self(Keys::Fixed(Arc::new(Credentials::new(id, key.expose_secret(), token, None, "settings")))))
     }
 
-    /// The keys to use. Those of a role are requested and renewed as needed.
+    /// Returns the current keys. A role's keys are requested and renewed as needed.
     pub(crate) async fn get(&self) -> Result<Arc<Credentials>, CredentialError> {
         match &self.0 {
             Keys::Fixed(keys) => Ok(keys.clone()),

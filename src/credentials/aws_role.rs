@@ -1,7 +1,8 @@
 //! Temporary keys of an AWS role, for processes on AWS without an access key.
 //!
 //! They come from the EC2 instance metadata, the container agent (ECS, EKS Pod Identity) or STS for a Kubernetes
-//! service account, found by the same environment variables as in the AWS SDKs. Used only if the settings name a role.
+//! service account. The endpoint is found through the same environment variables as in the AWS SDKs. This module is
+//! used only if the settings name a role.
 
 use std::{
     io,
@@ -56,7 +57,8 @@ const THROTTLING: [&str; 9] = [
 /// Error codes of transient failures. The first means that STS could not reach the cluster's identity provider.
 const TRANSIENT: [&str; 3] = ["IDPCommunicationError", "RequestTimeout", "RequestTimeoutException"];
 
-/// The longest wait for a response. A message may need three responses before it is sent.
+/// The longest wait for a response. It is short because fetching the keys takes up to three requests, during which a
+/// message waits.
 const MAX_WAIT: Duration = Duration::from_secs(5);
 
 /// The lifetime of a metadata token, in seconds. It is used immediately.
@@ -83,7 +85,7 @@ enum Secret {
 }
 
 impl RoleKeys {
-    /// Finds the source of the keys by the environment; opens no connection.
+    /// Reads from the environment where the keys are to be fetched. It does not connect yet.
     pub(super) fn new(
         role: AwsRole,
         region: &str,
@@ -134,7 +136,8 @@ impl RoleKeys {
         }
     }
 
-    /// Reads the JSON of instances and containers: keys, or an error code.
+    /// Reads the JSON response of the instance metadata service or the container agent, which contains keys or an error
+    /// code.
     fn read(&self, response: &ApiResponse) -> Result<IssuedCredential<Credentials>, CredentialError> {
         let json = response.json().unwrap_or_default();
         let field = |name: &str| json[name].as_str();
@@ -149,7 +152,7 @@ impl RoleKeys {
         }
     }
 
-    /// Reads the XML of STS
+    /// Reads the XML response of STS
     /// (<https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html>).
     fn read_xml(&self, response: &ApiResponse) -> Result<IssuedCredential<Credentials>, CredentialError> {
         let xml = String::from_utf8_lossy(response.bytes());

@@ -21,7 +21,7 @@ use crate::{
     message::RecipientIndex,
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::provider::temporary_credentials";
 
 pub(crate) trait Issuer: Send + Sync + 'static {
@@ -41,7 +41,7 @@ pub(crate) struct IssuedCredential<T> {
 pub(crate) struct CredentialError {
     /// What this says about the provider, which cannot be used without a credential.
     pub(crate) signal: ProviderSignal,
-    /// Who refused it and why, without secrets.
+    /// Which server refused the credential and why, without secrets.
     pub(crate) cause: HealthCause,
 }
 
@@ -89,20 +89,20 @@ impl CredentialError {
 pub(crate) struct CredentialCache<I: Issuer> {
     provider: ProviderName,
     issuer: I,
-    held: Mutex<Option<Held<I::Credential>>>,
-    /// Locked during a request to the issuer, so that there is one at a time. Contains the last failure.
-    renewal: Arc<tokio::sync::Mutex<Option<Failed>>>,
+    held: Mutex<Option<CachedCredential<I::Credential>>>,
+    /// Locked during a request to the issuer, so that only one request runs at a time. Contains the last failure.
+    renewal: Arc<tokio::sync::Mutex<Option<FailedRenewal>>>,
 }
 
-struct Held<T> {
+struct CachedCredential<T> {
     credential: Arc<T>,
     /// When to renew it.
-    due: Instant,
+    renew_at: Instant,
     /// When to stop using it.
-    end: Instant,
+    usable_until: Instant,
 }
 
-struct Failed {
+struct FailedRenewal {
     at: Instant,
     reason: CredentialError,
 }
@@ -130,7 +130,7 @@ impl<I: Issuer> CredentialCache<I> {
         if let Some(failed) = last_failure.as_ref().filter(|failed| failed.at > requested_at) {
             return Err(failed.reason.clone());
         }
-        self.renew_apart(last_failure).await
+        self.renew_in_task(last_failure).await
     }
 
     /// The credential in use, without requesting one.
@@ -138,11 +138,11 @@ impl<I: Issuer> CredentialCache<I> {
         self.valid().map(|(credential, _)| credential)
     }
 
-    /// Replaces the credential although it is not due. A refusal does not make the account misconfigured while the
-    /// previous one is valid: messages can still be sent.
+    /// Renews the credential even if it is not due. If the issuer refuses while the previous credential is still valid,
+    /// the account is not marked as misconfigured, because messages can still be sent.
     pub(crate) async fn renew_now(self: &Arc<Self>) -> Result<(), CredentialError> {
         let last_failure = self.renewal.clone().lock_owned().await;
-        match self.renew_apart(last_failure).await {
+        match self.renew_in_task(last_failure).await {
             Err(reason) if self.valid().is_some() && reason.signal == ProviderSignal::Misconfigured => {
                 Err(CredentialError { signal: ProviderSignal::Neutral, ..reason })
             }
@@ -161,9 +161,9 @@ impl<I: Issuer> CredentialCache<I> {
     }
 
     /// Renews in a separate task: other callers get the credential even if this caller times out.
-    async fn renew_apart(
+    async fn renew_in_task(
         self: &Arc<Self>,
-        last_failure: OwnedMutexGuard<Option<Failed>>,
+        last_failure: OwnedMutexGuard<Option<FailedRenewal>>,
     ) -> Result<Arc<I::Credential>, CredentialError> {
         let renewal = tokio::spawn(self.clone().renew(last_failure));
         renewal.await.unwrap_or_else(|_| Err(CredentialError::failing("the request for credentials was aborted")))
@@ -171,28 +171,32 @@ impl<I: Issuer> CredentialCache<I> {
 
     async fn renew(
         self: Arc<Self>,
-        mut last_failure: OwnedMutexGuard<Option<Failed>>,
+        mut last_failure: OwnedMutexGuard<Option<FailedRenewal>>,
     ) -> Result<Arc<I::Credential>, CredentialError> {
         match self.issuer.issue().await {
             Ok(IssuedCredential { credential, lifetime }) => {
                 let (credential, now) = (Arc::new(credential), Instant::now());
                 // Stop using it before it expires: it must still be valid when a request arrives, by the server's
                 // clock.
-                let used = lifetime - (lifetime / 10).min(Duration::from_secs(30));
-                let held = Held { credential: credential.clone(), due: now + lifetime * 3 / 4, end: now + used };
+                let usable_for = lifetime - (lifetime / 10).min(Duration::from_secs(30));
+                let held = CachedCredential {
+                    credential: credential.clone(),
+                    renew_at: now + lifetime * 3 / 4,
+                    usable_until: now + usable_for,
+                };
                 *self.held.lock() = Some(held);
                 *last_failure = None;
                 Ok(credential)
             }
             Err(reason) => {
                 let now = Instant::now();
-                if let Some(held) = self.held.lock().as_mut().filter(|held| held.end > now) {
-                    let left = held.end - now;
-                    held.due = now + (left / 4).max(Duration::from_secs(1));
+                if let Some(held) = self.held.lock().as_mut().filter(|held| held.usable_until > now) {
+                    let left = held.usable_until - now;
+                    held.renew_at = now + (left / 4).max(Duration::from_secs(1));
                     let (provider, cause) = (&self.provider, &reason.cause);
                     tracing::warn!(target: LOG_TARGET, %provider, %cause, valid_s = left.as_secs(), "credentials were not renewed; will retry");
                 }
-                *last_failure = Some(Failed { at: now, reason: reason.clone() });
+                *last_failure = Some(FailedRenewal { at: now, reason: reason.clone() });
                 Err(reason)
             }
         }
@@ -201,7 +205,11 @@ impl<I: Issuer> CredentialCache<I> {
     /// The credential if it is still valid, and whether it is due for renewal.
     fn valid(&self) -> Option<(Arc<I::Credential>, bool)> {
         let now = Instant::now();
-        self.held.lock().as_ref().filter(|held| held.end > now).map(|held| (held.credential.clone(), held.due <= now))
+        self.held
+            .lock()
+            .as_ref()
+            .filter(|held| held.usable_until > now)
+            .map(|held| (held.credential.clone(), held.renew_at <= now))
     }
 }
 
@@ -215,7 +223,8 @@ mod tests {
 
     const HOUR: Duration = Duration::from_secs(60 * 60);
 
-    /// Issues numbers, each after a second and for an hour, except for those in `refused`.
+    /// Issues consecutive numbers as credentials. Each takes a second to issue and is valid for an hour. The numbers in
+    /// `refused` fail instead.
     #[derive(Default)]
     struct Numbers {
         asked: AtomicUsize,

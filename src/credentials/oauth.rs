@@ -1,7 +1,7 @@
 //! OAuth 2.0 access tokens, for Microsoft Graph and for SMTP servers that require them instead of a password.
 //!
 //! They are requested with our client id and secret (RFC 6749, section 4.4) or with a user's refresh token (section 6).
-//! Id and secret are in the body, as Microsoft and Google document it.
+//! The client id and secret are sent in the request body, as Microsoft and Google document.
 
 use std::time::Duration;
 
@@ -23,13 +23,13 @@ use crate::{
 /// The longest wait for a response of the token server.
 const MAX_WAIT: Duration = Duration::from_secs(30);
 
-/// The lifetime of a token if the server does not tell.
-const USUAL_LIFETIME: Duration = Duration::from_secs(5 * 60);
+/// The assumed lifetime of a token if the response has no `expires_in`.
+const DEFAULT_LIFETIME: Duration = Duration::from_secs(5 * 60);
 
 pub(crate) struct TokenServer {
     server: Server,
     url: Url,
-    /// The fields of every request, except the grant.
+    /// The form fields that every request contains: client id, client secret and scope. `form` adds the grant.
     client_fields: SecretString,
     /// The latest refresh token. The server may replace it with each response (RFC 6749, section 6).
     refresh_token: Option<Mutex<SecretString>>,
@@ -122,6 +122,6 @@ impl Issuer for TokenServer {
 /// The lifetime in seconds, which some servers write as text.
 fn lifetime(expires_in: &Value) -> Duration {
     let seconds = expires_in.as_u64().or_else(|| expires_in.as_str()?.parse().ok());
-    // Use no token for longer than a day, whatever the server says.
-    seconds.map_or(USUAL_LIFETIME, |seconds| Duration::from_secs(seconds.min(24 * 60 * 60)))
+    // Limit the lifetime to one day, even if the server grants more.
+    seconds.map_or(DEFAULT_LIFETIME, |seconds| Duration::from_secs(seconds.min(24 * 60 * 60)))
 }

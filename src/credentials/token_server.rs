@@ -20,8 +20,8 @@ impl Server {
         Ok(Self { name, client: Client::new(options)? })
     }
 
-    /// Sends a request. Fails if the server is unreachable, fails itself or limits the rate; the caller reads other
-    /// refusals.
+    /// Sends a request. Fails if the server is unreachable, returns a 5xx status or throttles us. Other error responses
+    /// are returned for the caller to interpret.
     pub(super) async fn send(&self, request: Request) -> Result<ApiResponse, CredentialError> {
         let error = |signal, what: &str| CredentialError::new(signal, &format!("{} {what}", self.name));
         let response =
@@ -48,7 +48,7 @@ impl Server {
         }
     }
 
-    /// A refusal, with the error code of the server.
+    /// Builds the error "SERVER refused `what`", followed by the server's error code.
     pub(super) fn refuses(&self, what: &str, code: &str) -> CredentialError {
         let refusal = format!("{} refused {what}", self.name);
         let with_code = CredentialError::refused(&format!("{refusal}, {code}"));
@@ -56,7 +56,7 @@ impl Server {
         if with_code.cause.as_str().starts_with(&refusal) { with_code } else { CredentialError::refused(&refusal) }
     }
 
-    /// The error for a response that has neither credentials nor a known error, as if it came from another kind of
+    /// The error for a response that has neither credentials nor a known error. The URL may point to the wrong kind of
     /// server.
     pub(super) fn unexpected(&self, response: &ApiResponse) -> CredentialError {
         CredentialError::refused(&format!("{} gave an answer without credentials, {}", self.name, response.status))

@@ -29,11 +29,11 @@ impl HealthCause {
     pub(crate) const ACCOUNT_BLOCKED: Self = Self::new("account may not send");
     /// Our account is in the provider's sandbox, which sends to verified recipients only.
     pub(crate) const ACCOUNT_IN_SANDBOX: Self = Self::new("account in the sandbox, recipient not verified");
-    /// A check found that our account is a trial account: it accepts emails, but delivers none or only some.
+    /// A check found that our account is a sandbox account: it accepts emails, but delivers none or only some.
     pub(crate) const SANDBOX: Self = Self::new("account is a sandbox");
     /// The sender's address or domain is not verified with the provider.
     pub const SENDER_NOT_VERIFIED: Self = Self::new("sender not verified");
-    /// A call took longer than the settings allow for one (`breaker.slow_call`).
+    /// A call took longer than the setting `breaker.slow_call`.
     pub const SLOW: Self = Self::new("slow answers");
 
     /// A cause with a fixed text: short, lowercase, with nothing taken from a message or a provider.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{HealthCause, ProviderSignal};
 
-/// What a check found out about a provider.
+/// The result of checking a provider.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Check {
     /// The steps in their order, at least one. Only the last one can have failed.
@@ -37,7 +37,7 @@ impl Check {
     }
 }
 
-/// One step of a check or of a test.
+/// One step of a check, or of sending a test email.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CheckStep {
     /// What was tried, in a word or two: `connection`, `TLS`, `greeting`, `token`, `login`, `email`.
@@ -71,7 +71,7 @@ pub struct NoticeEmail {
     pub text: String,
 }
 
-/// A request from one process to another that sends through the provider.
+/// A request that one process makes to another process, which is able to send through the provider.
 pub(crate) enum ProviderRequest {
     /// Check the provider, and send a test email if addresses are given.
     Test(Option<TestAddresses>),

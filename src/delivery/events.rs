@@ -1,4 +1,5 @@
-//! Delivery events: what a provider reports about an email after it has accepted it, and what follows from that.
+//! Delivery events: a provider's reports about an email that it has accepted, such as deliveries, bounces and
+//! complaints.
 
 use std::fmt;
 
@@ -76,7 +77,7 @@ pub struct Bounce {
     pub reason: BounceReason,
 }
 
-/// What a provider reports about one recipient, in the same form for all providers.
+/// A provider's report about one recipient, in the same form for all providers.
 #[derive(Clone, PartialEq, Eq)]
 pub struct DeliveryEvent {
     pub kind: DeliveryEventKind,
@@ -162,8 +163,8 @@ impl DeliveryEvent {
 /// The latest event of a recipient, regardless of the order in which the events arrived.
 ///
 /// Providers' timestamps are too coarse to sort by alone, so events are sorted by stage first: a delay, then a delivery
-/// or a bounce, then a complaint or an unsubscribe. Within a stage the later event wins, and on a tie the worse one.
-/// The view `outbox` sorts in the same way.
+/// or a bounce, then a complaint or an unsubscribe. Within a stage the later event wins, and on a tie a bounce or a
+/// complaint wins. The view `outbox` sorts in the same way.
 pub(crate) fn latest_event(events: &[RecordedEvent], recipient: RecipientIndex) -> Option<&DeliveryEvent> {
     use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unsubscribed};
     let recipient_events = events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));

@@ -114,7 +114,8 @@ named_enum! {
 pub struct Verdict {
     pub class: OutcomeClass,
     pub scope: OutcomeScope,
-    /// The provider's code: `503`, `550 5.1.1`. Without an answer it is one of ours: `connect`, `timeout`.
+    /// The provider's code: `503`, `550 5.1.1`. If the provider did not answer, Postrider sets its own code: `connect`,
+    /// `timeout`.
     pub code: String,
     /// Whether the provider rejected the message's content, where the code does not say so.
     pub about_content: bool,
@@ -123,13 +124,13 @@ pub struct Verdict {
     pub detail: String,
 }
 
-/// A provider's text without control characters, cut to that many characters.
+/// Replaces the control characters in a provider's text with spaces, and cuts the text to `limit` characters.
 pub(crate) fn one_line(text: &str, limit: usize) -> String {
     text.chars().map(|c| if c.is_control() { ' ' } else { c }).take(limit).collect()
 }
 
-/// A server's text as it is shown after its code: without the type `smtp;` (RFC 3464, section 2.3.6), and without that
-/// code.
+/// Prepares a server's text to be shown after its code. Removes a leading `smtp;` (RFC 3464, section 2.3.6), and the
+/// code if the text repeats it.
 pub(crate) fn text_after_code<'a>(code: &str, detail: &'a str) -> &'a str {
     let mut text = match detail.split_once(';') {
         Some((r#type, reply)) if r#type.trim().eq_ignore_ascii_case("smtp") => reply.trim_start(),
@@ -155,8 +156,8 @@ impl Verdict {
         Self { class, scope, code: code.into(), about_content: false, detail }
     }
 
-    /// Whether an attempt with this verdict counts as a round. Even a refusal of our account counts if the provider
-    /// accepts other messages, because the cause is then this message.
+    /// Whether an attempt with this verdict counts as a round. An error that blames our account normally does not
+    /// count. It does if the provider accepts other messages, because the cause is then this message.
     pub fn counts_as_round(&self) -> bool {
         self.class.counts_as_round() || self.scope == OutcomeScope::MessageAtProvider
     }
@@ -171,8 +172,8 @@ impl Verdict {
         self.class == OutcomeClass::Declined && self.scope == OutcomeScope::RecipientAtProvider
     }
 
-    /// Whether this recipient was refused only because another one was: the provider accepts a message for all
-    /// recipients or for none, and can be tried again without the other one.
+    /// Whether this recipient was refused only because another recipient was. The provider accepts a message for all
+    /// recipients or for none, so it can be tried again without the offending recipient.
     pub(crate) fn refused_with_another(&self) -> bool {
         self.class == OutcomeClass::Declined && self.scope == OutcomeScope::Recipient
     }
@@ -198,7 +199,8 @@ impl fmt::Debug for Verdict {
     }
 }
 
-/// What an attempt says about the provider's health, whatever it means for the message.
+/// What an attempt says about the provider's health. This is independent of the outcome for the message. In the
+/// variants, "it" is the provider.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProviderSignal {
     /// It answered normally.

@@ -40,7 +40,8 @@ impl RecipientState {
     }
 }
 
-/// The effective verdict of each recipient, by index. `recipients` is their number; `history` is sorted oldest first.
+/// The effective verdict of each recipient, by index. `recipients` is the number of recipients; `history` is sorted
+/// oldest first.
 pub(crate) fn latest_verdicts<'a>(
     recipients: usize,
     history: impl Iterator<Item = RecordedVerdict<'a>>,
@@ -56,8 +57,9 @@ pub(crate) fn latest_verdicts<'a>(
     latest
 }
 
-/// An acceptance is never replaced. A later attempt replaces a rejection, since only an operator's retry sends to that
-/// recipient again. A late outcome replaces an earlier verdict only if it is an acceptance.
+/// Whether `next` replaces `previous` as the effective verdict. An acceptance is never replaced. A rejection is
+/// replaced by a later attempt, which happens only if an operator retries the message. A late outcome replaces an
+/// earlier verdict only if it is an acceptance.
 fn replaces(next: RecordedVerdict<'_>, previous: Option<RecordedVerdict<'_>>) -> bool {
     match previous {
         None => true,

@@ -36,7 +36,7 @@ impl From<&config::Retry> for RetryPolicy {
 }
 
 impl RetryPolicy {
-    /// The backoff after that many rounds. `random`, from 0 to 1, determines the jitter.
+    /// The retry delay after `rounds` rounds. `random`, from 0 to 1, determines the jitter.
     pub(super) fn delay_after(&self, rounds: u32, random: f64) -> Duration {
         let rounds = rounds.max(1);
         let factor = match self.growth {
@@ -49,7 +49,7 @@ impl RetryPolicy {
     }
 }
 
-/// How often a provider that defers a message is retried before the message moves to the next one of its chain.
+/// How often a provider that defers a message is retried before the message moves to the next provider of its chain.
 ///
 /// Greylisting accepts a message when the same sender retries, usually after 5 minutes. With the default backoff, the
 /// third retry comes after 6 minutes. If the relay still defers the message then, the next provider gets it a few
@@ -61,7 +61,8 @@ pub(super) const MAX_DEFERRAL_RETRIES: u32 = 3;
 pub struct Deferral {
     /// The provider that deferred it last.
     pub by: ProviderName,
-    /// In how many rounds that provider has deferred the message, since another provider last did.
+    /// The number of rounds in which that provider has deferred the message. The count restarts when another provider
+    /// defers it.
     pub rounds: u32,
 }
 

@@ -33,13 +33,13 @@ impl Attempt {
         self.outcome.verdicts.iter().any(|(_, verdict)| verdict.class == class)
     }
 
-    /// Whether the content was rejected: only one more provider is tried then.
+    /// Whether the provider declined the message because of its content. After that, only one more provider is tried.
     pub(crate) fn declines_content(&self) -> bool {
         self.outcome.verdicts.iter().any(|(_, verdict)| verdict.is_about_content())
     }
 }
 
-/// When the first of these attempts with an unknown outcome began.
+/// The start time of the first attempt whose outcome is unknown, if there is one.
 pub(crate) fn unknown_since(attempts: &[Attempt]) -> Option<OffsetDateTime> {
     attempts.iter().find(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown)).map(|attempt| attempt.started_at)
 }
@@ -83,15 +83,15 @@ pub struct Round {
     pub attempts: Vec<Attempt>,
     /// All skipped providers, in order. Those skipped before an attempt are also listed in that attempt.
     pub skipped: Vec<Skip>,
-    /// When the first provider that can send the message can be tried again; `None` if unknown.
+    /// The earliest time at which a provider that is able to send the message becomes available; `None` if unknown.
     pub ready_at: Option<OffsetDateTime>,
     /// What blocks the message, if no provider that can send it is available.
     pub block_reason: Option<BlockReason>,
 }
 
 impl Round {
-    /// Whether the round counts towards the maximum. It does not if the message is only waiting for an unavailable
-    /// provider, even if another one was tried and declined it.
+    /// Whether the round counts towards the message's maximum number of rounds. It does not if the message is only
+    /// waiting for an unavailable provider, even if another one was tried and declined it.
     pub fn counts(&self) -> bool {
         let mut verdicts = self.attempts.iter().flat_map(|attempt| &attempt.outcome.verdicts);
         self.block_reason.is_none() && verdicts.any(|(_, verdict)| verdict.counts_as_round())
@@ -121,7 +121,7 @@ impl Round {
         self.last_verdict(recipient).map(|verdict| verdict.class)
     }
 
-    /// Whether the last provider tried rejected that recipient but not the message.
+    /// Whether the last provider tried refused that recipient but not the message.
     pub(super) fn refused_recipient(&self, recipient: RecipientIndex) -> bool {
         self.last_verdict(recipient).is_some_and(Verdict::refuses_recipient_here)
     }
@@ -142,7 +142,8 @@ pub struct BlockReason {
     pub bound_to: Option<ProviderName>,
     /// The providers that cannot send the messages, sorted by name.
     pub incapable: Vec<ProviderName>,
-    /// The sender domain, if it is not set up with one of the other providers.
+    /// The sender domain, if the messages wait because a provider that could otherwise send them is not set up for that
+    /// domain.
     pub sender_domain: Option<String>,
 }
 

@@ -27,7 +27,7 @@ named_enum! {
 }
 
 impl Status {
-    /// Whether nothing more happens to the message: it is no longer in the table `pending`.
+    /// Whether the status is final. A finished message has no row in the table `pending`.
     pub fn is_finished(self) -> bool {
         matches!(self, Status::Expired | Status::Canceled | Status::SuccessSent)
     }

@@ -34,7 +34,8 @@ impl StatusEventKind {
     }
 }
 
-/// The event that records the end of a message. A failed message can end again later, so it can have several.
+/// The event that records the end of a message. A failed message can end again, for example after an operator retries
+/// it, so one message can have several such events.
 #[derive(Clone)]
 pub struct StatusEvent {
     pub kind: StatusEventKind,

@@ -84,8 +84,9 @@ impl SuppressedRecipients {
         (self, allowed)
     }
 
-    /// The history entry that rejects these recipients and those in `forbidden`, which the policy does not allow;
-    /// `None` if there are none. It is recorded as an attempt without a provider, a form that every version can read.
+    /// Builds the history entry that rejects the suppressed recipients and the `forbidden` ones, which the policy does
+    /// not allow. Returns `None` if there are neither. The entry is an attempt without a provider, because older
+    /// versions of Postrider can read that form.
     pub(crate) fn rejection(&self, forbidden: &[RecipientIndex], now: OffsetDateTime) -> Option<Attempt> {
         let mut verdicts = Vec::new();
         for &(recipient, reason) in &self.0 {

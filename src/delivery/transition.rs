@@ -1,11 +1,12 @@
 //! Decides what happens to a message: [`next`] after a round, [`reclaim`] when a claim finds that its lease has
-//! expired, its time is over, or it was canceled. Pure: time and randomness are arguments.
+//! expired, its time is over, or it was canceled. Both are pure functions: the time and the random number are
+//! arguments.
 //!
 //! Some rules are in SQL under `store/outbox/` instead. They depend on what other processes write, so the statement
 //! that locks the row decides them:
 //!
-//! - `dispatch/settle_late.sql` and `dispatch/settle.sql`: a recipient that a late outcome shows as accepted is closed,
-//!   and a message without open recipients is sent.
+//! - `dispatch/settle_late.sql` and `dispatch/settle.sql`: a recipient that a late outcome shows as accepted is
+//!   finished, and a message without open recipients is marked as sent.
 //! - `manage/cancel.sql`: the status of a canceled message that nobody is sending, as in `DeliveryState::end_status`.
 //!
 //! `dispatch/claim.sql` and `dispatch/reclaim.sql` select the messages for [`reclaim`]. A new reason to end a message
@@ -24,13 +25,13 @@ use crate::message::{RecipientIndex, UnknownOutcome};
 const BLOCKED_RECHECK_DELAY: Duration = Duration::from_secs(60 * 60);
 
 /// The longest delay for a message that waits for its whole chain. The message is not claimed while no provider of the
-/// chain is available. The short delay lets it be claimed as soon as one is, however long the others stay unavailable.
+/// chain is available. The short delay keeps it due, so that it is claimed as soon as any provider becomes available.
 const MAX_CHAIN_DELAY: Duration = Duration::from_secs(1);
 
 /// The delivery state of a message when the round began.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeliveryState {
-    /// The rounds that counted before this one, since an operator last requested a retry.
+    /// The number of earlier rounds that count towards the maximum. An operator's retry resets it.
     pub rounds: u32,
     /// Whether a recipient was accepted in an earlier round.
     pub accepted_before: bool,
@@ -70,13 +71,13 @@ pub enum Next {
         due_at: OffsetDateTime,
         /// The recipients left to try.
         open: Vec<RecipientIndex>,
-        /// The provider to try first: the one that deferred the message, or one that may have it and was not yet tried
-        /// again.
+        /// The provider to try first: the one that deferred the message, or one whose outcome is unknown and that has
+        /// not been retried yet.
         try_first: Option<ProviderName>,
         /// Which provider deferred it last, and for how many rounds; `None` if that has not changed.
         deferral: Option<Deferral>,
-        /// What blocks this message but not its whole chain. The message is tried as soon as it is unblocked, and at
-        /// `due_at` at the latest.
+        /// The block reason, if it affects only some messages of the chain. The message is tried as soon as it is
+        /// unblocked, and at `due_at` at the latest.
         block_reason: Option<BlockReason>,
     },
 }
@@ -95,7 +96,7 @@ impl Next {
     }
 }
 
-/// What a reclaim needs to know besides the delivery state.
+/// The inputs of [`reclaim`] besides the delivery state.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ReclaimFacts {
     /// The start of the interrupted attempt, if any: one whose lease expired before its outcome was stored.
@@ -110,9 +111,9 @@ pub(crate) struct ReclaimFacts {
 /// What happens to a reclaimed message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ReclaimDecision {
-    /// The rounds that count, an interrupted one included.
+    /// The number of rounds that count towards the maximum, including an interrupted round.
     pub rounds: u32,
-    /// When the first attempt with an unknown outcome began, an interrupted one included.
+    /// When the first attempt with an unknown outcome began. An interrupted attempt has an unknown outcome too.
     pub unknown_since: Option<OffsetDateTime>,
     /// Whether its maximum waiting time begins again.
     pub waits_again: bool,
@@ -261,8 +262,9 @@ fn status_without_provider(round: &Round, open: &[RecipientIndex], sent: Sent) -
     }
 }
 
-/// The number of rounds from which the backoff is computed when this round does not count. A message that is refused
-/// again, although nothing shows that our account is misconfigured, may be retried for days, so it waits longer.
+/// The round number to use for the backoff when this round does not count. It is normally 1. If a provider refuses a
+/// retried message without saying whether our account or the message is at fault, the retries may go on for days. The
+/// message then gets the longer delay of a fifth round.
 fn uncounted_backoff_steps(state: &DeliveryState, round: &Round) -> u32 {
     let is_refused = round.attempts.iter().any(|attempt| attempt.outcome.signal == ProviderSignal::Refusing);
     if is_refused && !state.untried { 5 } else { 1 }
@@ -315,8 +317,8 @@ impl DeliveryState {
         }
     }
 
-    /// The provider to try after all others. It is either one that may have the message and whose outcome stayed
-    /// unknown on a retry, or one that has deferred the message as often as allowed.
+    /// The provider to try after all others. This is the provider whose last attempt had an unknown outcome, or else a
+    /// provider that has deferred the message as often as allowed.
     pub fn try_last(&self, policy: &RetryPolicy) -> Option<&ProviderName> {
         if let Some(provider) = &self.unknown_provider {
             return Some(provider);
@@ -407,8 +409,8 @@ fn provider_bound_to(round: &Round, open: &[RecipientIndex]) -> Option<ProviderN
 /// With [`UnknownOutcome::Resend`]: the provider that deferred the message or may have it.
 ///
 /// A provider that may have the message is retried first only once. If the outcome is unknown again, it may never work
-/// for this message, although its circuit stays closed because other messages succeed or there are few of them. So
-/// after the backoff the next provider is tried first, and this one last.
+/// for this message, although its circuit stays closed because other messages succeed or there are few of them. In that
+/// case, after the backoff, the next provider is tried first, and this one last.
 fn provider_to_try_first(state: &DeliveryState, round: &Round, open: &[RecipientIndex]) -> Option<ProviderName> {
     let attempt = last_attempt(round, open, |attempt, class| match class {
         OutcomeClass::Deferred => true,

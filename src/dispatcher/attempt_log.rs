@@ -46,7 +46,7 @@ pub(super) struct LeasedAttemptLog {
     /// The provider whose attempt is already recorded as started, so that calling it needs no further statement.
     pub(super) recorded_provider: Option<ProviderName>,
     /// The rejection of suppressed recipients, which counts as the first attempt. It is recorded before a provider is
-    /// called, so that a request that is retried after a crash has the same recipients.
+    /// called, so that after a crash the provider gets the same request again, with the same recipients.
     pub(super) rejection: Option<Attempt>,
     pub(super) slots: SendSlots,
     pub(super) stop: CancellationToken,
@@ -156,8 +156,8 @@ impl AttemptLog for LeasedAttemptLog {
     }
 }
 
-/// The open recipients that the next provider is offered: not those that another provider has deferred or may have
-/// accepted.
+/// The open recipients that are offered to the next provider. A recipient is left out if another provider has deferred
+/// it or may have accepted it.
 fn offered_recipients(finished: &[Attempt], open: &[RecipientIndex]) -> Vec<RecipientIndex> {
     let round = Round { attempts: finished.to_vec(), ..Round::default() };
     open.iter().copied().filter(|&recipient| round.last_class(recipient).is_none_or(OutcomeClass::fails_over)).collect()

@@ -1,5 +1,6 @@
-//! Tracks the known block reasons, and decides when to unblock their messages: only when the chain accepts
-//! some, and not in a tight loop if they are blocked again. The outbox stores which messages are blocked.
+//! Tracks the known block reasons, and decides when to unblock their messages. Messages are unblocked only when their
+//! chain has capacity for them. If they are blocked again, the next batch waits, which avoids a tight loop. The outbox
+//! stores which messages are blocked.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -11,7 +12,7 @@ use crate::{
     delivery::BlockReason,
 };
 
-/// How long to wait for the result of the last unblocked messages before more are unblocked.
+/// After unblocking a batch of messages, how long to wait for its outcomes before unblocking the next batch.
 const RESULT_WAIT: Duration = Duration::from_secs(1);
 
 /// The known block reasons. Clones share them.
@@ -21,11 +22,11 @@ pub(super) struct BlockReasonTracker(Arc<Mutex<BTreeMap<BlockReason, BlockedMess
 /// What is known about the messages with one block reason.
 #[derive(Default)]
 struct BlockedMessages {
-    /// When some were last unblocked.
+    /// When a batch of these messages was last unblocked.
     unblocked_at: Option<Instant>,
     /// How often a message was reported as blocked.
     report_count: u64,
-    /// The value of `report_count` when some were last unblocked.
+    /// The value of `report_count` when the last batch was unblocked.
     report_count_at_unblock: u64,
 }
 

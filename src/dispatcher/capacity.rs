@@ -72,8 +72,8 @@ impl ContentMemory {
         self.chains.set(ChainLimits { by_name, per_chain });
     }
 
-    /// Waits for the memory that a message with this size of stored content needs. A message larger than the limit gets
-    /// all of it, so it is sent alone. `None` for an unknown chain.
+    /// Waits until there is enough memory to send a message whose stored content has `size_bytes`, and reserves it. A
+    /// message larger than the limit gets all of it, so it is sent alone. `None` for an unknown chain.
     pub(super) async fn take(&self, chain: &str, size_bytes: u64) -> Option<ContentMemoryPermit> {
         let units = self.units_for(size_bytes);
         let chains = self.chains.get();
@@ -99,6 +99,7 @@ impl ContentMemory {
     /// The memory that a send needs: the content, and its MIME form with attachments in base64 (RFC 2045, section 6.8:
     /// four bytes for three, plus line ends).
     fn units_for(&self, size_bytes: u64) -> u32 {
+        // 138 % is 4/3 for base64, plus a CRLF after every 76 characters, rounded up.
         let mime_bytes = size_bytes / 100 * 138;
         let bytes = size_bytes.saturating_add(mime_bytes).saturating_add(OVERHEAD_BYTES);
         u32::try_from(bytes.div_ceil(UNIT_BYTES)).unwrap_or(u32::MAX).min(self.total_units)
@@ -107,16 +108,16 @@ impl ContentMemory {
 
 /// The send slots: how many messages this process sends concurrently. Clones share them.
 ///
-/// Copies in `BULK` lanes may hold at most three quarters of the slots. A copy that avoids a provider does not count
-/// against that provider's capacity. Without this limit, such copies could fill all slots while they wait for a slow
-/// backup provider.
+/// Copies in `BULK` lanes may hold at most three quarters of the slots. An operator can exclude a provider for a copy,
+/// and the copy then does not count against that provider's capacity. Without this limit, such copies could fill all
+/// slots while they wait for a slow backup provider.
 #[derive(Clone)]
 pub(super) struct SendSlots {
     permits: Arc<Semaphore>,
-    /// Each message claimed from a `BULK` lane holds one of these permits until its content shows that it avoids no
-    /// provider.
+    /// Each message claimed from a `BULK` lane holds one of these permits until its content is read and shows that it
+    /// excludes no provider.
     copy_permits: Arc<Semaphore>,
-    /// How many slots have a message. Others may be reserved by a claim.
+    /// How many slots are assigned to a message. This leaves out slots that are only reserved for a running claim.
     occupied: Arc<AtomicUsize>,
     freed: Arc<Notify>,
 }
@@ -180,7 +181,8 @@ impl SendSlots {
         self.freed.notify_one();
     }
 
-    /// Waits until a slot is freed or a provider has capacity. Either may be taken again by then.
+    /// Waits until a slot is freed or a provider has capacity. The slot or the capacity may be taken again before the
+    /// caller runs.
     pub(super) async fn freed(&self) {
         self.freed.notified().await;
     }

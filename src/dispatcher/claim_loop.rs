@@ -25,17 +25,17 @@ use crate::{
     telemetry,
 };
 
-/// After a claim that found nothing, the minimum time until the next one that is triggered only by a due time.
+/// After a claim that found nothing, a due time does not trigger another claim for this long.
 const MIN_IDLE_DELAY: Duration = Duration::from_millis(5);
 
-/// How long the statement of a lost connection usually takes to end and release its locks.
+/// After a connection is lost, how long its running statement usually takes to end and release its locks.
 const LOST_STATEMENT_DURATION: Duration = Duration::from_secs(1);
 
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(2);
 
 pub(super) struct ClaimLoop<'a> {
     dispatcher: &'a Dispatcher,
-    /// The chains at the beginning of the step.
+    /// The chains as they were when the current step (one iteration of the loop) began.
     chains: Arc<Chains>,
     sender: Arc<Sender>,
     outage: DatabaseOutage,
@@ -123,7 +123,7 @@ impl<'a> ClaimLoop<'a> {
         self.record_unblocked(unblocked);
 
         if !self.dispatcher.notifier.is_listening() && self.poll_schedule.poll_at <= Instant::now() {
-            self.lane_index.lock().mark_all();
+            self.lane_index.lock().mark_all_maybe_due();
             self.poll_schedule.record_poll();
         }
 
@@ -146,7 +146,8 @@ impl<'a> ClaimLoop<'a> {
         if Arc::ptr_eq(&chains, &self.chains) {
             return;
         }
-        // If a fast provider stops answering, its prefetched messages must not hold the send slots of other chains.
+        // If a fast provider stops answering, its prefetched messages (claimed ahead, to keep it busy) must not hold
+        // the send slots of other chains.
         let slots = self.dispatcher.settings.concurrency.saturating_sub(MAX_OVER_CAPACITY);
         for chain in chains.values() {
             chain.forbid_prefetch();
@@ -161,8 +162,8 @@ impl<'a> ClaimLoop<'a> {
     }
 
     /// After an outage, first renews the leases that expired meanwhile and waits until all outcomes are written.
-    /// Otherwise this process would reclaim its own messages and send them again. Other processes get the length of a
-    /// lease to do the same.
+    /// Otherwise this process would reclaim its own messages and send them again. This process then reclaims nothing
+    /// for one lease duration, so that other processes can recover too.
     async fn recover_after_outage(&mut self) -> Result<(), StoreError> {
         if !self.outage.take() {
             // Renewals can also be late without an outage: the database is slow, or all connections are in use.
@@ -295,7 +296,7 @@ impl<'a> ClaimLoop<'a> {
     }
 }
 
-/// A larger difference between the clocks is logged.
+/// A warning is logged if the local clock and the database's clock differ by more than this.
 const CLOCK_TOLERANCE: Duration = Duration::from_millis(500);
 
 impl ClaimLoop<'_> {
@@ -340,16 +341,17 @@ impl ClaimLoop<'_> {
         }
     }
 
-    /// Ends the overdue messages of lanes that are not claimed from. In other lanes, the claim ends them.
+    /// Ends the overdue messages in lanes that cannot be claimed from, because they are paused or lack capacity. In
+    /// other lanes, the claim ends them.
     async fn expire_unclaimed(&mut self, capacities: &ChainCapacities) -> Result<(), StoreError> {
-        // Without free capacity nothing is claimed, so all lanes count as closed.
+        // Without free capacity nothing is claimed, so all lanes count as unclaimable.
         let no_chains = BTreeMap::new();
         let is_full = self.sender.slots.free() == 0 || capacities.free() == 0;
         let open = if is_full { &no_chains } else { &capacities.open };
-        let closed = self.lane_index.lock().closed(&*self.chains, open, self.now());
+        let unclaimable = self.lane_index.lock().unclaimable_lanes(&*self.chains, open, self.now());
         let started_at = Instant::now();
-        if !closed.is_empty() {
-            self.dispatcher.outbox.end_overdue(&closed).await?;
+        if !unclaimable.is_empty() {
+            self.dispatcher.outbox.end_overdue(&unclaimable).await?;
         }
         self.poll_schedule.record_expiry(started_at.elapsed(), self.process_count());
         Ok(())
@@ -357,7 +359,7 @@ impl ClaimLoop<'_> {
 
     /// Queries the next due time of the lanes for which it is unknown.
     async fn query_next_due(&mut self, capacities: &ChainCapacities) -> Result<(), StoreError> {
-        let unknown = self.lane_index.lock().unknown(&capacities.open, self.now());
+        let unknown = self.lane_index.lock().lanes_to_query(&capacities.open, self.now());
         if !unknown.is_empty() {
             let answer = self.dispatcher.outbox.next_due(&unknown).await?;
             self.lane_index.lock().record_next_due(&unknown, answer);
@@ -380,12 +382,12 @@ impl ClaimLoop<'_> {
     }
 }
 
-/// With a backlog, a claim waits up to this long for a quarter of its size to be free. Otherwise each finished message
-/// would cost a statement.
+/// With a backlog, a claim waits up to this long until there is capacity for a quarter of the claim size. Otherwise
+/// each finished message would trigger a claim of its own.
 const BATCH_WAIT: Duration = Duration::from_millis(5);
 
-/// Replaces `BATCH_WAIT` if messages are prefetched. They keep their provider busy, so a claim can wait longer, until
-/// half of them have been sent too.
+/// Replaces `BATCH_WAIT` if messages are prefetched. Those messages keep their provider busy, so a claim can wait
+/// longer, until half of them have been sent.
 const PREFETCH_BATCH_WAIT: Duration = Duration::from_millis(20);
 
 /// The maximum time between checks of an unavailable chain or of blocked messages.
@@ -435,14 +437,15 @@ impl ClaimLoop<'_> {
             next = next.min(check_at);
         }
         if let Some(due_at) = self.lane_index.lock().next_due(self.now()) {
-            // One millisecond later, because the clocks are not more precise.
+            // Add a millisecond, the precision of the clocks, so that the message really is due by then.
             let until_due = Duration::try_from(due_at - self.now()).unwrap_or_default() + Duration::from_millis(1);
             next = next.min((now + until_due).max(self.quiet_until));
         }
         next
     }
 
-    /// Waits until that time, a notification, or free capacity if messages are waiting.
+    /// Sleeps until `until` or until a notification arrives. If messages are waiting, it also wakes when capacity
+    /// becomes free.
     async fn wait(&self, until: Instant, stop: &CancellationToken) {
         // Includes unavailable chains: a provider that is being probed has capacity as soon as the probe succeeds.
         let waits_for_slot = self.lane_index.lock().is_waiting(&*self.chains, self.now());

@@ -1,4 +1,6 @@
-//! Plans a claim: how many messages to take from which lane, shared fairly between priorities and clients.
+//! Plans a claim: how many messages to take from which lane, shared fairly between priorities and clients. It uses
+//! stride scheduling. Each lane has a counter, its `pass`, and the lane with the lowest `pass` gets the next message.
+//! Each message increases the `pass` by the lane's stride, so a lane with a small stride gets a large share.
 
 use std::{
     cmp::Reverse,
@@ -22,10 +24,11 @@ impl LaneIndex {
     /// priority gets a share by its weight, divided equally among its lanes. The shares also hold over many small
     /// claims. The `BULK` lanes together get at most `max_bulk`.
     ///
-    /// Probes of a provider come first, and use the messages with the lowest priority.
+    /// Probes (messages that test whether an unavailable provider works again) are planned first, and use the messages
+    /// with the lowest priority.
     ///
-    /// The other waiting lanes follow with one message each. They are only read if the planned lanes have fewer
-    /// messages than expected.
+    /// The other waiting lanes follow as fallback lanes, with one message each. They are only read if the planned lanes
+    /// have fewer messages than expected.
     pub(super) fn plan(
         &mut self,
         messages: usize,
@@ -61,7 +64,8 @@ impl LaneIndex {
             }
         }
 
-        // Fallback lanes may fill the whole claim.
+        // Fallback lanes may fill the whole claim, so `BULK` lanes qualify only if the whole claim fits within
+        // `max_bulk`.
         let allows_bulk = builder.planned.max(1) <= max_bulk;
         let by_pass = queue.into_sorted_vec().into_iter().rev().map(|Reverse((_, id))| by_id[&id]);
         let fallback = by_pass.filter(|lane| builder.may_be_fallback(lane, allows_bulk)).take(MAX_FALLBACK_LANES);
@@ -101,8 +105,8 @@ impl LaneIndex {
         true
     }
 
-    /// Advances the `pass` of the `BULK` lanes with the others while they get no messages, so that they do not build up
-    /// credit.
+    /// While the `BULK` lanes get no messages, raises their `pass` to the lowest `pass` of the other lanes. Otherwise
+    /// they would later get more than their share.
     fn advance_bulk_lanes(&mut self, lanes: &[Lane]) {
         let others = lanes.iter().filter(|lane| lane.priority != Priority::Bulk);
         let Some(lowest) = others.map(|lane| self.lanes[&lane.id].pass).min() else { return };

@@ -56,7 +56,7 @@ impl Postponement {
 pub(super) struct BlockedByStore(Arc<AtomicBool>);
 
 impl BlockedByStore {
-    /// Records that messages may be blocked. Call it only after they were written to the outbox.
+    /// Records that messages may be blocked. Call it only after the outbox has stored them as blocked.
     pub(super) fn record(&self) {
         self.0.store(true, SeqCst);
     }
@@ -80,7 +80,8 @@ impl ContentWait {
         self.blocked.record();
     }
 
-    /// Unblocks a batch of messages if the store can be read, and otherwise one if a probe is due.
+    /// Unblocks a batch of messages if the store can be read. Otherwise it unblocks a single message as a probe, at
+    /// most once per `PROBE_INTERVAL`.
     pub(super) async fn unblock(&mut self) -> Result<Vec<UnblockedLane>, StoreError> {
         let limit = match self.is_store_readable() {
             Some(true) => UNBLOCK_BATCH_SIZE,
@@ -104,7 +105,8 @@ impl ContentWait {
         Some(Instant::now() + delay)
     }
 
-    /// Returns `None` if no message waits for the content store, or the process has none.
+    /// Whether the content store can be read. Returns `None` if no message waits for it, or if this process has no
+    /// content store.
     fn is_store_readable(&self) -> Option<bool> {
         let store = self.outbox.content_store()?;
         if !self.blocked.0.load(SeqCst) {

@@ -2,7 +2,7 @@
 //!
 //! It is used only if no message has been waiting in the lane for long, and both a provider and this process have
 //! capacity. If the backlog of other lanes takes all of the provider's capacity, a few express messages may exceed that
-//! capacity, each when it is its lane's turn.
+//! capacity, but only within the fair share of their lanes.
 
 use std::{sync::Arc, time::Duration};
 
@@ -42,7 +42,7 @@ pub struct ExpressReceiver {
     receiver: UnboundedReceiver<ExpressMessage>,
 }
 
-/// A message that was stored already claimed. It has its send slot until it is dropped.
+/// A message that was stored already claimed. It holds its send slot until it is dropped.
 pub struct ExpressMessage {
     /// The lease and delivery state that the message was stored with.
     pub claimed: ClaimedMessage,
@@ -83,7 +83,8 @@ pub(crate) struct ExpressSlot {
 }
 
 impl ExpressSlot {
-    /// Passes the stored message to the dispatcher. Returns its lease if there is no dispatcher any more.
+    /// Passes the stored message to the dispatcher. If the dispatcher has stopped, the error contains the message's
+    /// lease.
     pub(crate) fn deliver(
         self,
         claimed: ClaimedMessage,
@@ -96,7 +97,7 @@ impl ExpressSlot {
 }
 
 impl ExpressPath {
-    /// How long the lease of a stored message lasts: as long as that of any other claim.
+    /// The lease duration for express messages. It is the same as for messages from the claim loop.
     pub fn lease(&self) -> Duration {
         self.lease
     }
@@ -113,7 +114,8 @@ impl ExpressPath {
 
         let chains = self.chains.get();
         let chain = chains.get(&new.chain)?;
-        // Probes of a provider are left to the claim, which chooses the messages for them.
+        // If a provider is to be probed (tested with a few messages after a failure), leave that to the claim loop,
+        // which chooses the messages for the probes.
         let ChainCapacity::Ready(ReadyChain { provider, free, probes: 0, capacity: 1.. }) = chain.readiness() else {
             return None;
         };
@@ -181,8 +183,8 @@ impl ExpressReceiver {
         self.receiver.recv().await
     }
 
-    /// Sends the messages that arrive, until `stop` is cancelled. Those that have arrived by then are still received,
-    /// and released.
+    /// Sends the messages that arrive, until `stop` is cancelled. Messages that are still in the channel then are
+    /// released, so that they can be claimed again.
     pub(super) async fn run(mut self, sender: Arc<Sender>, stop: CancellationToken) {
         loop {
             let express_message = tokio::select! {

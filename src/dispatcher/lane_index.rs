@@ -1,4 +1,6 @@
-//! The lane index: up to which due time each lane was read, and whether more messages may be due in it.
+//! The lane index: tracks each lane's position (the due time up to which it was read), and whether more messages may be
+//! due in it. A lane is *waiting* if messages may be due in it. A *scan* reads the earliest due time of every lane from
+//! the outbox.
 //!
 //! It reads neither the clock nor the database. `claim_plan` decides which lanes are claimed from.
 
@@ -23,8 +25,8 @@ const MAX_LATER_TIMES: usize = 1000;
 #[derive(Default)]
 pub(super) struct LaneIndex {
     pub(super) lanes: BTreeMap<LaneId, LaneState>,
-    /// The lowest `pass` of the waiting lanes. A lane that was idle starts from here, so that it cannot catch up on its
-    /// idle time.
+    /// The lowest [`LaneState::pass`] (virtual time in stride scheduling) of the waiting lanes. An idle lane resumes
+    /// from here, so it gets no credit for its idle time.
     pub(super) pass: u64,
 }
 
@@ -54,7 +56,7 @@ impl LaneIndex {
         }
     }
 
-    /// Records that a message in a lane is due at that time. Returns false if the lane is unknown.
+    /// Records that a message in a lane is due at that time. Returns false if the lane is not in the index.
     pub(super) fn add_due(&mut self, lane: LaneId, due_at: OffsetDateTime, now: OffsetDateTime) -> bool {
         let Some(entry) = self.lanes.get_mut(&lane) else { return false };
         if due_at <= now {
@@ -73,7 +75,7 @@ impl LaneIndex {
     }
 
     /// Whether a message may take the express path: no other message of the lane is known to have been waiting for
-    /// longer than `max_wait`. Never for an unknown lane.
+    /// longer than `max_wait`. Returns false for a lane that is not in the index.
     pub(super) fn allows_express(&self, lane: LaneId, now: OffsetDateTime, max_wait: Duration) -> bool {
         let Some(entry) = self.lanes.get(&lane) else { return false };
         if entry.lane.paused || entry.has_more {
@@ -87,7 +89,7 @@ impl LaneIndex {
     }
 
     /// Records that messages may be due in any lane.
-    pub(super) fn mark_all(&mut self) {
+    pub(super) fn mark_all_maybe_due(&mut self) {
         for entry in self.lanes.values_mut() {
             entry.may_have_due = true;
         }
@@ -102,8 +104,9 @@ impl LaneIndex {
         self.lanes.values().filter_map(|entry| entry.next_due()).filter(|due| *due > now).min()
     }
 
-    /// The lanes of these chains whose next due time must be queried, and from which time on.
-    pub(super) fn unknown<V>(
+    /// The lanes of these chains whose next due time must be queried, each with the time at which the query starts to
+    /// read it.
+    pub(super) fn lanes_to_query<V>(
         &self,
         chains: &BTreeMap<String, V>,
         now: OffsetDateTime,
@@ -118,7 +121,7 @@ impl LaneIndex {
         lanes
     }
 
-    /// Stores the result of the query for the lanes from [`LaneIndex::unknown`].
+    /// Stores the result of the query for the lanes from [`LaneIndex::lanes_to_query`].
     pub(super) fn record_next_due(
         &mut self,
         queried: &[(LaneId, OffsetDateTime)],
@@ -138,7 +141,7 @@ impl LaneIndex {
 
     /// The lanes of these chains in which messages may be due, but which are not claimed from: paused, or without an
     /// available provider.
-    pub(super) fn closed<V, W>(
+    pub(super) fn unclaimable_lanes<V, W>(
         &self,
         chains: &BTreeMap<String, V>,
         capacities: &BTreeMap<String, W>,
@@ -147,8 +150,8 @@ impl LaneIndex {
         let mut lanes = Vec::new();
         for entry in self.lanes.values() {
             let lane = &entry.lane;
-            let is_closed = lane.paused || !capacities.contains_key(&lane.chain);
-            if chains.contains_key(&lane.chain) && is_closed && entry.is_waiting(now) {
+            let is_unclaimable = lane.paused || !capacities.contains_key(&lane.chain);
+            if chains.contains_key(&lane.chain) && is_unclaimable && entry.is_waiting(now) {
                 lanes.push(lane.id);
             }
         }
@@ -182,8 +185,8 @@ pub(super) enum LookBack {
     /// Covers the time that a commit may take, so it finds a message that was committed after others with a later due
     /// time.
     Long,
-    /// Used for claims in quick succession. It is short because, while vacuum is held back, each claim rereads the rows
-    /// that were claimed during this time.
+    /// Used for claims in quick succession. It is short because each claim rereads the dead rows of the messages
+    /// claimed in this time span, as long as vacuum cannot remove them.
     Short,
 }
 
@@ -204,7 +207,7 @@ pub(super) struct LaneState {
     looked_back_at: Option<OffsetDateTime>,
     /// Whether messages may be due, because some were accepted or left behind since a claim last emptied the lane.
     may_have_due: bool,
-    /// Since when a message is known to be due that no claim has looked for yet.
+    /// When this process first learned of a due message that no claim has looked for yet.
     due_since: Option<OffsetDateTime>,
     /// Whether the last claim left messages behind.
     pub(super) has_more: bool,
@@ -247,7 +250,7 @@ impl LaneState {
         self.may_have_due || self.next_due().is_some_and(|due| due <= now)
     }
 
-    /// Since when a message has been waiting, if any is known to be.
+    /// When the longest-waiting known message began to wait; `None` if no message is known to be due.
     fn waiting_since(&self, now: OffsetDateTime) -> Option<OffsetDateTime> {
         let past_due = self.next_due().filter(|due| *due <= now);
         earlier(self.due_since, past_due)
@@ -284,6 +287,7 @@ impl LaneState {
         self.due_since = None;
         self.has_more = false;
         self.position = Some(at);
+        // Keep only the times after `at`.
         self.later = self.later.split_off(&(at + Duration::from_nanos(1)));
         if look_back == LookBack::Short {
             self.later.insert(at + look_back.duration());
@@ -307,7 +311,8 @@ pub(super) struct ClaimPlan {
     pub(super) params: Vec<LaneClaimParams>,
 }
 
-/// How a lane takes part in a claim. In the order of [`ClaimPlan::lanes`].
+/// The values that are needed to apply a claim's result to one lane. [`ClaimPlan::params`] has one entry for each of
+/// [`ClaimPlan::lanes`], in the same order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct LaneClaimParams {
     /// By how much each message increases the lane's `pass`.

@@ -68,7 +68,7 @@ impl LeaseState {
     }
 }
 
-/// Keeps a lease in the list of those to renew until it is dropped.
+/// The lease is renewed regularly until this guard is dropped.
 pub(super) struct RenewalGuard {
     leases: Leases,
     state: Arc<LeaseState>,
@@ -91,7 +91,7 @@ impl Leases {
         Self { outbox, outage, duration, held: Arc::default() }
     }
 
-    /// Adds a lease to the list of those to renew.
+    /// Starts to renew a lease that is valid until `until`.
     pub(super) fn hold(&self, lease: Lease, until: OffsetDateTime) -> RenewalGuard {
         let state = Arc::new(LeaseState {
             lease,
@@ -103,7 +103,7 @@ impl Leases {
         RenewalGuard { leases: self.clone(), state }
     }
 
-    /// Returns whether the lease has enough time left to start a send. If it has not, this first tries to renew it.
+    /// Returns whether the lease has enough time left to start a send. If it does not, this first tries to renew it.
     pub(super) async fn ensure_time_left(&self, state: &LeaseState) -> bool {
         if self.has_time_left(state) {
             return true;

@@ -46,7 +46,8 @@ use self::{
     settler::Settler,
 };
 
-/// The minimum time allowed for writing the last outcomes, even if the drain limit is shorter.
+/// The minimum time allowed for writing the last outcomes, even if the drain limit (how long a shutdown waits for
+/// attempts in progress) is shorter.
 pub(crate) const MIN_FINAL_WRITE_TIME: Duration = Duration::from_secs(5);
 
 /// The dispatcher's settings and connections.
@@ -88,8 +89,8 @@ impl Dispatcher {
         let leases = Leases::new(self.outbox.clone(), outage.clone(), self.settings.lease);
         let renewal = leases.clone().spawn_renewal(self.settings.lease_renewal);
 
-        // Sending also stops if the settler ends: without it all outcomes would be lost, and sent messages would be
-        // sent again.
+        // Sending also stops if the settler, the task that writes results to the outbox, ends. Without it, all outcomes
+        // would be lost, and sent messages would be sent again.
         let stop_sending = stop.child_token();
         let block_reasons = BlockReasonTracker::default();
         let settler = Settler::spawn(

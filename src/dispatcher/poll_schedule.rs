@@ -1,4 +1,5 @@
-//! Schedules scans and polls of the lanes. A scan reads their earliest due times; a poll claims without a notification.
+//! Schedules scans and polls of the lanes. A scan reads the earliest due time of each lane. A poll tries to claim from
+//! all lanes although no notification has arrived.
 
 use std::time::Duration;
 
@@ -6,8 +7,8 @@ use tokio::time::Instant;
 
 use crate::config;
 
-/// The minimum delay after a scan, or after expiring messages, as a multiple of the time that it took. This limits the
-/// load on the database to one percent.
+/// The minimum delay after a scan, or after expiring messages, as a multiple of the time that it took. The database
+/// thus spends at most one percent of the time on that work.
 const DELAY_FACTOR: u32 = 100;
 
 /// The upper limit of that delay after a scan, since a scan may have been slow only because it waited for a connection.
@@ -16,7 +17,7 @@ const MAX_LOAD_DELAY: Duration = Duration::from_secs(30);
 /// Replaces `DELAY_FACTOR` for a scan that is requested with `scan_soon`.
 const REQUESTED_SCAN_DELAY_FACTOR: u32 = 2;
 
-/// How often messages are expired in lanes that are not claimed from.
+/// How often overdue messages are ended in lanes that cannot be claimed from, such as paused lanes.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
 
 const MIN_SCAN_DELAY: Duration = Duration::from_millis(10);
@@ -31,7 +32,7 @@ pub(super) struct PollSchedule {
     /// When all lanes are claimed from, in case a notification is missing.
     pub(super) poll_at: Instant,
     poll_delay: Duration,
-    /// When messages are expired in lanes that are not claimed from.
+    /// When to end the overdue messages in lanes that cannot be claimed from.
     pub(super) expire_at: Instant,
 }
 
@@ -49,9 +50,9 @@ impl PollSchedule {
         }
     }
 
-    /// Schedules the next scan after one that took this long. The delay grows with the number of processes and has
-    /// jitter, so that together they scan about as often as one alone. That is enough, because any process can claim
-    /// what a scan finds.
+    /// Schedules the next scan. `elapsed` is the duration of the scan that has just ended. The delay grows with the
+    /// number of processes and has jitter, so that together they scan about as often as one alone. That is enough,
+    /// because any process can claim what a scan finds.
     pub(super) fn record_scan(&mut self, elapsed: Duration, processes: usize) {
         let now = Instant::now();
         let processes = u32::try_from(processes).unwrap_or(u32::MAX);
@@ -84,7 +85,7 @@ impl PollSchedule {
         self.poll_at = Instant::now() + self.poll_delay;
     }
 
-    /// Schedules the next expiry after one that took this long.
+    /// Schedules the next search for overdue messages. `elapsed` is the duration of the last search.
     pub(super) fn record_expiry(&mut self, elapsed: Duration, processes: usize) {
         let processes = u32::try_from(processes).unwrap_or(u32::MAX);
         let delay = EXPIRY_INTERVAL.max(elapsed.saturating_mul(DELAY_FACTOR));

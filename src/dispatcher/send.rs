@@ -38,7 +38,8 @@ pub(super) struct Sender {
     pub(super) chains: Reloadable<Chains>,
     pub(super) policies: Reloadable<Policies>,
     pub(super) retry: RetryPolicy,
-    /// The maximum time that a message may wait in total. Used to calculate since when a message was due.
+    /// The maximum time that a message may wait in total. It is subtracted from `give_up_at` to find when a message
+    /// first became due.
     pub(super) longest_wait: Duration,
     pub(super) round_timeout: Duration,
     pub(super) suppresses_refusals: bool,
@@ -46,7 +47,7 @@ pub(super) struct Sender {
     pub(super) settler: SettlerHandle,
     pub(super) slots: SendSlots,
     pub(super) content_memory: ContentMemory,
-    /// The maximum number of contents that one statement reads.
+    /// The maximum number of messages whose content one SQL statement reads.
     pub(super) claim_size: usize,
     pub(super) tasks: TaskTracker,
     /// Cancelled when no more sends may start.
@@ -192,13 +193,14 @@ impl Sender {
             attempt_log: attempt_log.clone(),
         };
 
-        // From here on the chain counts the message itself.
+        // The reservation can go: from here on, the chain counts the message against the provider's capacity.
         drop(reservation);
         let Some(round) = self.run_round(chain, offer, &attempt_log.progress).await else {
             // Release the message as if it had never been claimed. If the lease really is lost, this has no effect.
             return self.settler.release(claimed.lease, claimed.lane).await;
         };
-        // Suppress before settling, so that the caller cannot see the refusal and send to the address again first.
+        // Suppress before settling. Otherwise the caller could see the refusal and send to the address again before it
+        // is on the list.
         self.suppress_refused(&message, &round).await;
 
         // Canceled messages are not claimed, so a cancel request can only have arrived during the send.
@@ -292,7 +294,8 @@ impl Sender {
             chain: chain.clone(),
             round: claimed.state.rounds + 1,
             expire_at: claimed.state.expire_at,
-            // With HOLD, and after a message was reclaimed, even the first attempt must be recorded before it starts.
+            // With `UnknownOutcome::Hold`, and after a message was reclaimed, even the first attempt must be recorded
+            // before it starts.
             recorded_provider: claimed.is_start_recorded.then(|| claimed.provider.clone()),
             rejection,
             slots: self.slots.clone(),
@@ -301,7 +304,8 @@ impl Sender {
         }
     }
 
-    /// Postpones a message that can be read later or by another process, without a round. A damaged one fails.
+    /// Handles a message whose content cannot be read. If a later read or another process may succeed, the message is
+    /// postponed without using up a round. If the content is damaged, the message fails.
     async fn handle_read_error(&self, claimed: &ClaimedMessage, error: &StoreError) {
         let message_id = claimed.lease.id;
         let delay = self.retry.base_delay;

@@ -29,7 +29,7 @@ use crate::{
     telemetry,
 };
 
-/// The released log target of the warning about a failed postponement.
+/// The log target under which earlier releases warned of a failed postponement, kept so that log filters still match.
 const SEND_LOG_TARGET: &str = "postrider::dispatcher::send";
 
 /// Data for the metrics and logs about a sent message.
@@ -119,8 +119,8 @@ impl Settler {
         self.handle.clone()
     }
 
-    /// Waits up to `timeout` until all results are written, and returns whether they are. Needs all other handles to be
-    /// dropped; results queued later are lost.
+    /// Waits up to `timeout` until all results are written, and returns whether they are. This succeeds only once all
+    /// other handles are dropped; results queued later are lost.
     pub(super) async fn finish(self, timeout: Duration) -> bool {
         drop(self.handle);
         let mut task = self.task;
@@ -219,7 +219,8 @@ impl Worker {
         self.postpone(batch.postponements).await;
         self.unwritten.fetch_sub(count, Ordering::SeqCst);
 
-        // Only after the write: before it, the outbox has no message with this block reason.
+        // Record block reasons only after the write. Before it, the claim loop would find no message with the reason,
+        // and would forget the reason.
         for block_reason in batch.block_reasons {
             self.block_reasons.record(block_reason);
         }

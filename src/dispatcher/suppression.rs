@@ -31,8 +31,9 @@ impl CheckedRecipients {
     pub(super) fn add_rejection(self, settlement: &mut Settlement) {
         let Some(rejection) = self.rejection else { return };
         match &mut settlement.next {
-            // The message only waits for a provider, and the next round checks it again. Recording the rejection as an
-            // attempt would replace what is stored about the provider that deferred the message or may have it.
+            // No provider was called, so the rejection is not recorded; the next round checks the recipients again. As
+            // the last attempt, it would overwrite the record of which provider deferred the message or may have
+            // accepted it.
             Next::Retry { open, .. } if settlement.attempts.is_empty() => {
                 *open = self.open;
                 return;
@@ -89,7 +90,7 @@ impl Sender {
         })
     }
 
-    /// Those of `open` that `policy.recipients` does not allow. The message may have been accepted under other
+    /// The recipients in `open` that `policy.recipients` does not allow. The message may have been accepted under other
     /// settings, as in a copy of a production database.
     fn forbidden_recipients(&self, message: &Message, open: &[RecipientIndex]) -> Vec<RecipientIndex> {
         let policies = self.policies.get();
@@ -120,7 +121,8 @@ impl Sender {
         self.settler.settle(settlement, claimed.lane, None).await;
     }
 
-    /// Suppresses refused addresses, if the settings enable that. If it fails, their next refusal suppresses them.
+    /// Adds addresses that a provider refused as unknown to the suppression list, if the settings enable that. An error
+    /// is only logged, since the next refusal of an address adds it again.
     pub(super) async fn suppress_refused(&self, message: &Message, round: &Round) {
         let refused = if self.suppresses_refusals { unknown_addresses(message, round) } else { Vec::new() };
         if !refused.is_empty()

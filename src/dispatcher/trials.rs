@@ -13,7 +13,7 @@ use crate::{
 pub struct Trials {
     /// Where the demotions are stored.
     pub cluster: Cluster,
-    /// The settings, which say whether there are test emails.
+    /// The settings, which say whether test emails are configured (`checks.to`).
     pub settings: Reloadable<Settings>,
 }
 

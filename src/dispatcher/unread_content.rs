@@ -15,7 +15,7 @@ use crate::{
 /// How long a message still counts as waiting after its next retry is due. A read may take that long to fail again.
 const GRACE_PERIOD: Duration = Duration::from_secs(30);
 
-/// With this many waiting messages, the problem is critical even if other objects can be read.
+/// With this many waiting messages, the problem is critical even if the bodies of other messages can be read.
 const MANY_MESSAGES: usize = 10;
 
 const NEXT_STEP: &str = "Run `postrider check-config --connect`. If the store works, give every process the same \
@@ -27,9 +27,10 @@ pub struct UnreadableContent(Arc<Mutex<Option<WaitingMessages>>>);
 
 struct WaitingMessages {
     since: OffsetDateTime,
-    /// Until when each message counts as waiting. Only the [`MANY_MESSAGES`] with the latest times are kept.
+    /// For each message, the time until which it counts as waiting. At most [`MANY_MESSAGES`] entries are kept: the
+    /// ones with the latest times.
     messages: HashMap<MessageId, OffsetDateTime>,
-    /// The last message, with its error.
+    /// The most recently postponed message, with its error.
     last: (MessageId, String),
     /// Whether that message was not read because all reads are suspended.
     is_suspended: bool,

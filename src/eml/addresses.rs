@@ -1,8 +1,8 @@
 //! Reads the lists of addresses in the headers of a MIME email (RFC 5322, section 3.4).
 //!
-//! The parser of .eml files guesses at a malformed list: it joins `<a@b><.c>` into one address, and takes an encoded
-//! word for an address. An original is sent unchanged, so here an address counts only if every program would read it
-//! the same way.
+//! The parser of .eml files guesses at a malformed list: it joins `<a@b><.c>` into one address, and mistakes an encoded
+//! word (RFC 2047) for an address. An original is sent unchanged, so here an address counts only if every program would
+//! read it the same way.
 
 use std::iter;
 
@@ -69,18 +69,19 @@ impl Entry {
         self.is_bracketed() && self.unquoted.iter().any(|byte| b",;:@[]\\>)".contains(byte))
     }
 
-    /// Whether it has an `@`, so that some program may find an address in it.
+    /// Whether the entry contains an `@`, so that some program may find an address in it.
     pub(super) fn has_at(&self) -> bool {
         self.has_at
     }
 
-    /// The addresses in the unquoted part of the display name. Some programs take the first for the entry's address.
+    /// The addresses in the unquoted part of the display name. Some programs mistake the first of these for the entry's
+    /// address.
     pub(super) fn addresses_in_name(&self) -> impl Iterator<Item = EmailAddress> {
         let words = self.unquoted.split(u8::is_ascii_whitespace).filter(|_| self.bracketed.is_some());
         words.filter_map(|word| EmailAddress::parse(str::from_utf8(word).ok()?).ok())
     }
 
-    /// Its display name, else its comment, cut to the length that the policy allows.
+    /// The entry's display name, or its comment if it has no name, cut to the length that the policy allows.
     pub(super) fn name(&self, decoder: &Decoder<'_>) -> Option<String> {
         let phrase = self.phrase.trim_ascii();
         let raw = if self.is_bracketed() && !phrase.is_empty() { phrase } else { self.comment.as_slice() };

@@ -15,7 +15,8 @@ pub(super) const ALTERNATIVE_FORMATS: [&str; 4] =
 /// The default name of a file that has no name and no well-known type.
 pub(super) const FALLBACK_NAME: &str = "attachment";
 
-/// The files of an email. The HTML is changed to refer to each inline image by its Content-ID.
+/// Reads the attachments and inline images of an email. Rewrites `html` so that it refers to each inline image by its
+/// Content-ID.
 pub(super) fn read(source: &Source, message: &Message<'_>, html: &mut String) -> Vec<DraftAttachment> {
     if message.attachments.is_empty() {
         return Vec::new();
@@ -53,7 +54,7 @@ fn parts_left_out(message: &Message<'_>) -> HashSet<MessagePartId> {
     left_out
 }
 
-/// The declared type and subtype, in lower case.
+/// The essence of the part's media type: `type/subtype` in lower case, without parameters.
 fn essence(part: &MessagePart<'_>) -> Option<String> {
     let declared = part.content_type()?;
     Some(format!("{}/{}", declared.ctype(), declared.subtype()?).to_ascii_lowercase())

@@ -1,4 +1,5 @@
-//! Builds the text body and the HTML body of an email, which may have several parts of each kind with files between.
+//! Builds the text body and the HTML body of an email, which may have several text and HTML parts, with attachments
+//! between them.
 
 use std::borrow::Cow;
 
@@ -52,7 +53,7 @@ pub(super) fn html(source: &Source, message: &Message<'_>) -> Result<String, Str
     Ok(as_html(&read(source, message, &message.html_body)?.iter().collect::<Vec<_>>()))
 }
 
-/// The bodies as one text, with each HTML body converted. It is empty if the sender wrote no text.
+/// Joins the bodies into one plain text, converting each HTML body to text. It is empty if the sender wrote no text.
 pub(super) fn as_text(bodies: &[&Body]) -> String {
     if bodies.iter().all(|body| body.is_html()) {
         return String::new();
@@ -64,7 +65,7 @@ pub(super) fn as_text(bodies: &[&Body]) -> String {
     texts.collect::<Vec<_>>().join("\n")
 }
 
-/// The bodies as HTML, with each text converted. It is empty if the sender wrote no HTML.
+/// Joins the bodies into one HTML body, converting each plain text to HTML. It is empty if the sender wrote no HTML.
 pub(super) fn as_html(bodies: &[&Body]) -> String {
     if !bodies.iter().any(|body| body.is_html()) {
         return String::new();
@@ -78,6 +79,7 @@ pub(super) fn as_html(bodies: &[&Body]) -> String {
 
 /// An upper bound on the length of a text after [`as_html`] has escaped it, in bytes.
 pub(super) fn escaped_length(text: &str) -> usize {
+    // Each of these characters becomes at most five bytes, such as `&amp;`.
     text.len() + 4 * text.bytes().filter(|byte| matches!(byte, b'&' | b'<' | b'>' | b'\n')).count()
 }
 
@@ -111,7 +113,8 @@ fn to_text(html: &str) -> String {
     let mut text = String::new();
     let mut link = String::new();
     let mut rest = html;
-    // A closing quote or end tag that was not found once is not searched for again: that would take quadratic time.
+    // If a search for a closing quote or an end tag fails, it is not repeated for later tags, because that would take
+    // quadratic time.
     let mut has_open_quote = false;
     let mut hidden_elements = vec!["head", "style", "script"];
 
@@ -175,7 +178,7 @@ fn collapse_whitespace(text: &str) -> String {
     output.trim().to_owned()
 }
 
-/// Where the next tag or comment begins: `<` before anything else is text.
+/// The offset of the next tag or comment. A `<` that is not followed by a letter, `/`, `!` or `?` is ordinary text.
 fn tag_start(html: &str) -> usize {
     for (at, _) in html.match_indices('<') {
         if html[at + 1..].starts_with(|next: char| next.is_ascii_alphabetic() || "/!?".contains(next)) {
@@ -185,8 +188,8 @@ fn tag_start(html: &str) -> usize {
     html.len()
 }
 
-/// Where the tag or comment at the beginning ends. A `>` in a quoted value does not end it. `None` if a quote or
-/// the tag is never closed.
+/// The offset just after the tag or comment with which `html` begins. A `>` in a quoted value does not end it. `None`
+/// if a quote or the tag is never closed.
 fn tag_end(html: &str) -> Option<usize> {
     if html.starts_with("<!--") {
         return Some(html.find("-->").map_or(html.len(), |at| at + 3));

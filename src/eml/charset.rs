@@ -49,7 +49,8 @@ fn is_damaged_utf8(bytes: &[u8]) -> bool {
     let bytes = bytes.trim_ascii_end();
     let valid: usize = bytes.utf8_chunks().map(|chunk| chunk.valid().chars().filter(|c| !c.is_ascii()).count()).sum();
     let invalid = bytes.utf8_chunks().filter(|chunk| !chunk.invalid().is_empty()).count();
-    // A single last byte is more likely a letter of windows-1252, except C3, which begins the accented letters.
+    // A single invalid byte at the end is more likely a windows-1252 letter than truncated UTF-8. The exception is
+    // 0xC3, the first byte of most accented Latin letters in UTF-8.
     let is_truncated = matches!(bytes.utf8_chunks().last().map(|chunk| chunk.invalid()), Some([0xc3] | [_, _, ..]));
     invalid <= valid.max(usize::from(is_truncated))
 }
@@ -88,7 +89,7 @@ fn is_utf8(charset: &str) -> bool {
     matches!(charset.to_ascii_lowercase().as_str(), "utf-8" | "utf8" | "utf-8-sig" | "cp65001" | "unicode-1-1-utf-8")
 }
 
-/// Charsets that the parser knows, and other names for them.
+/// Pairs of a charset name that `mail_parser` knows and its other names, separated by spaces.
 const ALIASES: [(&str, &str); 11] = [
     ("big5", "cp950 ms950 x-windows-950"),
     ("euc-jp", "cp51932 euc-jp-ms eucjp eucjp-ms eucjp-win"),

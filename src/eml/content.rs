@@ -105,8 +105,8 @@ fn read_bodies(parts: &[Part], is_wanted: impl Fn(&Part) -> bool, repairs: &mut 
     Some(bodies)
 }
 
-/// Keeps the last alternative with HTML and the last one without (RFC 2046, section 5.1.4). An alternative may be a
-/// multipart with several bodies. Returns whether a body was removed.
+/// In each `multipart/alternative`, keeps only the last alternative that has HTML and the last one that has none (RFC
+/// 2046, section 5.1.4). An alternative may be a multipart with several bodies. Returns whether a body was removed.
 fn keep_last_alternatives(parts: &[Part], bodies: &mut Vec<IndexedBody>) -> bool {
     let count = bodies.len();
     for (start, multipart) in parts.iter().enumerate() {
@@ -129,7 +129,8 @@ fn keep_last_alternatives(parts: &[Part], bodies: &mut Vec<IndexedBody>) -> bool
     bodies.len() < count
 }
 
-/// Turns the plain text parts that would be copied into the HTML into attachments, if they would add too much to it.
+/// A plain text part without an HTML alternative is normally copied into the HTML body. If such parts would add more
+/// than `MAX_ESCAPED_BYTES`, this removes them from `bodies` and returns them as attachments.
 fn take_large_texts(
     bodies: &mut Vec<IndexedBody>,
     lacks_alternative: impl Fn(&IndexedBody) -> bool,
@@ -155,8 +156,8 @@ fn text_attachment(body: Body) -> DraftAttachment {
     }
 }
 
-/// Builds the attachments with the code for .eml files. `html_parts` has the indexes of the parts that the HTML was
-/// made of.
+/// Builds the attachments by passing the parts to `attachments::read`, which also handles .eml files. `html_parts` has
+/// the indexes of the parts that the HTML was made of.
 fn read_files(parts: &[Part], html_parts: Vec<u32>, html: &mut String) -> Option<Vec<DraftAttachment>> {
     let mut contents = Vec::with_capacity(parts.len());
     for part in parts {
@@ -176,10 +177,12 @@ fn is_file(part: &Part) -> bool {
     part.role.is_some_and(|role| role != PartRole::Body)
 }
 
-/// The file with a name, a type and a Content-ID that `SendEmail` would accept.
+/// Converts the file to an attachment, repairing its name, type and Content-ID into values that `SendEmail` would
+/// accept.
 fn attachment(mut file: DraftAttachment, content_ids: &mut HashSet<String>, repairs: &mut Repairs) -> Attachment {
     let essence = file.content_type.split(';').next().unwrap_or_default();
-    // The parts of a report are text, but their media types are not allowed for attachments.
+    // The parts of a delivery or read report (`message/*`) are text, but their media types are not allowed for
+    // attachments.
     let report_kind = match essence {
         EMAIL_TYPE => None,
         "text/rfc822-headers" => Some("headers"),

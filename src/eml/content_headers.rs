@@ -1,5 +1,5 @@
 //! Parses the `Content-` headers of a part of a MIME email. If mail clients read a header in different ways, it is
-//! refused, or all its readings are kept for the policy to check.
+//! refused, or all its interpretations are kept for the policy to check.
 
 use mail_parser::{ContentType, Encoding, Header, HeaderName, HeaderValue, parsers::MessageStream};
 use percent_encoding::percent_decode;
@@ -19,7 +19,7 @@ const MAX_NAMES: usize = 4;
 
 pub(super) const NO_BOUNDARY: &str = "is a multipart without exactly one valid boundary parameter";
 
-/// What the `Content-` headers say about a part.
+/// The parsed `Content-` headers of one part.
 #[derive(Clone)]
 pub(super) struct ContentHeaders {
     /// The media type without parameters, such as `text/html`, in lower case; empty if it is invalid.
@@ -33,12 +33,13 @@ pub(super) struct ContentHeaders {
     pub(super) is_file: bool,
     /// Every name that a mail client may give the file. The converted email uses the first.
     pub(super) filenames: Vec<String>,
-    /// The decoded headers, as the parser would return them.
+    /// The decoded headers, as `mail_parser` would return them.
     pub(super) parsed: Vec<Header<'static>>,
 }
 
 impl ContentHeaders {
-    /// `default_type` is that of a part without Content-Type. The error is the description of a violation.
+    /// Parses the headers of a part. `default_type` is the media type to assume if it has no Content-Type. The error
+    /// text tells the sender what is wrong with the part.
     pub(super) fn read(section: &HeaderSection<'_>, default_type: &str, decoder: &Decoder<'_>) -> Result<Self, String> {
         let declared = unambiguous_value(section, "Content-Type", is_same_type)?;
         let disposition = unambiguous_value(section, "Content-Disposition", |_, _| false)?;
@@ -101,8 +102,8 @@ fn unambiguous_value<'a>(
     Ok(value)
 }
 
-/// Whether two Content-Type values are equivalent: neither names a file, and both are either a text or HTML body, or
-/// the same type with the same boundary.
+/// Whether two Content-Type values are equivalent: neither names a file, and either each is `text/plain` or
+/// `text/html`, or they have the same type and boundary.
 fn is_same_type(one: &[u8], other: &[u8]) -> bool {
     let (Some(one), Some(other)) = (type_and_boundary(one), type_and_boundary(other)) else { return false };
     one == other || (is_body_type(&one.0) && is_body_type(&other.0))
@@ -144,7 +145,7 @@ fn essence(declared: &[u8]) -> Result<String, String> {
     match MediaType::parse(word) {
         Ok(_) if word == "message/global" => Ok(EMAIL_TYPE.to_owned()),
         Ok(_) => Ok(word.to_owned()),
-        // A mail client may still find parts in it.
+        // Refuse an invalid type that a mail client may still treat as a container with further parts.
         Err(_) if ["multipart", "message", "boundary", "=?"].iter().any(|word| contains(declared, word)) => {
             Err("has a Content-Type that is not of the form type/subtype".to_owned())
         }

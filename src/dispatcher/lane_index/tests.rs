@@ -16,7 +16,7 @@ fn chains(free: usize, probes: usize) -> BTreeMap<String, ReadyChain> {
     BTreeMap::from([("default".to_owned(), ready)])
 }
 
-/// The number of waiting messages in each lane, with a lane index.
+/// A lane index with a simulated outbox, which only counts the waiting messages of each lane.
 struct TestLanes {
     lane_index: LaneIndex,
     waiting: BTreeMap<LaneId, usize>,
@@ -87,7 +87,7 @@ fn a_provider_is_probed_with_the_lowest_priority() {
     test.accept(4, 10);
     assert_eq!(planned(&mut test, 9, 2, 2), [(3, 1), (4, 1)]);
     assert_eq!(planned(&mut test, 1, 2, 2), [(3, 1)]);
-    // The others go to the next provider, by weight.
+    // The messages besides the probes go to the next provider, and are shared by the weights of the priorities.
     let more = planned(&mut test, 15, 100, 2);
     assert_eq!((more[0], more[1]), ((3, 1), (4, 1)));
     assert!(more.iter().any(|(lane, share)| *lane == 1 && *share >= 8), "{more:?}");
@@ -205,7 +205,7 @@ fn a_claim_never_exceeds_the_capacity_of_a_chain() {
 fn a_lane_is_read_from_a_second_before_its_position() {
     let mut test = TestLanes::new(&[Priority::Normal]);
     let since = |test: &mut TestLanes| {
-        test.lane_index.mark_all();
+        test.lane_index.mark_all_maybe_due();
         test.lane_index.plan(1, usize::MAX, &chains(9, 0), test.now).lanes[0].since
     };
     assert_eq!(since(&mut test), None, "from its beginning while nothing is known");
@@ -273,19 +273,19 @@ fn the_next_due_time_is_queried_when_the_known_one_has_passed() {
     let lane_due = LaneDue { lane: lane(1, "default", Priority::Normal), earliest: Some(at(5)) };
     test.lane_index.refresh(vec![lane_due], at(0));
     assert_eq!(test.lane_index.next_due(test.now), Some(at(5)));
-    assert!(test.lane_index.unknown(&capacities, test.now).is_empty());
+    assert!(test.lane_index.lanes_to_query(&capacities, test.now).is_empty());
     test.now = at(5);
     test.claim(1);
-    let unknown = test.lane_index.unknown(&capacities, test.now);
+    let unknown = test.lane_index.lanes_to_query(&capacities, test.now);
     assert_eq!(unknown, [(LaneId::new(1), at(5))]);
     test.lane_index.record_next_due(&unknown, vec![(LaneId::new(1), at(8))]);
     assert_eq!(test.lane_index.next_due(test.now), Some(at(8)));
     test.now = at(8);
     test.claim(1);
-    let unknown = test.lane_index.unknown(&capacities, test.now);
+    let unknown = test.lane_index.lanes_to_query(&capacities, test.now);
     test.lane_index.record_next_due(&unknown, Vec::new());
     assert_eq!(
-        (test.lane_index.next_due(test.now), test.lane_index.unknown(&capacities, test.now)),
+        (test.lane_index.next_due(test.now), test.lane_index.lanes_to_query(&capacities, test.now)),
         (None, Vec::new())
     );
 }
@@ -298,7 +298,7 @@ fn only_the_next_due_times_are_kept_and_later_ones_are_queried() {
     }
     assert_eq!(test.lane_index.next_due(test.now), Some(at(1)));
     assert_eq!(test.lane_index.lanes[&LaneId::new(1)].later.len(), MAX_LATER_TIMES);
-    assert_eq!(test.lane_index.unknown(&chains(9, 0), test.now).len(), 1);
+    assert_eq!(test.lane_index.lanes_to_query(&chains(9, 0), test.now).len(), 1);
 }
 
 #[test]
@@ -310,7 +310,7 @@ fn a_paused_lane_is_not_claimed_from_but_its_messages_expire() {
         |paused| LaneDue { lane: Lane { paused, ..lane(1, "default", Priority::Normal) }, earliest: Some(at(0)) };
     test.lane_index.refresh(vec![pause(true)], at(0));
     let capacities = chains(9, 0);
-    assert_eq!(test.lane_index.closed(&capacities, &capacities, test.now), [LaneId::new(1)]);
+    assert_eq!(test.lane_index.unclaimable_lanes(&capacities, &capacities, test.now), [LaneId::new(1)]);
     assert_eq!(test.claim(100), BTreeMap::from([(2, 5)]));
     assert!(!test.lane_index.is_waiting(&capacities, test.now));
     test.lane_index.refresh(vec![pause(false)], at(0));
