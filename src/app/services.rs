@@ -160,10 +160,10 @@ impl<'a> Services<'a> {
             longest_wait: self.settings.retry.longest_wait,
             suppresses_refusals: self.settings.suppression.refusals.unwrap_or(self.settings.events.listen.is_some()),
             notifier: self.notifier.clone(),
-            unread: UnreadableContent::default(),
+            unreadable: UnreadableContent::default(),
             fault: self.claiming.clone(),
         };
-        self.problems.add(Arc::new(dispatcher.unread.clone()));
+        self.problems.add(Arc::new(dispatcher.unreadable.clone()));
         (Some(express), with_background(dispatcher.run(receiver, stop.clone()), watching).boxed())
     }
 

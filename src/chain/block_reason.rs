@@ -119,8 +119,9 @@ impl FailoverRound {
     /// Whether the provider would take the message, after these failed attempts of the round.
     fn is_available_after(&self, provider: &ManagedProvider, failed: &[&Attempt]) -> bool {
         // A provider that is down may already admit another probe, but this message has just failed there.
-        let was_down =
-            failed.iter().any(|attempt| attempt.is_at(provider.name()) && attempt.has_class(OutcomeClass::Unavailable));
+        let was_down = failed
+            .iter()
+            .any(|attempt| attempt.used_provider(provider.name()) && attempt.has_class(OutcomeClass::Unavailable));
         provider.admission.has_slots()
             && !self.chain.excludes(provider)
             && !was_down
@@ -136,7 +137,7 @@ impl FailoverRound {
     }
 
     fn is_provider_down(&self, attempt: &Attempt) -> bool {
-        let provider = self.provider_order.iter().find(|provider| attempt.is_at(provider.name()));
+        let provider = self.provider_order.iter().find(|provider| attempt.used_provider(provider.name()));
         provider.is_some_and(|provider| provider.health.is_down())
     }
 

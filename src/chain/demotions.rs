@@ -90,7 +90,7 @@ impl FailoverRound {
         }
         let usual_order = self.usual_order().into_owned();
         for provider in usual_order.iter().map(|provider| provider.name()).take_while(|provider| *provider != next) {
-            let is_recorded = self.round.attempts.iter().any(|attempt| attempt.is_at(provider))
+            let is_recorded = self.round.attempts.iter().any(|attempt| attempt.used_provider(provider))
                 || self.round.skipped.iter().any(|skip| skip.provider == *provider);
             if !is_recorded && let Some(demotion) = self.demoted.get(provider) {
                 let reason = describe(demotion);

@@ -223,7 +223,7 @@ impl FailoverRound {
     }
 
     fn attempts_by(&self, provider: &ProviderName) -> usize {
-        self.round.attempts.iter().filter(|attempt| attempt.is_at(provider)).count()
+        self.round.attempts.iter().filter(|attempt| attempt.used_provider(provider)).count()
     }
 
     /// Records an attempt, and decides whether another follows and for which recipients.
@@ -403,7 +403,7 @@ impl FailoverRound {
         if was_skipped && !was_busy {
             return true;
         }
-        self.round.attempts.iter().any(|attempt| attempt.is_at(provider) && is_provider_failure(attempt))
+        self.round.attempts.iter().any(|attempt| attempt.used_provider(provider) && is_provider_failure(attempt))
     }
 }
 

@@ -24,7 +24,7 @@ pub struct Attempt {
 
 impl Attempt {
     /// Whether the attempt was made at that provider.
-    pub(crate) fn is_at(&self, provider: &ProviderName) -> bool {
+    pub(crate) fn used_provider(&self, provider: &ProviderName) -> bool {
         self.provider.as_ref() == Some(provider)
     }
 

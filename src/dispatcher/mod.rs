@@ -17,7 +17,7 @@ mod send;
 mod settler;
 mod suppression;
 mod trials;
-mod unread_content;
+mod unreadable_content;
 
 use std::{sync::Arc, time::Duration};
 
@@ -37,7 +37,7 @@ use crate::{
 pub(crate) use self::express::ExpressSlot;
 pub use self::express::{ExpressPath, ExpressReceiver};
 pub(crate) use self::trials::Trials;
-pub(crate) use self::unread_content::UnreadableContent;
+pub(crate) use self::unreadable_content::UnreadableContent;
 use self::{
     block_reasons::BlockReasonTracker,
     claim_loop::ClaimLoop,
@@ -74,7 +74,7 @@ pub struct Dispatcher {
     /// Notifies the dispatcher of accepted messages, so that it need not poll for them.
     pub notifier: Notifier,
     /// Reports a problem while the bodies of messages cannot be read.
-    pub unread: UnreadableContent,
+    pub unreadable: UnreadableContent,
     /// The error that prevents claiming, while there is one.
     pub fault: watch::Sender<Option<StoreError>>,
 }
@@ -109,7 +109,7 @@ impl Dispatcher {
             suppressions: self.suppressions.clone(),
             statistics: self.statistics.clone(),
             trials: Arc::new(self.trials.clone()),
-            unread: self.unread.clone(),
+            unreadable: self.unreadable.clone(),
             chains: self.chains.clone(),
             policies: self.policies.clone(),
             retry: self.retry.clone(),

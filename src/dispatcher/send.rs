@@ -15,7 +15,7 @@ use super::{
     leases::{Leases, RenewalGuard},
     settler::{SendTiming, SettlerHandle},
     trials::Trials,
-    unread_content::UnreadableContent,
+    unreadable_content::UnreadableContent,
 };
 use crate::{
     chain::{CapacityReservation, Chain, Chains, Offer},
@@ -34,7 +34,7 @@ pub(super) struct Sender {
     pub(super) suppressions: SuppressionList,
     pub(super) statistics: StatisticsStore,
     pub(super) trials: Arc<Trials>,
-    pub(super) unread: UnreadableContent,
+    pub(super) unreadable: UnreadableContent,
     pub(super) chains: Reloadable<Chains>,
     pub(super) policies: Reloadable<Policies>,
     pub(super) retry: RetryPolicy,
@@ -334,7 +334,7 @@ impl Sender {
             }
         };
         if matches!(error, StoreError::ContentMissing(_) | StoreError::ContentStoreUnavailable(_)) {
-            self.unread.record(message_id, postponement, error.to_string(), self.outbox.clock().now());
+            self.unreadable.record(message_id, postponement, error.to_string(), self.outbox.clock().now());
         }
         self.settler.postpone(claimed.lease, claimed.lane, postponement).await;
     }

@@ -96,35 +96,35 @@ mod tests {
         datetime!(2026-12-01 12:00 UTC) + Duration::from_secs(second)
     }
 
-    fn severity(unread: &UnreadableContent, second: u64) -> Option<Severity> {
-        unread.problems(at(second)).first().map(|problem| problem.severity)
+    fn severity(unreadable: &UnreadableContent, second: u64) -> Option<Severity> {
+        unreadable.problems(at(second)).first().map(|problem| problem.severity)
     }
 
     #[test]
     fn one_missing_body_is_a_warning_for_as_long_as_it_is_tried() {
-        let (unread, id) = (UnreadableContent::default(), MessageId::new_at(at(0)));
+        let (unreadable, id) = (UnreadableContent::default(), MessageId::new_at(at(0)));
         for minute in 0..20 {
-            unread.record(id, MISSING, "missing".to_owned(), at(minute * 60));
-            let problems = unread.problems(at(minute * 60 + 61));
+            unreadable.record(id, MISSING, "missing".to_owned(), at(minute * 60));
+            let problems = unreadable.problems(at(minute * 60 + 61));
             assert_eq!((problems[0].severity, problems[0].since), (Severity::Warning, Some(at(0))));
         }
-        assert_eq!(severity(&unread, 21 * 60), None);
+        assert_eq!(severity(&unreadable, 21 * 60), None);
     }
 
     #[test]
     fn many_missing_bodies_are_critical_and_take_bounded_memory() {
-        let unread = UnreadableContent::default();
+        let unreadable = UnreadableContent::default();
         for second in 0..50 {
-            unread.record(MessageId::new_at(at(second)), MISSING, "missing".to_owned(), at(second));
+            unreadable.record(MessageId::new_at(at(second)), MISSING, "missing".to_owned(), at(second));
         }
-        assert_eq!(unread.0.lock().as_ref().unwrap().messages.len(), MANY_MESSAGES);
-        assert_eq!(severity(&unread, 120), Some(Severity::Critical));
+        assert_eq!(unreadable.0.lock().as_ref().unwrap().messages.len(), MANY_MESSAGES);
+        assert_eq!(severity(&unreadable, 120), Some(Severity::Critical));
     }
 
     #[test]
     fn suspended_reads_are_critical_until_the_probes_stop_failing() {
-        let unread = UnreadableContent::default();
-        unread.record(MessageId::new_at(at(0)), Postponement::after_read(None, MINUTE), "down".to_owned(), at(0));
-        assert_eq!([29, 30].map(|second| severity(&unread, second)), [Some(Severity::Critical), None]);
+        let unreadable = UnreadableContent::default();
+        unreadable.record(MessageId::new_at(at(0)), Postponement::after_read(None, MINUTE), "down".to_owned(), at(0));
+        assert_eq!([29, 30].map(|second| severity(&unreadable, second)), [Some(Severity::Critical), None]);
     }
 }
