@@ -11,7 +11,7 @@ pub(crate) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Compares the hashes of a set of files from check to check.
 pub(crate) struct ChangeDetector<Hash> {
     last_seen: Option<Hash>,
-    /// The hash at the last reload, whether it succeeded or not. So invalid files are reported only once.
+    /// The hash at the last reload, even if that reload failed, so that invalid files are reported only once.
     handled: Option<Hash>,
 }
 

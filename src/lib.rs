@@ -14,8 +14,8 @@
 //! - `SendEmail` succeeds only after the commit.
 //! - A message that needs processing has a `due_at`, which alone decides when it is claimed.
 //! - No transaction or pool connection is held while a provider is called.
-//! - A result changes the message only under its lease; a late one is added to the history, and closes the recipients
-//!   that it shows as accepted.
+//! - A result changes the message only under its lease; a late result is added to the history, and the recipients that
+//!   it shows as accepted are no longer open.
 //! - No address, content or secret is logged.
 //!
 //! # Modules

@@ -5,12 +5,13 @@ use std::{env, process::ExitCode};
 use git_version::git_version;
 use mimalloc::MiMalloc;
 
-/// Each message makes many small allocations on several threads, which the system's allocator handles slowly.
+/// mimalloc is used because each message makes many small allocations on several threads, which the system's allocator
+/// handles slowly.
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 
-/// The commit that is being built: `BUILD_COMMIT` if set, else that of a packaged crate, else that of the checkout.
-/// Empty if it is unknown.
+/// The commit that is being built: `BUILD_COMMIT` if it is set, else the commit recorded in a packaged crate, else the
+/// commit of the Git checkout. Empty if it is unknown.
 ///
 /// It is read here so that a new commit rebuilds only this file. In the build script it would rebuild the library.
 fn commit() -> &'static str {

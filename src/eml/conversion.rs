@@ -20,16 +20,18 @@ use crate::{
     policy::{self, MAX_HEADER_BYTES, MAX_HEADERS, MAX_SUBJECT},
 };
 
-/// The maximum size of a header that is decoded, in bytes. `SendEmail` refuses a larger one, however it was encoded.
+/// A header with more bytes than this is left out without being decoded. It would exceed the limits of `SendEmail` even
+/// after decoding.
 const MAX_ENCODED_BYTES: usize = 40 * 1024;
 
-/// The converted form of a MIME email, with [`Origin::Converted`]. It has the same mailboxes in the same order. It
-/// does not depend on the settings, so an email that could be converted when it was accepted always can.
+/// Returns the converted form of a MIME email, with [`Origin::Converted`]. The mailboxes and their order stay the same.
+/// The conversion does not depend on the settings, so an email that could be converted when it was accepted can also be
+/// converted later.
 ///
 /// Fails if the email is signed or encrypted. An email that was not submitted as MIME is returned unchanged.
 pub(crate) fn convert(email: &Email) -> Result<Email, ConversionError> {
     let Some(original) = email.original() else { return Ok(email.clone()) };
-    let mut converted = read(email, original, protection_error)?;
+    let mut converted = read(email, original, signed_or_encrypted_error)?;
     if converted.text.is_none() && converted.html.is_none() {
         // Emails from scanners contain only attachments, but most providers require a text.
         converted.text = Some("\n".to_owned());
@@ -67,7 +69,7 @@ fn as_fields(email: &Email, original: &Original, parts: &[Part], decoder: &Decod
     let mut repairs = Repairs::new();
     let DecodedContent { text, html, attachments } = content::read(parts, &mut repairs)?;
     let headers = headers(&section, decoder, &mut repairs);
-    // The subject and the mailboxes were read when the email was accepted.
+    // The subject and the mailboxes were already read at intake. Find out which repairs that needed.
     let is_subject_cut = section.first("Subject").is_some_and(|value| value.len() > MAX_SUBJECT_BYTES)
         || subject(&section, decoder).chars().count() > MAX_SUBJECT;
     let mailboxes = email.recipients().map(|(_, mailbox)| mailbox).chain(&email.reply_to).chain([&email.from]);
@@ -97,8 +99,8 @@ fn as_fields(email: &Email, original: &Original, parts: &[Part], decoder: &Decod
     })
 }
 
-/// Why an email with this part cannot be converted.
-fn protection_error(part: &Part) -> Option<ConversionError> {
+/// Returns an error if the part is signed or encrypted, because an email with such a part cannot be converted.
+fn signed_or_encrypted_error(part: &Part) -> Option<ConversionError> {
     match part.headers.essence.as_str() {
         "multipart/signed" => Some(ConversionError::Signed),
         "multipart/encrypted" => Some(ConversionError::Encrypted),
@@ -112,7 +114,7 @@ fn protection_error(part: &Part) -> Option<ConversionError> {
     }
 }
 
-/// The custom headers that `SendEmail` would accept, decoded.
+/// Decodes the custom headers, and returns those that `SendEmail` would accept. Records a repair if any is left out.
 fn headers(section: &HeaderSection<'_>, decoder: &Decoder<'_>, repairs: &mut Repairs) -> Vec<EmailHeader> {
     let custom = section.fields.iter().filter(|field| policy::is_custom_header(field.name) && !field.is(REPAIR_HEADER));
     let custom: Vec<&Field<'_>> = custom.filter(|field| !field.value.trim_ascii().is_empty()).collect();
@@ -133,7 +135,8 @@ fn header(field: &Field<'_>, decoder: &Decoder<'_>) -> Option<EmailHeader> {
     policy::accepted_header(field.name, &value)
 }
 
-/// As many headers as `SendEmail` would accept, in their order. Extensions (`X-…`) are left out first.
+/// Leaves out headers until the rest fit the limits of `SendEmail` on number and size. Extension headers (`X-…`) are
+/// left out first. The remaining headers keep their order.
 fn within_limits(headers: Vec<EmailHeader>) -> Vec<EmailHeader> {
     let mut headers: Vec<(usize, EmailHeader)> = headers.into_iter().enumerate().collect();
     headers.sort_by_key(|(_, header)| header.name.starts_with("X-") || header.name.starts_with("x-"));
@@ -159,6 +162,7 @@ fn origin(section: &HeaderSection<'_>, original: &Original, decoder: &Decoder<'_
 
 /// The decoded value of a header, if it is short and in printable ASCII.
 fn printable_value(section: &HeaderSection<'_>, name: &str, decoder: &Decoder<'_>) -> Option<String> {
+    // The factor leaves room for encoded words. The exact limit is checked after decoding.
     let raw = section.first(name).filter(|raw| raw.len() <= 4 * MAX_TOKEN)?;
     let value = decoder.text(raw);
     let is_printable = value.bytes().all(|byte| matches!(byte, b' '..=b'~'));

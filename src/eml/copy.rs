@@ -8,17 +8,17 @@ use super::{
 };
 use crate::{message::Mailbox, policy::own_headers};
 
-/// The headers that a copy gets afresh, because mailboxes drop an email with a known Message-ID as a duplicate. The
-/// repairs at intake add both again.
+/// These headers are removed from a copy, because mailbox providers drop an email with a known Message-ID as a
+/// duplicate. Intake then adds them again with fresh values.
 const REGENERATED_HEADERS: [&str; 2] = ["Message-ID", "Date"];
 
 /// The headers that name the recipients of the email that is copied.
 const RECIPIENT_HEADERS: [&str; 7] =
     ["To", "Cc", "Resent-To", "Resent-Cc", "Apparently-To", "Delivered-To", "X-Original-To"];
 
-/// Copies an original without its Message-ID and Date, and without the DKIM and ARC signatures that this breaks. If
-/// `to` is given, it replaces all recipients in the headers. Returns `None` if the email has too many headers to be
-/// read.
+/// Copies an original without its Message-ID and Date, and without the DKIM and ARC signatures that their removal
+/// invalidates. If `to` is given, it replaces all recipients in the headers. Returns `None` if the email has too many
+/// headers to be read.
 pub(crate) fn copy_of_original(mime: &[u8], to: Option<&Mailbox>) -> Option<Vec<u8>> {
     let section = HeaderSection::read(mime, OtherLine::BeginsBody)?;
     let mut changed: Vec<&str> = REGENERATED_HEADERS.to_vec();
@@ -39,8 +39,8 @@ pub(crate) fn copy_of_original(mime: &[u8], to: Option<&Mailbox>) -> Option<Vec<
     Some(copy)
 }
 
-/// Whether the header is a signature that the change invalidates. The ARC headers (RFC 8617) always count: they are
-/// valid only together, and describe the route of the email that is copied.
+/// Whether the header is a signature that the change invalidates. The ARC headers (RFC 8617) are always treated as
+/// invalid: they are valid only together, and describe the route of the email that is copied.
 fn is_invalidated_signature(field: &Field<'_>, changed: &[&str]) -> bool {
     if !field.is("DKIM-Signature") {
         return ["ARC-Seal", "ARC-Message-Signature", "ARC-Authentication-Results"].iter().any(|name| field.is(name));
@@ -51,7 +51,7 @@ fn is_invalidated_signature(field: &Field<'_>, changed: &[&str]) -> bool {
     })
 }
 
-/// The names in the tag `h` of a DKIM signature (RFC 6376, sections 3.2 and 3.5).
+/// The names of the headers that a DKIM signature covers, from its `h=` tag (RFC 6376, sections 3.2 and 3.5).
 fn signed_headers(signature: &[u8]) -> impl Iterator<Item = &[u8]> {
     let tags = signature.split(|byte| *byte == b';');
     let lists = tags.filter_map(|tag| tag.trim_ascii().strip_prefix(b"h")?.trim_ascii().strip_prefix(b"="));

@@ -10,14 +10,14 @@ pub(super) const MAX_BYTES: usize = 1024 * 1024;
 /// The maximum number of header fields in one part.
 const MAX_FIELDS: usize = 1_000;
 
-/// The description of the violation for an email that exceeds these limits.
+/// The description of the violation for an email that exceeds `MAX_BYTES` or `MAX_FIELDS`.
 pub(super) const TOO_MANY: &str = "has more than 1000 headers in one place, or more than 1 MiB of headers";
 
 /// A header with all its lines.
 #[derive(Clone, Copy)]
 pub(super) struct Field<'a> {
     pub(super) name: &'a str,
-    /// What follows the colon, with its line ends.
+    /// The bytes after the colon, including line ends.
     pub(super) value: &'a [u8],
     /// The whole field as written: name, colon and value.
     pub(super) bytes: &'a [u8],
@@ -78,8 +78,8 @@ impl<'a> HeaderSection<'a> {
     }
 }
 
-/// The name of the header that the text begins with, and where its colon is. Blanks may stand before the colon
-/// (RFC 5322, section 4.5).
+/// If the text begins with a header, returns the header's name and the offset of its colon. Blanks may stand before the
+/// colon (RFC 5322, section 4.5).
 pub(super) fn name(text: &[u8]) -> Option<(&str, usize)> {
     let length = text.iter().position(|byte| !byte.is_ascii_graphic() || *byte == b':')?;
     let colon = length + text[length..].iter().position(|byte| !matches!(byte, b' ' | b'\t'))?;
@@ -87,7 +87,7 @@ pub(super) fn name(text: &[u8]) -> Option<(&str, usize)> {
     (length > 0 && text[colon] == b':').then_some((name, colon))
 }
 
-/// The text with CRLF in place of each bare LF or CR. It is borrowed if it has none.
+/// Replaces each bare LF or CR by CRLF. The text is not copied if there is nothing to replace.
 pub(super) fn with_crlf(text: &[u8]) -> Cow<'_, [u8]> {
     let cr_count = memchr::memchr_iter(b'\r', text).count();
     let lf_count = memchr::memchr_iter(b'\n', text).count();

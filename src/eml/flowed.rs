@@ -1,6 +1,7 @@
 //! Text with `format=flowed` (RFC 3676), where a line that ends in a space continues on the next one.
 
-/// Puts each paragraph on one line. With `delsp`, the space at the end of a line is removed.
+/// Puts each paragraph on one line. `delsp` is the `DelSp` parameter of the Content-Type: if it is true, the trailing
+/// space that marks a continued line is removed.
 pub(super) fn unwrap(text: &str, delsp: bool) -> String {
     let mut unwrapped = String::with_capacity(text.len());
     // The quote depth of the previous line, if that line continues on this one.
@@ -9,7 +10,8 @@ pub(super) fn unwrap(text: &str, delsp: bool) -> String {
         let line = line.strip_suffix('\r').unwrap_or(line);
         let unquoted = line.trim_start_matches('>');
         let depth = line.len() - unquoted.len();
-        // A leading space protects a line that begins with `>` or `From ` (RFC 3676, section 4.4).
+        // Undo space-stuffing: the sender adds a space before a line that begins with `>` or `From ` (RFC 3676, section
+        // 4.4).
         let content = unquoted.strip_prefix(' ').unwrap_or(unquoted);
         let is_signature = content == "-- ";
         if continued_depth != Some(depth) || is_signature {

@@ -1,4 +1,5 @@
-//! Finds where the headers of a MIME email end. A program that writes a line break into a value ends them early.
+//! Finds where the headers of a MIME email end. If the sending program writes a line break into a header value, the
+//! header section ends too early, and the remaining headers land in the body. This module calls them "cut off".
 
 use memchr::memmem;
 
@@ -8,7 +9,8 @@ use crate::{
     policy::{Violation, own_headers},
 };
 
-/// How many bytes at the start of a body are searched for headers that an empty line in a value has cut off.
+/// An empty line inside a header value moves the following headers into the body. This many bytes at the start of the
+/// body are searched for them.
 pub(super) const MAX_CUT_OFF_BYTES: usize = 16 * 1024;
 
 /// Reads the header section of an email. An email that was saved as a file may begin with a byte-order mark, or with
@@ -45,7 +47,7 @@ pub(super) fn repair(section: &HeaderSection<'_>) -> Option<(Vec<u8>, Repair)> {
 /// continuation of the header before it. Returns `None` unless the cut-off lines include a header that is rare in
 /// ordinary text, such as Bcc or MIME-Version.
 fn rejoin_broken_header(section: &HeaderSection<'_>) -> Option<Vec<u8>> {
-    // After a delimiter, the `Content-` headers are those of a part.
+    // If the lines include a MIME delimiter, their `Content-` headers may belong to a part, not to the email.
     let has_delimiter = cut_off_lines(section).any(|line| line.starts_with(b"--"));
     let mut missing = vec!["Content-Type", "Content-Transfer-Encoding"];
     missing.retain(|name| !has_delimiter && section.first(name).is_none());
@@ -114,8 +116,8 @@ pub(super) fn has_sensitive_mark(text: &[u8]) -> bool {
     )
 }
 
-/// The lines that may be cut-off headers: those up to the next empty line, if the header section is missing or ended
-/// without an empty line.
+/// Returns the lines that may be cut-off headers: the start of the body, up to its first empty line. There are none if
+/// the email has a header section that ends properly, with an empty line.
 fn cut_off_lines<'a>(section: &HeaderSection<'a>) -> impl Iterator<Item = &'a [u8]> {
     let has_ended_early = section.fields.is_empty() || !section.rest.starts_with(b"\r\n");
     let body = if has_ended_early { section.body() } else { &[] };

@@ -21,9 +21,9 @@ const ADDRESS_LISTS: [&str; 9] =
 const NOT_ENCODABLE: [&str; 5] =
     ["Content-Type", "Content-Disposition", "Content-Transfer-Encoding", "Date", "Message-ID"];
 
-/// Rewrites the headers of a MIME email's original so that it requires no more than `supported`, and returns it
-/// with the repairs made. `allows_duplicates` gets a header name in lowercase and says whether the provider allows
-/// duplicates of it. Returns `None` if rewriting the headers is not enough.
+/// Rewrites the headers of a MIME email's original so that a provider with the MIME support `supported` can send it.
+/// Returns the rewritten original and the repairs made. `allows_duplicates` gets a header name in lowercase and says
+/// whether the provider allows duplicates of it. Returns `None` if rewriting the headers is not enough.
 pub(crate) fn repair_headers(
     email: &Email,
     supported: Requirement,
@@ -47,7 +47,8 @@ pub(crate) fn repair_headers(
     (requirement <= supported).then(|| (Original { mime: mime.into(), requirement, ..original.clone() }, repairs))
 }
 
-/// Every name that a mail client may give a file of the original.
+/// Returns all file names that the parts of the original declare. A part can declare several, and mail clients differ
+/// in which one they use.
 pub(crate) fn file_names(original: &Original) -> Vec<String> {
     let decoder = Decoder::new(&original.mime);
     let parts = Reader::new(&decoder).read(&original.mime).unwrap_or_default();
@@ -123,7 +124,7 @@ impl HeaderWriter<'_> {
         let header_mailboxes = section.all(name).flat_map(entries);
         let header_mailboxes = header_mailboxes
             .filter_map(|entry| Some(Mailbox { address: entry.address()?, name: entry.name(&self.decoder) }));
-        // An entry that is no address, such as `root`, probably meant a recipient of the envelope.
+        // An entry that is not an address, such as `root`, probably meant a recipient of the envelope.
         let envelope_mailboxes = self.email.to.iter().filter(|_| name == "To").cloned();
         let mut seen = HashSet::new();
         let mut mailboxes: Vec<Mailbox> = header_mailboxes
@@ -173,7 +174,8 @@ mod tests {
     const FIRST_HEADERS: &str =
         "Date: Mon, 5 Jan 2026 10:00:00 +0100\r\nMessage-ID: <1@shop>\r\nFrom: a@shop.example\r\n";
 
-    /// The headers after the usual ones, for a provider that takes only ASCII and no header twice.
+    /// Repairs an email for a provider that accepts only ASCII and no duplicate headers. Returns the headers that
+    /// follow `FIRST_HEADERS`, and the repairs.
     fn repaired(headers: &[u8], body: &str) -> Option<(String, Vec<Repair>)> {
         let data = [FIRST_HEADERS.as_bytes(), headers, b"\r\n\r\n", body.as_bytes()].concat();
         let draft = checked(&config::Policy::default(), &request(&["ada@example.com"], data)).expect("it is accepted");

@@ -20,7 +20,7 @@ const PARAMETER_HEADERS: [&str; 2] = ["Content-Type", "Content-Disposition"];
 const TEXT_HEADERS: [&str; 2] = ["Subject", "Content-Transfer-Encoding"];
 const URL_HEADERS: [&str; 2] = ["Content-ID", "Content-Location"];
 
-/// How far to look for further headers after a line of blanks.
+/// How many lines are searched for further headers after a line that has only spaces or tabs.
 const MAX_LOOKAHEAD_LINES: usize = 200;
 
 /// How many of an email's declared charsets are tried for a header that declares none.
@@ -40,8 +40,8 @@ impl<'a> Decoder<'a> {
         Self { email, charsets: OnceCell::new() }
     }
 
-    /// Decodes header bytes that declare no charset. It tries UTF-8, then the charsets of the body, which programs use
-    /// too.
+    /// Decodes header bytes that declare no charset. It tries UTF-8, then the charsets that the email declares
+    /// elsewhere, because some programs write headers in the charset of the body.
     pub(super) fn utf8<'t>(&self, bytes: &'t [u8]) -> Cow<'t, str> {
         // An ESC byte may begin ISO-2022-JP, which is valid UTF-8 too.
         if let Some(text) = str::from_utf8(bytes).ok().filter(|text| !text.contains('\x1b')) {
@@ -63,7 +63,7 @@ impl<'a> Decoder<'a> {
         self.joined(value, "")
     }
 
-    /// A value with parameters, prepared for the parser.
+    /// Rewrites a value with parameters, such as a Content-Type, so that `mail_parser` reads it correctly.
     pub(super) fn parameters(&self, value: &[u8]) -> String {
         join_sections(&prepare_for_parser(&self.utf8(&with_escaped_words(value))), read_lossy).unwrap_or_default()
     }
@@ -75,15 +75,15 @@ impl<'a> Decoder<'a> {
     }
 }
 
-/// The name of the header that a line begins.
+/// Returns the header name at the start of the line, or `None` if the line does not begin a header.
 pub(super) fn name(line: &[u8]) -> Option<&str> {
     let name = line.split(|byte| *byte == b':').next().filter(|name| name.len() < line.len())?;
     str::from_utf8(name).ok().map(str::trim_end).filter(|name| !name.is_empty() && !name.contains([' ', '\t']))
 }
 
 /// Whether the header section continues after a line of only blanks (RFC 5322, section 4.2). It does if all lines up to
-/// the next empty one are headers, at least one of them is registered or an extension (`X-…`), and none duplicates
-/// the From or Subject in `before`, as a quoted email would.
+/// the next empty line are headers, and at least one of them is a registered header or an extension (`X-…`). But if
+/// they repeat a From or Subject that is already in `before`, they are a quoted email in the body.
 pub(super) fn header_section_continues<'a>(before: &[u8], lines: impl Iterator<Item = &'a [u8]>) -> bool {
     let block: Vec<&[u8]> = lines
         .take(MAX_LOOKAHEAD_LINES)
@@ -91,7 +91,7 @@ pub(super) fn header_section_continues<'a>(before: &[u8], lines: impl Iterator<I
         .take_while(|line| !line.trim_ascii().is_empty())
         .filter(|line| !is_continuation(line))
         .collect();
-    if !block.iter().all(|line| name(line).is_some()) || !block.iter().any(|line| is_known(line)) {
+    if !block.iter().all(|line| name(line).is_some()) || !block.iter().any(|line| is_registered_or_extension(line)) {
         return false;
     }
 
@@ -111,15 +111,15 @@ fn is_header(line: &[u8], wanted: &str) -> bool {
 }
 
 /// Whether a line begins a registered header or an extension (`X-…`), which is rare in ordinary text.
-fn is_known(line: &[u8]) -> bool {
+fn is_registered_or_extension(line: &[u8]) -> bool {
     match name(line).and_then(HeaderName::parse) {
         Some(HeaderName::Other(name)) => name.to_ascii_lowercase().starts_with("x-"),
         name => name.is_some(),
     }
 }
 
-/// Rewrites the headers of one part of an email; those that are not needed stay as they are. The error names the header
-/// that cannot be decoded.
+/// Rewrites the headers of one part of an email in UTF-8. Headers that Postrider does not read stay unchanged. The
+/// error names the header that cannot be decoded.
 pub(super) fn in_utf8(headers: &[u8], email: &[u8]) -> Result<Vec<u8>, String> {
     let mut rewritten = Vec::with_capacity(headers.len());
     for field in header_section::fields(headers) {
@@ -136,7 +136,7 @@ fn rewrite(name: &str, value: &[u8], email: &[u8]) -> Result<Vec<u8>, String> {
     let rewrite: fn(&str) -> Result<String, String> = match name {
         _ if is_one_of(&ADDRESS_HEADERS) => |value| join_words(value, encode_for_address, read),
         _ if is_one_of(&PARAMETER_HEADERS) => |value| join_sections(&prepare_for_parser(value), read),
-        _ if is_one_of(&TEXT_HEADERS) || is_one_of(&PRESERVED_HEADERS) => as_one_word,
+        _ if is_one_of(&TEXT_HEADERS) || is_one_of(&PRESERVED_HEADERS) => as_one_encoded_word,
         // The lines of a long URL are joined without a space.
         _ if is_one_of(&URL_HEADERS) => |value| {
             let url: String = value.lines().map(str::trim).collect();
@@ -192,8 +192,9 @@ struct EncodedWord<'a> {
     bytes: Vec<u8>,
 }
 
-/// Re-encodes a value with encoded words as one encoded word, since the parser puts a space around each.
-fn as_one_word(value: &str) -> Result<String, String> {
+/// Re-encodes a value with encoded words as one encoded word, since the parser would put spaces around each encoded
+/// word.
+fn as_one_encoded_word(value: &str) -> Result<String, String> {
     let unfolded = value.lines().map(str::trim).collect::<Vec<_>>().join(" ");
     let text = join_words(&unfolded, str::to_owned, read)?;
     Ok(if text == unfolded { value.to_owned() } else { format!(" {}\r\n", encoded(&text)) })
@@ -212,8 +213,8 @@ fn encoded(text: &str) -> String {
     format!("=?utf-8?B?{}?=", BASE64_STANDARD.encode(text))
 }
 
-/// Joins adjacent encoded words and inserts their text as `write` returns it. The error is the charset that cannot be
-/// decoded.
+/// Decodes each run of adjacent encoded words, passes its text to `write`, and replaces the run by the result. The
+/// error is the charset that cannot be decoded.
 fn join_words(text: &str, write: impl Fn(&str) -> String, read_whole: DecodeFn) -> Result<String, String> {
     let (mut joined, mut rest) = (String::with_capacity(text.len()), text);
     while let Some((before, first, after)) = next_word(rest) {
@@ -254,7 +255,8 @@ fn next_word(text: &str) -> Option<(&str, EncodedWord<'_>, &str)> {
             "q" | "Q" => |encoded| quoted_printable_decode(encoded.replace(['_', ' '], "=20").as_bytes()),
             _ => return None,
         };
-        // The text should have no "?" at all. Without a limit, words that never end would take quadratic time.
+        // The encoded text should contain no "?", but a few are tolerated. Without a limit, many unterminated words
+        // would take quadratic time.
         let (end, _) = rest.match_indices('?').take(16).find(|(at, _)| rest[*at..].starts_with("?="))?;
         let (encoded, after) = (&rest[..end], &rest[end + "?=".len()..]);
         let charset = charset.split('*').next().filter(|charset| !charset.contains(char::is_whitespace))?;
@@ -262,7 +264,7 @@ fn next_word(text: &str) -> Option<(&str, EncodedWord<'_>, &str)> {
     })
 }
 
-/// Unregistered names of text types that some programs use.
+/// Unregistered names of text types that some programs use, each with the registered media type.
 pub(super) const TEXT_TYPES: [(&str, &str); 4] =
     [("text", "text/plain"), ("plain", "text/plain"), ("plain/text", "text/plain"), ("html", "text/html")];
 
@@ -287,7 +289,7 @@ fn prepare_for_parser(value: &str) -> String {
     escaped
 }
 
-/// A section of a parameter. `is_encoded` means percent-encoded.
+/// One numbered piece of a long parameter value (RFC 2231). `is_encoded` means percent-encoded.
 struct Section {
     text: String,
     is_encoded: bool,
@@ -362,6 +364,7 @@ pub(super) fn has_unambiguous_sections(value: &str) -> bool {
     let mut sections: Vec<_> =
         split_parameters(value).filter_map(section).map(|(name, index, _)| (name, index)).collect();
     sections.sort();
+    // Neighbors must belong to different parameters, or have consecutive numbers.
     sections.windows(2).all(|pair| pair[0].0 != pair[1].0 || pair[1].1 - pair[0].1 == 1)
 }
 

@@ -9,16 +9,16 @@ use url::Url;
 
 use crate::message::is_content_id;
 
-/// The maximum number of image references that are read, since each is compared with all parts. An image that only a
-/// later reference shows becomes an ordinary attachment.
+/// The maximum number of image references that are read, since each is compared with all parts. An image that is first
+/// referenced after this limit becomes an ordinary attachment.
 const MAX_REFERENCES: usize = 10_000;
 
 /// The maximum number of bytes of a `cid:` URL that are read. The longest Content-ID fits, even fully percent-encoded.
 const MAX_REFERENCE_BYTES: usize = 512;
 
-/// Rewrites the image URLs in the HTML as valid `cid:` URLs, and returns the Content-IDs of the parts concerned. It
-/// replaces a URL that is the Content-Location of a part, as in saved web pages, and a Content-ID that the service
-/// refuses.
+/// Rewrites image URLs in the HTML as valid `cid:` URLs, and returns the Content-ID of each part that they refer to.
+/// Two kinds of URL are rewritten: the Content-Location of a part, as in saved web pages, and a `cid:` URL whose
+/// Content-ID Postrider would refuse.
 pub(super) fn refer_by_id(html: &mut String, message: &Message<'_>) -> HashMap<MessagePartId, String> {
     let base = base(message);
     let mut locations = Vec::new();
@@ -43,7 +43,7 @@ pub(super) fn refer_by_id(html: &mut String, message: &Message<'_>) -> HashMap<M
     ids
 }
 
-/// The absolute URL. It is percent-decoded, since programs differ in which characters they encode.
+/// Resolves `url` against `base`. The result is percent-decoded, since programs differ in which characters they encode.
 fn resolve(base: &Url, url: &str) -> Option<String> {
     let absolute = base.join(url).ok()?;
     Some(percent_decode_str(absolute.as_str()).decode_utf8_lossy().into_owned())
@@ -64,7 +64,8 @@ fn base(message: &Message<'_>) -> Url {
     locations.next().unwrap_or_else(|| Url::parse("thismessage:/").expect("it is a URL"))
 }
 
-/// The byte ranges of the URLs in HTML. `markers` has attribute names, and `url(` for CSS. The ranges do not overlap.
+/// The byte ranges of the URLs in HTML. `markers` lists the texts that precede a URL: attribute names, and `url(` for
+/// CSS. The ranges do not overlap.
 pub(super) fn urls(html: &str, markers: &[&str]) -> Vec<Range<usize>> {
     // ASCII lowercasing keeps all byte offsets valid for `html`.
     let lower = html.to_ascii_lowercase();
@@ -102,7 +103,7 @@ fn url_after(html: &str, at: usize, marker: &str) -> Option<Range<usize>> {
     Some(start..start + length)
 }
 
-/// The Content-IDs that HTML refers to by `cid:` URLs, as written and percent-decoded.
+/// The Content-IDs that HTML refers to by `cid:` URLs, each in two forms: percent-decoded, and as written.
 pub(super) fn shown_ids(html: &str) -> Vec<String> {
     let html = unescaped(html);
     let starts = html.as_bytes().windows(4).enumerate().filter(|(_, word)| word.eq_ignore_ascii_case(b"cid:"));
@@ -136,7 +137,7 @@ mod tests {
 
     use super::*;
 
-    /// The HTML and the Content-IDs after the images of an email were found.
+    /// Builds an email with these images and runs `refer_by_id`. Returns the rewritten HTML and the Content-IDs.
     fn rewrite_images(page: &str, html: &str, images: &[&str]) -> (String, Vec<String>) {
         let images = images.iter().map(|headers| format!("--x\r\nContent-Type: image/png\r\n{headers}\r\n\r\npng\r\n"));
         let email = format!(

@@ -1,7 +1,9 @@
-//! Repairs an email that a client has submitted by SMTP, and reads what the policy and the outbox need of it.
+//! Repairs an email that a client has submitted by SMTP, and reads its addresses, subject and parts for the policy and
+//! the outbox.
 //!
-//! The repairs change line ends, remove headers and add some on top. A body changes only in a report that returns
-//! a refused part, so signatures stay valid.
+//! The repairs change line ends, remove headers and add some on top. The body stays unchanged, so that signatures stay
+//! valid. The one exception is a report, such as a bounce, that returns an email with a part that the policy refuses
+//! (see `returned.rs`).
 
 use std::{
     borrow::Cow,
@@ -47,7 +49,7 @@ const SENDER_HEADERS: [&str; 3] = ["Sender", "Resent-From", "Resent-Sender"];
 /// The header that records a repair in the original, for the history. It is written near the top.
 pub(super) const REPAIR_HEADER: &str = "X-Repaired-By-Postrider";
 
-/// The repairs that are recorded in that header.
+/// The repairs that are recorded in `REPAIR_HEADER`.
 const RECORDED_REPAIRS: [Repair; 4] =
     [Repair::BrokenHeader, Repair::HeaderLeftOut, Repair::FromRewritten, Repair::ReturnedPart];
 
@@ -67,7 +69,8 @@ pub fn read_mime(
         .map_err(|Violation { field, description }| Violations::one(field, description))
 }
 
-/// The repairs that were made when the email was accepted, and that its history names.
+/// Reads the repairs that were made at intake from the `REPAIR_HEADER` lines, for the message's history. Those lines
+/// are near the top, so only the first 512 bytes are searched.
 pub(crate) fn repairs_at_intake(original: &Original) -> Repairs {
     let top = &original.mime[..original.mime.len().min(512)];
     let mut repairs = Repairs::new();
@@ -106,6 +109,7 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
         mime = with_repair_header(&mime, Repair::FromRewritten);
     }
     let (mut reader, parts) = read_parts(&mut mime, &decoder, policy)?;
+    // The data is owned only if line ends were repaired, which would have corrupted a binary part.
     if matches!(data, Cow::Owned(_)) {
         parts.iter().try_for_each(Part::check_binary)?;
     }
@@ -120,8 +124,8 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
     Ok(MimeDraft { email, request: options, senders: other_senders(&section), parts, has_id_and_date })
 }
 
-/// Reads the parts of the original, and returns them with the reader that has counted them. Parts that the policy
-/// refuses are first removed from the returned email of a report.
+/// Reads the parts of the original, and returns them with the reader that has counted them. If the email is a report,
+/// such as a bounce, the parts that the policy refuses are first removed from the email that it returns.
 fn read_parts<'a>(
     mime: &mut Bytes,
     decoder: &'a Decoder<'a>,
@@ -147,7 +151,8 @@ fn repair_header(repair: Repair) -> String {
     format!("{REPAIR_HEADER}: {}\r\n", repair.as_str())
 }
 
-/// The sender, and whether the From header stays unchanged. If From has no valid address, that of `MAIL FROM` is used.
+/// Returns the sender, and whether the From header can stay unchanged. If From has no valid address, the address of
+/// `MAIL FROM` is used.
 fn sender(
     section: &HeaderSection<'_>,
     mail_from: &Result<EmailAddress, AddressError>,
@@ -161,7 +166,7 @@ fn sender(
         let address = mail_from.clone().map_err(|error| no_sender(section, error))?;
         return Ok((Mailbox { name, address }, false));
     };
-    if !section.all("From").all(|value| names_only(value, &address)) {
+    if !section.all("From").all(|value| has_only_this_sender(value, &address)) {
         return Err(violation("From", "names more than one sender"));
     }
 
@@ -172,9 +177,9 @@ fn sender(
     Ok((Mailbox { name: entry.name(decoder), address }, is_from_kept))
 }
 
-/// Whether an address list names this address and no other sender. Entries before it are allowed if they can be the
-/// beginning of a display name that lacks its quotation marks.
-fn names_only(list: &[u8], address: &EmailAddress) -> bool {
+/// Whether an address list names this address and no other sender. Entries before the address are allowed if they can
+/// be the beginning of an unquoted display name, as in `Shop, Inc. <a@shop.example>`.
+fn has_only_this_sender(list: &[u8], address: &EmailAddress) -> bool {
     let is_same = |other: EmailAddress| other.key() == address.key();
     let mut remaining = entries(list);
     let mut has_name = false;
@@ -205,7 +210,8 @@ fn no_sender(section: &HeaderSection<'_>, mail_from_error: AddressError) -> Viol
     violation("From", &description)
 }
 
-/// The domains in Sender, Resent-From and Resent-Sender, each with its header; `None` for an invalid address.
+/// Returns a header name and a domain for each address in Sender, Resent-From and Resent-Sender. The domain is `None`
+/// if the address is invalid.
 fn other_senders(section: &HeaderSection<'_>) -> Vec<(&'static str, Option<String>)> {
     let mut senders = Vec::new();
     for name in SENDER_HEADERS {
@@ -223,7 +229,8 @@ fn other_senders(section: &HeaderSection<'_>) -> Vec<(&'static str, Option<Strin
     senders
 }
 
-/// Reads the `X-Postrider-` headers: tags and document type into the email, the others into a request.
+/// Reads the `X-Postrider-` headers: tags and document type are set in `email`, and the other values are returned as a
+/// request.
 fn read_postrider_headers(section: &HeaderSection<'_>, decoder: &Decoder<'_>, email: &mut Email) -> EmailRequest {
     let (mut request, mut seen) = (EmailRequest::default(), HashMap::new());
     for field in section.fields.iter().filter(|field| is_postrider_header(field) && !field.is(own_headers::ID)) {
@@ -283,6 +290,7 @@ fn read_recipients(
         }
     }
     let unnamed = envelope.iter().filter(|address| unassigned.remove(&address.key()).is_some());
+    // Recipients that no header names are Bcc, unless the email has only one recipient.
     let list = if is_single { &mut email.to } else { &mut email.bcc };
     list.extend(unnamed.map(|address| Mailbox { name: None, address: address.clone() }));
     has_only_addresses
@@ -302,8 +310,8 @@ pub(super) fn subject(section: &HeaderSection<'_>, decoder: &Decoder<'_>) -> Str
     on_one_line(&decoder.text(value.get(..MAX_SUBJECT_BYTES).unwrap_or(value)))
 }
 
-/// The addresses that occur only in the headers of the original. It stops at one more than the policy allows, so that
-/// the policy can refuse the email.
+/// Returns the addresses in the headers that are not the sender, a recipient or a Reply-To mailbox. It stops after one
+/// address more than the policy allows, so that the policy can refuse the email.
 fn other_addresses(section: &HeaderSection<'_>, email: &Email) -> Vec<EmailAddress> {
     let mailboxes = email.recipients().map(|(_, mailbox)| mailbox).chain(&email.reply_to).chain([&email.from]);
     let mut seen: HashSet<String> = mailboxes.map(|mailbox| mailbox.address.key()).collect();
@@ -313,11 +321,12 @@ fn other_addresses(section: &HeaderSection<'_>, email: &Email) -> Vec<EmailAddre
     named.filter(|address| seen.insert(address.key())).take(MAX_OTHER_ADDRESSES + 1).collect()
 }
 
-/// Whether a header is stored and its name suggests addresses, as `X-Original-To` does. From is read separately.
+/// Whether a header stays in the original and has a name that suggests addresses, as `X-Original-To` does. From is read
+/// separately.
 fn may_list_other_addresses(field: &Field<'_>) -> bool {
     let name = field.name.to_ascii_lowercase();
     let has_address_suffix = matches!(name.rsplit('-').next(), Some("to" | "cc" | "sender" | "from"));
-    has_address_suffix && !matches!(name.as_str(), "from" | "in-reply-to") && !is_removed(field)
+    has_address_suffix && !matches!(name.as_str(), "from" | "in-reply-to") && !is_removed_header(field)
 }
 
 /// Finds addresses word by word, which also works in a malformed list and in display names.
@@ -331,8 +340,9 @@ fn has_value(section: &HeaderSection<'_>, name: &str) -> bool {
     section.all(name).any(|value| !value.trim_ascii().is_empty())
 }
 
-/// Whether a header would show hidden recipients, add recipients, or change the provider's account.
-fn is_removed(field: &Field<'_>) -> bool {
+/// Whether a header is removed from the original: it would reveal Bcc recipients, set the return path, or is an
+/// instruction to Postrider or to a provider.
+fn is_removed_header(field: &Field<'_>) -> bool {
     ["Bcc", "Resent-Bcc", "Return-Path"].iter().any(|name| field.is(name))
         || is_postrider_header(field)
         || is_provider_instruction(field.name)
@@ -365,7 +375,7 @@ fn build_original(
     for field in &section.fields {
         let is_empty_date_or_id = (field.is("Date") || field.is("Message-ID")) && field.value.trim_ascii().is_empty();
         let is_replaced = is_empty_date_or_id || (field.is("From") && !is_from_kept);
-        if !is_replaced && !is_removed(field) {
+        if !is_replaced && !is_removed_header(field) {
             mime.extend_from_slice(field.bytes);
         }
     }
@@ -392,7 +402,7 @@ pub(super) fn format_mailbox(mailbox: &Mailbox) -> String {
     }
 }
 
-/// What a provider must support to send this text, which begins with `header_bytes` of headers.
+/// Returns the MIME support that a provider needs to send `mime`, whose first `header_bytes` bytes are headers.
 pub(super) fn requirement(mime: &[u8], header_bytes: usize) -> Requirement {
     let (section, body) = mime.split_at(header_bytes);
     if has_long_line(mime) || memchr::memchr(0, mime).is_some() || str::from_utf8(section).is_err() {

@@ -1,4 +1,5 @@
-//! Reads emails of RFC 5322: an .eml file as a [`Draft`], and an email that was submitted by SMTP.
+//! Reads emails in the format of RFC 5322. They come from two places: an .eml file, which is read into a [`Draft`] (the
+//! unchecked fields of an email), and SMTP, which gives a MIME email.
 //!
 //! [`read_mime`] repairs a MIME email and finds its parts; [`repair_headers`] adapts it to a provider that
 //! takes MIME, and [`convert`] turns it into fields. Reading a file and converting share the code that decodes headers
@@ -45,8 +46,8 @@ use crate::{
     policy::{Draft, DraftHeader, DraftMailbox},
 };
 
-/// The headers that are kept besides the addresses and the subject. The others mostly record the delivery of the
-/// original email.
+/// The headers that are kept besides the addresses and the subject. The other headers of an .eml file mostly record how
+/// that email was once delivered.
 const PRESERVED_HEADERS: [&str; 6] =
     ["In-Reply-To", "References", "List-Unsubscribe", "List-Unsubscribe-Post", "List-Id", "Auto-Submitted"];
 
@@ -56,7 +57,7 @@ const PRESERVED_HEADERS: [&str; 6] =
 pub struct EmlError(String);
 
 /// Reads an email in one of the forms in which editors and mail programs save it. Fails if a text would be lost or
-/// changed. The addresses and the limits are left to [`policy`](crate::policy).
+/// changed. Addresses and limits are checked later, by [`policy`](crate::policy).
 ///
 /// A panic of the parser or its decoders is returned as an error. The panic hook of the process still runs.
 pub(crate) fn read(file: Vec<u8>) -> Result<Draft, EmlError> {
@@ -118,8 +119,8 @@ fn check_encodings(message: &Message<'_>) -> Result<(), String> {
     Ok(())
 }
 
-/// Whether a transfer encoding, in lower case, needs a decoder that is missing. The parser knows an encoding only by
-/// its bare name, without a comment or a semicolon.
+/// Whether the parser cannot decode a transfer encoding, given in lowercase. This includes base64 and quoted-printable
+/// with a comment or a semicolon, because the parser recognizes only their bare names.
 fn is_unsupported(encoding: &str) -> bool {
     !matches!(encoding, "base64" | "quoted-printable")
         && ["uu", "binhex", "yenc", "base64", "quoted"].iter().any(|other| encoding.contains(other))
@@ -154,7 +155,8 @@ fn declared_charset<'a>(source: &Source, part: &'a MessagePart<'_>) -> Option<&'
     part.content_type().and_then(|declared| declared.attribute("charset"))
 }
 
-/// The original bytes of a part. Texts and forwarded emails are decoded here, since the parser changes them.
+/// Returns the bytes of a part with only the transfer encoding removed. Texts and forwarded emails are decoded here
+/// from the raw email, because the parser changes their bytes.
 fn decoded_content(message: &Message<'_>, part: &MessagePart<'_>) -> Vec<u8> {
     let (start, end) = (part.raw_body_offset() as usize, part.raw_end_offset() as usize);
     let raw = message.raw_message.get(start..end).filter(|_| part.is_text() || part.is_message());

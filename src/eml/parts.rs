@@ -15,7 +15,7 @@ struct Multipart {
     has_started: bool,
 }
 
-/// What the headers of a part say about its body.
+/// The kind of body that a part has, according to its headers.
 struct Part {
     multipart: Option<Multipart>,
     is_quoted_printable: bool,
@@ -30,7 +30,8 @@ struct Repairer<'a> {
     open_multiparts: Vec<Multipart>,
     /// The offset in `email` at which the current header section begins; `None` in a body.
     header_start: Option<usize>,
-    /// Inside an attached email, the number of multiparts around it. Its headers are left unchanged.
+    /// While an attached email is being read, the number of multiparts around it; otherwise `None`. The headers of an
+    /// attached email are left unchanged.
     attached_depth: Option<usize>,
     is_quoted_printable: bool,
 }
@@ -85,7 +86,7 @@ pub(super) fn repaired(email: &[u8]) -> Result<Vec<u8>, String> {
 }
 
 impl Repairer<'_> {
-    /// Rewrites the headers, and notes what they say about the body.
+    /// Ends the current header section: rewrites it in UTF-8, and records which kind of body follows.
     fn end_headers(&mut self) -> Result<(), String> {
         let Some(start) = self.header_start.take() else { return Ok(()) };
         if self.attached_depth.is_none() {
@@ -103,7 +104,8 @@ impl Repairer<'_> {
         Ok(())
     }
 
-    /// Ends the part before a delimiter of this level, with all multiparts inside.
+    /// Handles a delimiter of the multipart at index `level` of `open_multiparts`: ends the current part, and closes
+    /// all multiparts inside it. `is_last` is true for a closing delimiter.
     fn end_parts(&mut self, level: usize, is_last: bool) -> Result<(), String> {
         if self.header_start.is_some() {
             self.email.extend_from_slice(b"\r\n");
@@ -117,7 +119,7 @@ impl Repairer<'_> {
         Ok(())
     }
 
-    /// Closes multiparts down to this level, the innermost first.
+    /// Writes the closing delimiters of the open multiparts at `level` and deeper, the innermost first.
     fn close_from(&mut self, level: usize) {
         for multipart in self.open_multiparts.drain(level..).rev().filter(|multipart| multipart.has_started) {
             self.email.extend([&multipart.delimiter[..], b"--\r\n"].concat());

@@ -16,8 +16,8 @@ use crate::policy::{PartRole, Policy};
 const PLACEHOLDER: &str =
     "Content-Type: text/plain\r\n\r\n[A part of the returned email was left out: it may not be sent.]";
 
-/// The email without the returned parts that the policy refuses; `None` if it has none. Signed parts stay as
-/// they are. `parts` are those of `mime`.
+/// Returns `mime` with a placeholder for each returned part that the policy refuses, or `None` if nothing is replaced.
+/// Signed parts stay unchanged. `parts` must have been read from `mime`.
 pub(super) fn without_refused_parts(
     mime: &Bytes,
     parts: &[Part],
@@ -29,19 +29,20 @@ pub(super) fn without_refused_parts(
     let mut replacements = Vec::new();
     for part in returned {
         if !is_signed(part, parts) && !filter.allows(part, false) {
-            let replacement = filter.allowed_rest(part).unwrap_or_else(|| PLACEHOLDER.into());
+            let replacement = filter.with_placeholders(part).unwrap_or_else(|| PLACEHOLDER.into());
             replacements.push((range_in(mime, &part.text), replacement));
         }
     }
     if replacements.is_empty() { None } else { Some(replaced(mime, replacements)) }
 }
 
-/// Whether a signature among the parts covers this one.
+/// Whether `part` lies inside a `multipart/signed`. All parts are slices of one buffer, so pointers are compared.
 fn is_signed(part: &Part, parts: &[Part]) -> bool {
     let mut signed = parts.iter().filter(|multipart| multipart.headers.essence == "multipart/signed");
     signed.any(|multipart| multipart.text.as_ptr_range().contains(&part.text.as_ptr()))
 }
 
+/// Checks the parts of a returned email against the policy.
 struct PartFilter<'a> {
     decoder: &'a Decoder<'a>,
     policy: &'a Policy,
@@ -54,9 +55,9 @@ impl PartFilter<'_> {
         drafts.is_ok_and(|drafts| drafts.iter().all(|draft| self.policy.allows_part(draft)))
     }
 
-    /// Rebuilds the returned email as a part with only what the policy allows; `None` if its structure is ambiguous or
-    /// the result is still refused.
-    fn allowed_rest(&self, returned: &Part) -> Option<Vec<u8>> {
+    /// Rebuilds the returned email with placeholders for its refused parts. Returns `None` if its structure is
+    /// ambiguous or the result is still refused.
+    fn with_placeholders(&self, returned: &Part) -> Option<Vec<u8>> {
         let email = Bytes::from(with_crlf(&returned.content().ok()?).into_owned());
         let parts = Reader::new(self.decoder).read(&email).ok()?;
         let refused = parts.iter().filter(|part| !part.text.is_empty() && !self.allows(part, true));
@@ -76,7 +77,7 @@ fn placeholder_for(part: &Part) -> Vec<u8> {
     kept.flat_map(|field| field.bytes).copied().chain(PLACEHOLDER.bytes()).collect()
 }
 
-/// The byte range of `slice` within `text`. The slice must not be empty.
+/// The byte range of `slice` within `text`. `slice` must be a non-empty subslice of `text`.
 fn range_in(text: &[u8], slice: &[u8]) -> Range<usize> {
     let start = slice.as_ptr().addr() - text.as_ptr().addr();
     start..start + slice.len()

@@ -1,4 +1,4 @@
-//! Finds the email in a file, in the forms in which editors and mail programs save it.
+//! Extracts the email from a file that an editor or a mail program has saved.
 
 use super::headers;
 use crate::config;
@@ -22,6 +22,7 @@ impl Source {
         }
         let bytes = unwrap_emlx(bytes)?;
         let has_bom = [&b"\xef\xbb\xbf"[..], b"\xff\xfe", b"\xfe\xff"].iter().any(|mark| bytes.starts_with(mark));
+        // A zero in the first two bytes means UTF-16 without a byte order mark.
         let is_utf8_throughout = has_bom || bytes.iter().take(2).any(|byte| *byte == 0);
         let mut bytes = if is_utf8_throughout {
             config::decode_text(bytes).map_err(|error| error.to_string())?.into_bytes()
@@ -43,7 +44,8 @@ impl Source {
     }
 }
 
-/// The email in an Apple Mail file (.emlx). Its length is on the line before it, and Apple's own data follows.
+/// Extracts the email from an Apple Mail file (.emlx), whose first line is the email's length. Apple's own data follows
+/// the email. Any other file is returned unchanged.
 fn unwrap_emlx(bytes: Vec<u8>) -> Result<Vec<u8>, String> {
     let Some(line_end) = bytes.iter().position(|byte| *byte == b'\n') else { return Ok(bytes) };
     let Some(length) = str::from_utf8(&bytes[..line_end]).ok().and_then(|line| line.trim().parse::<usize>().ok())
@@ -60,7 +62,7 @@ fn unwrap_emlx(bytes: Vec<u8>) -> Result<Vec<u8>, String> {
 }
 
 /// Whether an mbox file has a second email: an empty line, a `From ` line and a header (RFC 4155). Some programs write
-/// `From` alone.
+/// only the word `From` on that line.
 fn has_another_email(mailbox: &[u8]) -> bool {
     let lines: Vec<&[u8]> = mailbox.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end).collect();
     lines.windows(3).any(|lines| lines[0].is_empty() && is_from_line(lines[1]) && headers::name(lines[2]).is_some())

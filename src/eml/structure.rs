@@ -1,8 +1,8 @@
 //! Finds the parts of a MIME email, without decoding them. The policy and the conversion both read these parts, so
 //! a converted email cannot contain anything that the policy has not checked.
 //!
-//! The parser of .eml files is not used for this: it decodes every part, and also takes a boundary in the middle of a
-//! line for a delimiter, which mail clients do not. An email is refused if mail clients could disagree about its parts.
+//! The parser of .eml files is not used for this: it decodes every part, and treats a boundary in the middle of a line
+//! as a delimiter, which mail clients do not. An email is refused if mail clients could disagree about its parts.
 
 use std::borrow::Cow;
 
@@ -42,7 +42,8 @@ const SIGNATURES: [&str; 3] =
 /// The media types of S/MIME content that is encrypted or opaque-signed.
 pub(super) const SMIME: [&str; 2] = ["application/pkcs7-mime", "application/x-pkcs7-mime"];
 
-/// The parts of reports besides their text (RFC 3464, 5965, 6522, 6533 and 8098).
+/// The media types of the parts that a report, such as a bounce, has besides its text (RFC 3464, 5965, 6522, 6533 and
+/// 8098).
 const REPORT_PARTS: [&str; 8] = [
     "message/delivery-status",
     "message/disposition-notification",
@@ -57,12 +58,12 @@ const REPORT_PARTS: [&str; 8] = [
 /// A part of an email, which may be a multipart.
 #[derive(Clone)]
 pub(super) struct Part {
-    /// Its number as in IMAP, such as `2.1`. It is empty for the multipart that is the whole email.
+    /// The part number as in IMAP, such as `2.1`. It is empty for the multipart that is the whole email.
     number: String,
     pub(super) headers: ContentHeaders,
-    /// What it is for; `None` for a multipart.
+    /// The part's role, such as body or file; `None` for a multipart.
     pub(super) role: Option<PartRole>,
-    /// The index of the outermost `multipart/alternative` around it.
+    /// The outermost `multipart/alternative` around this part, as an index into the list of parts.
     pub(super) alternative: Option<usize>,
     /// Its raw bytes: the header section and the body.
     pub(super) text: Bytes,
@@ -99,14 +100,16 @@ impl<'a> Reader<'a> {
         Self { decoder, parts: 0, header_bytes: 0, decoded_bytes: 0 }
     }
 
-    /// The parts of an email whose lines end in CRLF, each multipart before those in it. A forwarded email is one part.
+    /// Returns the parts of an email whose lines end in CRLF. Each multipart comes before the parts that it contains. A
+    /// forwarded email is one part.
     pub(super) fn read(&mut self, email: &Bytes) -> Result<Vec<Part>, Violation> {
         let mut parts = Vec::new();
         self.read_part(email, &Position::default(), &mut parts).map(|()| parts)
     }
 
-    /// What the policy checks: the parts with content, and after each forwarded email the files in it. The bodies stay
-    /// encoded unless `bodies` says otherwise.
+    /// Converts the parts to drafts, the form in which the policy checks them. Multiparts are skipped, and each
+    /// forwarded email is followed by the files that it contains. The bodies stay encoded unless `bodies` says
+    /// otherwise.
     pub(super) fn drafts(&mut self, parts: Vec<Part>, bodies: Bodies) -> Result<Vec<DraftPart>, Violation> {
         self.draft_all(parts.into_iter().rev().map(|part| (part, false)).collect(), bodies)
     }
@@ -204,7 +207,7 @@ impl<'a> Reader<'a> {
         let found = delimiter.as_ref().ok_or(NO_BOUNDARY).and_then(|delimiter| split(&body, delimiter));
         let (children, has_stray_delimiter) = match found {
             Ok(found) => found,
-            Err(reason) if has_headers(&body) => return Err(refused(reason)),
+            Err(reason) if has_content_headers(&body) => return Err(refused(reason)),
             // It has no part headers, so no mail client can find more than text in it.
             Err(_) => {
                 (part.headers.essence, part.headers.boundary) = ("text/plain".to_owned(), None);
@@ -248,12 +251,12 @@ impl<'a> Reader<'a> {
         }
         // Some mail clients read headers up to the next empty line.
         let block = header_section::find(text);
-        if !has_headers(block) {
+        if !has_content_headers(block) {
             return Ok(HeaderSection { fields: Vec::new(), rest: text });
         }
         let cut_off = block.get(text.len() - section.rest.len()..).unwrap_or_default();
         let may_name_file = cut_off.contains(&b'=') && contains(cut_off, "name");
-        if has_headers(cut_off) || may_name_file { Err(UNTERMINATED_HEADERS.to_owned()) } else { Ok(section) }
+        if has_content_headers(cut_off) || may_name_file { Err(UNTERMINATED_HEADERS.to_owned()) } else { Ok(section) }
     }
 }
 
@@ -274,7 +277,7 @@ impl Part {
                 base64_decode(&self.body).or_else(|| Some(text_after_base64(&self.body)))
             }
             Encoding::Base64 => {
-                // Some mail clients stop decoding at the padding, and would get a different file from the one checked.
+                // Some mail clients stop decoding at the padding, and would see a different file than the policy did.
                 let padding = &self.body[memchr::memchr(b'=', &self.body).unwrap_or(self.body.len())..];
                 let ends_at_padding = padding.iter().all(|byte| b"= \t\r\n".contains(byte));
                 if ends_at_padding || self.role == Some(PartRole::Body) { base64_decode(&self.body) } else { None }
@@ -299,19 +302,19 @@ impl Part {
         Ok(())
     }
 
-    /// Its headers, as the parser would return them.
+    /// Returns a `mail_parser` part that has only this part's headers.
     pub(super) fn parsed(&self) -> MessagePart<'static> {
         MessagePart { headers: self.headers.parsed.clone(), ..Default::default() }
     }
 
-    /// The same part with this content, which is not encoded.
+    /// Returns a clone of this part with `body` as its content, without a transfer encoding.
     pub(super) fn with_content(&self, body: Bytes) -> Self {
         Self { body, headers: ContentHeaders { encoding: Encoding::None, ..self.headers.clone() }, ..self.clone() }
     }
 
     /// Gives a part that is not a multipart its role and its number.
     fn into_leaf(mut self, position: &Position) -> Result<Self, Violation> {
-        if position.stray_delimiters.iter().any(|delimiter| has_headers_after(&self.text, delimiter)) {
+        if position.stray_delimiters.iter().any(|delimiter| has_content_headers_after(&self.text, delimiter)) {
             return Err(violation(&self.number, "contains the boundary of a multipart around it, followed by headers"));
         }
         if position.parent.is_empty() {
@@ -350,12 +353,12 @@ fn has_eml_extension(filename: &str) -> bool {
 }
 
 /// Whether the delimiter occurs in the text with headers after it. A lenient mail client would find a part there.
-fn has_headers_after(text: &[u8], delimiter: &str) -> bool {
-    memmem::find(text, delimiter.as_bytes()).is_some_and(|at| has_headers(&text[at..]))
+fn has_content_headers_after(text: &[u8], delimiter: &str) -> bool {
+    memmem::find(text, delimiter.as_bytes()).is_some_and(|at| has_content_headers(&text[at..]))
 }
 
-/// Whether the body of a multipart is really encoded, so that a mail client that decodes it could find different parts
-/// from one that does not.
+/// Whether the body of a multipart is really encoded, so that mail clients could find different parts, depending on
+/// whether they decode it.
 fn is_encoded(body: &[u8], encoding: Encoding) -> bool {
     if encoding != Encoding::QuotedPrintable {
         return encoding == Encoding::Base64;
@@ -395,8 +398,8 @@ fn role(headers: &ContentHeaders, position: &Position) -> PartRole {
     }
 }
 
-/// The parts of a multipart, and whether its delimiter also occurs elsewhere than on a line of its own. Without a
-/// closing delimiter, the last part goes to the end.
+/// Splits the body of a multipart into its parts. Also returns whether the delimiter occurs anywhere other than on a
+/// line of its own. Without a closing delimiter, the last part goes to the end.
 fn split<'t>(body: &'t [u8], delimiter: &str) -> Result<(Vec<&'t [u8]>, bool), &'static str> {
     let (mut pieces, mut start, mut has_stray_delimiter, mut is_closed) = (Vec::new(), 0, false, false);
     for at in memmem::find_iter(body, delimiter.as_bytes()) {
@@ -411,7 +414,7 @@ fn split<'t>(body: &'t [u8], delimiter: &str) -> Result<(Vec<&'t [u8]>, bool), &
         let piece = &body[start..at];
         pieces.push(piece.strip_suffix(b"\r\n").unwrap_or(piece));
         (start, is_closed) = (body.len() - next_line.len(), closes);
-        // Stop just past the limit: the caller refuses the first part too many.
+        // Stop just past the limit, so that the caller notices it and refuses the email.
         if is_closed || pieces.len() > MAX_PARTS {
             break;
         }
@@ -422,7 +425,7 @@ fn split<'t>(body: &'t [u8], delimiter: &str) -> Result<(Vec<&'t [u8]>, bool), &
         return if is_blank { Ok((pieces, false)) } else { Err("is a multipart in which its boundary does not occur") };
     }
     let preamble = pieces.remove(0);
-    if has_headers(preamble) || (is_closed && has_headers(&body[start..])) {
+    if has_content_headers(preamble) || (is_closed && has_content_headers(&body[start..])) {
         return Err("has the headers of a part before its first boundary or after its last one");
     }
     if !is_closed {
@@ -435,7 +438,7 @@ fn split<'t>(body: &'t [u8], delimiter: &str) -> Result<(Vec<&'t [u8]>, bool), &
 }
 
 /// Whether the text has a `Content-` header that could make a part something other than plain text.
-fn has_headers(text: &[u8]) -> bool {
+fn has_content_headers(text: &[u8]) -> bool {
     memchr::memchr_iter(b':', text).any(|colon| {
         let before = text[..colon].trim_ascii_end();
         ["content-type", "content-disposition", "content-transfer-encoding"].iter().any(|name| {

@@ -1,4 +1,4 @@
-//! Reads request bodies, with a size limit for each and a memory budget for all together.
+//! Reads request bodies, with a size limit for each body and one memory budget for all of them.
 
 use std::{future::poll_fn, pin::Pin};
 
@@ -15,12 +15,12 @@ const MAX_BODY_BYTES: usize = 4 * 1024 * 1024;
 /// The memory for all bodies together.
 const BUDGET_BYTES: usize = 64 * 1024 * 1024;
 
-/// The first bytes of each body do not count against the budget, so that large bodies cannot lock out single events.
+/// The first bytes of each body do not count against the budget, so that large bodies cannot lock out small requests.
 const FREE_BYTES: usize = 32 * 1024;
 
 pub(super) struct BodyBudget(ByteBudget);
 
-/// A complete body. It holds its part of the budget until it is dropped.
+/// A complete body. Its bytes count against the budget until it is dropped.
 pub(super) struct BufferedBody {
     pub(super) bytes: Vec<u8>,
     reserved: ReservedBytes,

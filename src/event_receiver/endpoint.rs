@@ -26,13 +26,14 @@ use crate::{
     telemetry,
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::web::events::endpoint";
 
-/// The shortest time between two warnings about one provider and result. Anyone can cause them.
+/// The shortest time between two warnings about one provider and result. The port is public, so without this limit
+/// anyone could flood the log.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The results of requests, in metrics and logs.
+/// The values of the `result` label in metrics and logs.
 const RESULTS: [&str; 7] =
     ["accepted", "ignored", "unreadable", "unauthenticated", "malformed", "too_large", "unavailable"];
 
@@ -160,8 +161,9 @@ impl EventEndpoints {
     }
 }
 
-/// Keeps an event that was parsed from an email only if its message is stored, and the event names either one of that
-/// message's recipients or nobody. In a complaint, an unknown address counts as nobody.
+/// Verifies an event that was parsed from an email, such as a bounce. `recipients` are the addresses of the event's
+/// message, and empty if that message is not stored. The event is kept if the message is stored and the event names one
+/// of its recipients, or no recipient at all. A complaint with an unknown address is kept without the address.
 fn verify_recipient(mut incoming: IncomingEvent, recipients: &[String]) -> Option<IncomingEvent> {
     if incoming.event.recipient.is_some() && incoming.event.find_recipient(recipients).is_some() {
         return Some(incoming);
@@ -173,7 +175,8 @@ fn verify_recipient(mut incoming: IncomingEvent, recipients: &[String]) -> Optio
 }
 
 impl ProviderEndpoint {
-    /// The status is 200 even with unreadable events, since a retry would bring the same ones.
+    /// Builds the response to a recorded batch. The status is 200 even if some events were unreadable, since a retry
+    /// would bring the same events.
     fn acknowledge(&self, accepted: usize, batch: &EventBatch) -> Response<String> {
         let EventBatch { ignored, unreadable, errors, .. } = batch;
         let result = if *unreadable > 0 {

@@ -17,9 +17,10 @@ use tokio_util::sync::CancellationToken;
 use crate::net::{HttpHandler, HttpLimits, UnauthenticatedConnection, serve_http};
 pub(crate) use endpoint::{EventEndpoints, EventSources};
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::web::events";
 
+/// The size of each connection's read buffer.
 const BUFFER_BYTES: usize = 32 * 1024;
 
 /// Answers requests until `stop` is canceled. Then closes the port, and returns when the open requests are answered.

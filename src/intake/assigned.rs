@@ -1,7 +1,8 @@
 //! Accepts requests whose ids were assigned before they arrived, such as those of the SQL function.
 //!
-//! No caller waits for the result, so each result is stored under the id: a message, a failed message with the reason
-//! for the refusal, or an alias of an earlier message. A request whose id is known already changes nothing.
+//! No caller waits for the result, so each result is stored under the request's id. An accepted request becomes a
+//! message, and a refused request becomes a failed message with the reason. A duplicate becomes an alias: its id points
+//! to the earlier message. A request whose id is known already changes nothing.
 
 use std::collections::HashSet;
 
@@ -12,7 +13,7 @@ use crate::{
     store::{AcceptResult, NewMessage, RefusedRequest, SearchFields, StoreError},
 };
 
-/// An invalid request is stored without any tag or document type that is longer than this.
+/// When an invalid request is stored, a tag or document type with more bytes than this is left out.
 const MAX_LABEL_BYTES: usize = 256;
 
 /// How long a request may take to arrive after its id was assigned.
@@ -27,9 +28,10 @@ impl RefusalCode {
     pub(crate) const INVALID: Self = Self("INVALID_REQUEST");
     const KEY_REUSED: Self = Self("IDEMPOTENCY_KEY_REUSED");
     const SCOPE_MISSING: Self = Self("SCOPE_MISSING");
-    /// The client's quota is used up. A retry sends the message.
+    /// The client's quota is used up. The failed message keeps its content, so it can be retried later.
     pub(crate) const QUOTA_USED_UP: Self = Self("QUOTA_USED_UP");
-    /// The client has reached its limit for one address. A retry sends the message.
+    /// The client has reached its limit for one address. The failed message keeps its content, so it can be retried
+    /// later.
     pub(crate) const RATE_LIMITED: Self = Self("RATE_LIMITED");
     const NOT_STORED: Self = Self("INTERNAL_ERROR");
 
@@ -62,7 +64,7 @@ impl RefusalCode {
     }
 }
 
-/// What is stored of a request if it is refused.
+/// The data of a request that is stored if the request is refused.
 struct RequestRecord {
     id: MessageId,
     fields: SearchFields,
@@ -117,7 +119,8 @@ impl Intake {
         self.sql_clients.contains(client) && (self.outbox.clock().now() - id.time()).abs() < MAX_ARRIVAL_DELAY
     }
 
-    /// Stores a failed message. If an equal request has taken the idempotency key meanwhile, returns its id instead.
+    /// Stores a failed message. If an equal request has taken the idempotency key meanwhile, stores nothing and returns
+    /// the id of that request's message.
     async fn refuse(
         &self,
         client: &ClientId,
@@ -125,7 +128,7 @@ impl Intake {
         mut error: Error,
         on_refusal: &impl Fn(MessageId, RefusalCode),
     ) -> Result<Option<MessageId>, Error> {
-        // Runs at most twice: a request that reuses a key is stored without it.
+        // The loop runs at most twice, because a request that reuses a key is stored without the key.
         loop {
             let Some(code) = RefusalCode::from_error(&error) else { return Err(error) };
             let retryable = if code == RefusalCode::KEY_REUSED { None } else { record.message.as_ref() };
@@ -214,8 +217,8 @@ fn search_fields(request: &EmailRequest, limits: ListLimits) -> SearchFields {
     SearchFields {
         sender: email.from.as_ref().and_then(valid_address),
         recipients: recipients.take(limits.recipients).filter_map(valid_address).collect(),
-        tags: email.tags.iter().take(limits.tags).filter(|tag| is_label(tag)).cloned().collect(),
-        document_type: is_label(&email.document_type).then(|| email.document_type.clone()),
+        tags: email.tags.iter().take(limits.tags).filter(|tag| is_valid_tag_or_document_type(tag)).cloned().collect(),
+        document_type: is_valid_tag_or_document_type(&email.document_type).then(|| email.document_type.clone()),
         correlation_id,
     }
 }
@@ -225,7 +228,7 @@ fn valid_address(mailbox: &DraftMailbox) -> Option<EmailAddress> {
 }
 
 /// Whether the text can be stored as a tag or a document type.
-fn is_label(text: &str) -> bool {
+fn is_valid_tag_or_document_type(text: &str) -> bool {
     (1..=MAX_LABEL_BYTES).contains(&text.len()) && !text.contains(char::is_control)
 }
 

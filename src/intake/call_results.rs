@@ -1,6 +1,6 @@
 //! Counts the calls that send emails, and reports a problem if many of them fail through a fault of this process.
 //!
-//! Callers retry these calls, so a few failures, or a short burst of them, are no problem.
+//! Callers retry these calls, so a few failures, or a short burst of them, are not reported.
 
 use std::{
     collections::VecDeque,
@@ -27,7 +27,7 @@ const MIN_SPAN: Duration = Duration::seconds(30);
 const NEXT_STEP: &str = "Look for `an email was refused` in the log. Usually the database is slow, or callers send \
                          faster than it can store.";
 
-/// The results of the calls to one process, by gRPC, HTTP and SMTP. Clones share them.
+/// Counts the answered and the failed calls to one process, by gRPC, HTTP and SMTP. Clones share the counts.
 #[derive(Clone, Default)]
 pub struct CallResults(Arc<Counts>);
 
@@ -156,7 +156,7 @@ mod tests {
     /// How many calls are answered in a second, and how many fail.
     type Traffic = fn(i64) -> (u64, u64);
 
-    /// The first and the last second of ten minutes in which there is a problem.
+    /// Simulates ten minutes of traffic. Returns the first and the last second in which a problem is reported.
     fn problem_seconds(traffic: Traffic) -> Option<(i64, i64)> {
         let (results, mut seconds) = (CallResults::default(), Vec::new());
         for second in 0..600 {

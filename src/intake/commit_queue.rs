@@ -1,8 +1,9 @@
 //! The commit queue: messages of many callers are committed in groups, and each caller is answered after the commit.
 //!
-//! There is no batching timer: a flush starts as soon as fewer than two are running, and takes the messages that are
-//! waiting. So a single caller's message is committed immediately, and the groups grow with the number of callers. A
-//! body that belongs in the content store is uploaded first.
+//! A flush is the database write that commits one group. There is no batching timer: a flush starts as soon as fewer
+//! than two are running, and takes the messages that are waiting. So a single caller's message is committed
+//! immediately, and the groups grow with the number of callers. A body that belongs in the content store is uploaded
+//! first.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
@@ -49,7 +50,8 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 /// The result of committing one message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Receipt {
-    /// The id under which the message was stored, if it was. It differs from the original id if the clock was wrong.
+    /// The id under which the message was stored, if it was. If this process's clock was wrong, the message got a fresh
+    /// id, which differs from the one passed in.
     pub id: MessageId,
     /// Whether the message was stored, is a duplicate, or reuses the idempotency key of a different request.
     pub accepted: AcceptResult,
@@ -125,7 +127,8 @@ impl CommitQueue {
         self.commit(new, IdOrigin::Generated, None).await
     }
 
-    /// Like [`accept`](Self::accept). A message whose assigned id is stored already is a duplicate of itself.
+    /// Like [`accept`](Self::accept). If a message with the same assigned id is already stored, the receipt reports a
+    /// duplicate with that id.
     pub(super) async fn commit(
         &self,
         new: NewMessage,
@@ -154,7 +157,7 @@ impl CommitQueue {
     /// must get the answer of the first request.
     pub(super) async fn find_earlier(&self, new: &NewMessage) -> Result<Option<Receipt>, StoreError> {
         let Some(key) = &new.idempotency else { return Ok(None) };
-        // Boxed, so that the large future of a statement is not a part of every commit.
+        // The query's future is large. Boxing it keeps the future of every commit small.
         let results = Box::pin(self.shared.outbox.find_by_key(&new.message.client, &[key])).await?;
         let earlier = results.into_iter().next().flatten();
         Ok(earlier.map(|accepted| Receipt { id: new.message.id, accepted }))
@@ -169,7 +172,8 @@ impl CommitQueue {
 }
 
 impl Shared {
-    /// Counts content as waiting. Content that exceeds the limit by itself is accepted if nothing else waits.
+    /// Reserves `bytes` in the queue's memory budget. Content that is larger than the whole budget is accepted if
+    /// nothing else waits.
     fn reserve(&self, bytes: usize) -> Result<ReservedBytes, Error> {
         self.budget.try_reserve_allowing_oversized(bytes).ok_or(Error::Overloaded { retry_after: RETRY_AFTER })
     }
@@ -197,7 +201,7 @@ impl Shared {
     async fn flush_all(self: Arc<Self>) {
         let mut guard = FlushGuard { shared: self.clone(), is_finished: false };
         loop {
-            // Calls that have arrived but were not processed yet can still join the group.
+            // Yield, so that calls that have already arrived can add their messages to this group.
             tokio::task::yield_now().await;
             let Some(group) = self.next_group() else { break };
             self.flush(group).await;
@@ -212,7 +216,7 @@ impl Shared {
         drop(permit);
     }
 
-    /// The next group to store. If nothing waits, it returns `None` and counts the flush as ended.
+    /// Takes the next group out of the queue. If nothing waits, it returns `None` and counts the flush as ended.
     fn next_group(&self) -> Option<Vec<PendingCommit>> {
         let mut queue = self.queue.lock();
         let mut bytes = 0;

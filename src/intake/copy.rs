@@ -1,8 +1,9 @@
 //! Accepts a copy of a stored message: a separate message of the same client, under that client's present policy,
 //! routes and quota. The limit of emails to one address does not apply.
 //!
-//! A copy keeps the correlation ID and the policy for unknown outcomes of the first message (the one that is copied),
-//! and is routed by that message's priority. It is due immediately, and respects the suppression list.
+//! The first message is the one that is copied. The copy keeps its correlation ID and its policy for unknown outcomes.
+//! The first message's priority selects the chain, and `CopyOptions::priority` selects the lane. A copy is due
+//! immediately, and respects the suppression list.
 
 use std::{iter, sync::Arc};
 
@@ -33,7 +34,7 @@ pub(crate) struct CopyOptions {
 /// Who gets a copy.
 pub(crate) enum CopyRecipients {
     All,
-    /// This address alone. The headers name nobody else.
+    /// Only this address gets the copy, and the headers name nobody else.
     Only(EmailAddress),
     /// These recipients of the first message. Those in Bcc stay hidden from each other.
     Among(Vec<RecipientIndex>),
@@ -61,7 +62,7 @@ pub(crate) fn copy_key(first: MessageId, key: &str, to: Option<&EmailAddress>) -
 }
 
 impl Intake {
-    /// Checks a copy, and returns it without an idempotency key. It stores nothing.
+    /// Builds and validates a copy, and returns it without an idempotency key. It stores nothing.
     pub(crate) async fn check_copy(&self, first: Message, options: CopyOptions) -> Result<NewMessage, Error> {
         let caller = Caller { client: first.client.clone(), correlation_id: None, trace: TraceContext::default() };
         let parser = self.parser_for_known_client(caller)?;
@@ -70,12 +71,14 @@ impl Intake {
         parsed.into_iter().next().ok_or(Error::Panicked)?.map_err(Error::Invalid)
     }
 
-    /// Stores checked copies of different messages in one commit, each under a key from [`copy_key`]. Returns the
-    /// result of each, in their order.
+    /// Stores checked copies of different messages in one commit, each under a key from [`copy_key`]. Returns one
+    /// result per copy, in the same order.
     pub(crate) async fn accept_copies(&self, copies: Vec<NewCopy>) -> Vec<Result<CopyResult, Error>> {
         let quotas = self.rules.get().quotas.clone();
+        // These errors are placeholders: each one is overwritten below.
         let mut results = vec![Err(Error::Panicked); copies.len()];
 
+        // For each element of `within_quota`, its index in `copies`.
         let mut indexes = Vec::new();
         let mut within_quota = Vec::new();
         for (index, copy) in copies.into_iter().enumerate() {
@@ -113,16 +116,18 @@ impl RequestParser {
             Some(original) => self.copy_mime(request, &email, original, to.as_ref())?,
             None => self.message(EmailRequest { email: Some(to_draft(email)), ..request }, None)?,
         };
-        let not_through = self.provider_to_avoid(&new, options.exclusion)?;
-        // An expiry in the past is moved to the present, because claims seldom scan the past part of a lane.
+        let excluded_provider = self.provider_to_avoid(&new, options.exclusion)?;
+        // A past expiry is moved to the present. Claims read a lane onward from the due time that they last reached, so
+        // they would find an earlier time late.
         new.expire_at = options.expire_at.map(|at| at.max(self.now).truncate_to_microsecond());
         let message = Arc::make_mut(&mut new.message);
         message.expire_at = new.expire_at;
         message.priority = options.priority;
-        message.not_through = not_through.map(|provider| provider.as_str().to_owned());
+        message.not_through = excluded_provider.map(|provider| provider.as_str().to_owned());
         Ok(new)
     }
 
+    /// Decides which provider, if any, the copy must not use. See [`ProviderExclusion`] for the rules.
     fn provider_to_avoid(
         &self,
         copy: &NewMessage,
@@ -133,6 +138,7 @@ impl RequestParser {
         | ProviderExclusion::IfPossible(provider)
         | ProviderExclusion::Inherited(provider)) = &exclusion;
 
+        // `None` means that this process does not know the chain, and so cannot tell.
         let has_alternative = self.routes.has_alternative_to(&copy.chain, provider, &copy.message.email);
         match (exclusion, has_alternative) {
             (ProviderExclusion::Required(_), Some(false)) => {
@@ -161,11 +167,13 @@ impl RequestParser {
         };
         let id = MessageId::new_at(self.now);
         let mut draft = eml::read_mime(&mime_request, id, self.now, &self.policy)?;
+        // The draft has its own copy of the data, so free this large buffer early.
         drop(mime_request);
         // Tags and document type came in headers that the stored original does not have.
         draft.email.tags.clone_from(&email.tags);
         draft.email.document_type.clone_from(&email.document_type);
         self.policy.check_mime(&draft, self.now)?;
+        // Free the parts first: choosing the chain may convert the email, which decodes them again.
         drop(draft.parts);
         self.route(request, draft.email, id)
     }

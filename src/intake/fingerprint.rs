@@ -5,14 +5,15 @@
 //! fields are left out: when the contract grows, a request that does not use the new field keeps its fingerprint, and
 //! two versions of Postrider agree on it. Any other change to this format needs another [`VERSION`].
 //!
-//! Left out on purpose: `idempotency_key` (stored beside the fingerprint), `validate_only` (nothing is stored), and
-//! `correlation_id` (a retry may come from another part of the caller's work). Times are hashed as given, even if they
-//! have passed.
+//! These fields are not hashed: `idempotency_key` (stored beside the fingerprint), `validate_only` (nothing is stored),
+//! and `correlation_id` (a retry may come from another part of the caller's work). Times are hashed as given, even if
+//! they have passed.
 //!
 //! The fields of a MIME email are numbered from 100 and those of a copy from 200, so neither can have the fingerprint
 //! of an API request.
 //!
-//! A sensitive email has a second, redacted fingerprint. It covers only what stays stored after its body is removed.
+//! A sensitive email has a second, redacted fingerprint. It covers only the fields that stay stored after the body is
+//! removed.
 
 use time::OffsetDateTime;
 
@@ -70,7 +71,7 @@ fn hash_request(request: &EmailRequest, email: Option<&Draft>) -> Vec<u8> {
     }
     hasher.time(3, *send_at);
     hasher.time(4, *expire_at);
-    // The defaults are left out.
+    // Default values are not hashed. Other values are hashed as their numbers in the protobuf enums.
     match priority {
         Priority::High => hasher.bytes(5, &1_i32.to_be_bytes()),
         Priority::Normal => {}
@@ -127,7 +128,8 @@ pub(super) fn data_fingerprint(email: &Email, data: &[u8]) -> Vec<u8> {
     hasher.finish()
 }
 
-/// The fingerprint of a copy. It covers only `to`, the address that replaces the recipients, or "all" without one.
+/// The fingerprint of a copy. It covers only `to`, the address that replaces the recipients. If `to` is `None`, the
+/// word "all" is hashed.
 pub(super) fn copy_fingerprint(to: Option<&EmailAddress>) -> Vec<u8> {
     let mut hasher = FieldHasher::default();
     hasher.bytes(200, to.map_or("all".to_owned(), EmailAddress::key).as_bytes());
@@ -193,8 +195,8 @@ fn hash_email(hasher: &mut FieldHasher, email: &Draft) {
     hasher.bytes(13, document_type.as_bytes());
 }
 
-/// Hashes numbered fields. A nested field ends with a number that no field has, so that the hash shows which fields are
-/// inside it.
+/// Hashes numbered fields. A nested field ends with the marker `END`, which is not the number of any field. So moving a
+/// field into or out of a nested field changes the hash.
 #[derive(Default)]
 struct FieldHasher {
     hash: sha256::Hasher,

@@ -1,5 +1,5 @@
-//! Stores one group of messages, and handles what can go wrong: a row that is refused, a lost connection, a wrong
-//! clock.
+//! Stores one group of messages, and handles what can go wrong: a row that the database rejects, a lost connection, a
+//! wrong clock.
 
 use std::{sync::Arc, time::Duration};
 
@@ -26,8 +26,8 @@ const MAX_TRIES: u32 = 3;
 const MIN_BACKOFF: Duration = Duration::from_millis(20);
 const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
-/// How long a commit is retried in total, such as during a database failover. The longer limit below applies if it is
-/// unknown whether the messages were stored.
+/// How long a commit is retried in total, such as during a database failover. The longer limit below applies if the
+/// commit is in doubt, which means that it is unknown whether the messages were stored.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(5);
 const IN_DOUBT_RETRY_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -39,7 +39,8 @@ struct GroupMember {
     tries: u32,
 }
 
-/// A send slot of this process's dispatcher, and the lease token under which the message is stored for it.
+/// A send slot of this process's dispatcher, reserved for the express path, and the lease token with which the message
+/// is stored.
 struct ExpressClaim {
     slot: ExpressSlot,
     token: i64,
@@ -107,8 +108,8 @@ impl Shared {
         fail_all(members.into_iter().map(|member| member.entry), error);
     }
 
-    /// Asks the dispatcher to release the leases that these messages may have been stored with, since nobody will send
-    /// under those leases.
+    /// These messages may have been stored as claimed, but this process will not send them from memory. Asks the
+    /// dispatcher to release their leases, so that they can be claimed again.
     fn release_unconfirmed(&self, members: &[GroupMember], started_at: time::OffsetDateTime) {
         let mut lanes: Vec<i32> = Vec::new();
         let mut tokens: Vec<i64> = Vec::new();
@@ -155,8 +156,8 @@ impl Shared {
         self.express.as_ref().map_or(Duration::ZERO, ExpressPath::lease)
     }
 
-    /// Answers the callers of stored messages, then those whose keys were used before. Returns the members that have to
-    /// be stored again, if there are any.
+    /// Answers the callers of stored messages, then the callers whose idempotency keys were used before. Returns the
+    /// members that have to be stored again, if there are any.
     async fn answer_group(
         &self,
         members: Vec<GroupMember>,
@@ -181,12 +182,12 @@ impl Shared {
         stored_rows: &StoredMessages,
         started_at: time::OffsetDateTime,
     ) {
-        let (stored, replayed): (Vec<_>, Vec<_>) = stored.into_iter().partition(|member| {
+        let (stored, already_stored): (Vec<_>, Vec<_>) = stored.into_iter().partition(|member| {
             member.entry.origin == IdOrigin::Generated
                 || stored_rows.get(&member.uuid()).is_some_and(|row| row.is_inserted)
         });
-        if !replayed.is_empty() {
-            self.answer_replayed(replayed, started_at);
+        if !already_stored.is_empty() {
+            self.answer_already_stored(already_stored, started_at);
         }
 
         for member in stored {
@@ -198,7 +199,7 @@ impl Shared {
 
     /// Answers the callers of messages whose assigned ids were already stored, either by a commit whose reply was lost
     /// or by another process. That process may have sent them, so they must not take the express path.
-    fn answer_replayed(&self, members: Vec<GroupMember>, started_at: time::OffsetDateTime) {
+    fn answer_already_stored(&self, members: Vec<GroupMember>, started_at: time::OffsetDateTime) {
         self.release_unconfirmed(&members, started_at);
         for GroupMember { entry, .. } in members {
             let id = entry.new.message.id;
@@ -228,7 +229,8 @@ impl Shared {
         let Some(ExpressClaim { slot, token }) = claim else {
             return self.notifier.accepted(lane, new.send_at);
         };
-        // The lease is counted from before the statement, so that it never ends later here than in the database.
+        // The lease is timed from before the SQL statement, so that this process never considers it valid for longer
+        // than the database does.
         let leased_until = started_at + self.lease();
         let claimed = to_claimed_message(&new, lane, content.size_bytes, token, &slot.provider, leased_until);
         if let Err(lease) = slot.deliver(claimed, new.message, suppressed)
@@ -238,7 +240,7 @@ impl Shared {
         }
     }
 
-    /// Answers callers whose keys were used before; returns the members whose keys are free again.
+    /// Answers the callers whose idempotency keys were used before. Returns the members whose keys are free again.
     async fn answer_key_conflicts(
         &self,
         members: Vec<GroupMember>,
@@ -297,8 +299,8 @@ impl Shared {
         if members.is_empty() { None } else { Some(members) }
     }
 
-    /// Uploads a member's body again if its id has moved to another day. If that fails, answers the caller with the
-    /// error and returns `None`.
+    /// Uploads a member's body to the content store again if its id has moved to another day. If that fails, answers
+    /// the caller with the error and returns `None`.
     async fn upload_again_if_needed(&self, mut member: GroupMember) -> Option<GroupMember> {
         let message = &member.entry.new.message;
         if !member.entry.content.is_valid_for(message.id) {
@@ -330,7 +332,8 @@ impl GroupMember {
 }
 
 impl NewMessage {
-    /// Sets the time of acceptance, and the times that follow from it. A generated id is replaced by one of that time.
+    /// Sets the time of acceptance, and recomputes `send_at` and `give_up_at`. A generated id contains its time, so it
+    /// is replaced too.
     fn set_accepted_at(&mut self, now: time::OffsetDateTime, origin: IdOrigin) {
         let longest_wait = self.give_up_at - self.send_at;
         self.send_at = self.scheduled_for.map_or(now, |scheduled_for| scheduled_for.max(now));

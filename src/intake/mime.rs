@@ -19,13 +19,14 @@ use crate::{
 pub(crate) const DERIVED_KEY_PREFIX: &str = "smtp:";
 
 /// How long a derived key is used to deduplicate. A mail server retries within the first hour (RFC 5321, section
-/// 4.5.4.1). Equal data after that is more likely another email, from a device whose Message-ID and Date never change.
+/// 4.5.4.1). If the same data arrives later, it is more likely a separate email from a device that never changes its
+/// Message-ID and Date.
 const DERIVED_KEY_LIFETIME: Duration = Duration::from_secs(60 * 60);
 
-/// A MIME email after its checks.
+/// A MIME email after parsing and validation.
 struct ParsedMime {
     request: ParsedRequest,
-    /// Whether Postrider made its idempotency key, not the client.
+    /// Whether Postrider derived the idempotency key, because the client gave none.
     is_key_derived: bool,
 }
 
@@ -63,7 +64,7 @@ impl RequestParser {
 
         let message = draft.and_then(|draft| {
             self.policy.check_mime(&draft, self.now)?;
-            // Choosing the chain may convert the email, which decodes the parts again.
+            // Free the parts first: choosing the chain may convert the email, which decodes them again.
             drop(draft.parts);
             self.route(draft.request, draft.email, id)
         });
@@ -96,6 +97,7 @@ fn idempotency_key(draft: &MimeDraft, data: &[u8]) -> Option<IdempotencyKey> {
 
 fn derive_key(draft: &MimeDraft, data: &[u8]) -> IdempotencyKey {
     let fingerprint = data_fingerprint(&draft.email, data);
+    // Skip the first byte, which is the version of the format.
     let key = format!("{DERIVED_KEY_PREFIX}{}", hex::encode(&fingerprint[1..]));
     IdempotencyKey { key, fingerprint, redacted_fingerprint: None, lifetime: Some(DERIVED_KEY_LIFETIME) }
 }

@@ -74,7 +74,7 @@ pub struct Intake {
     longest_wait: time::Duration,
 }
 
-/// The client that makes requests, and the ids by which its messages can be traced.
+/// The client that makes a call, with the call's correlation id and trace context.
 #[derive(Clone, Debug)]
 pub struct Caller {
     pub client: ClientId,
@@ -193,7 +193,7 @@ impl Intake {
         &self.rules
     }
 
-    /// The emails that this process has refused.
+    /// The log of the emails that this process refuses.
     pub fn refusals(&self) -> &RefusalLog {
         &self.refusals
     }
@@ -300,8 +300,9 @@ impl Intake {
         receipt
     }
 
-    /// Answers requests that are not to be stored, or that are duplicates of a stored one. Returns those whose
-    /// idempotency key is still free, because the earlier request with it was not stored after all.
+    /// Answers the requests that `split_duplicates` set aside: invalid requests, those with `validate_only`, and those
+    /// that repeat a key of the same call. Returns the valid requests that must be stored after all, because the
+    /// earlier request with their idempotency key was not stored.
     async fn answer_duplicates(
         &self,
         client: &ClientId,
@@ -309,7 +310,7 @@ impl Intake {
         answers: &mut [Option<Answer>],
     ) -> Indexed<NewMessage> {
         let keys: Vec<&IdempotencyKey> = requests.iter().filter_map(|(_, request)| request.key.as_ref()).collect();
-        // Boxed, so that the large future of a statement is not a part of every call.
+        // The query's future is large. Boxing it keeps the future of every call small.
         let lookup =
             if keys.is_empty() { Ok(Vec::new()) } else { Box::pin(self.outbox.find_by_key(client, &keys)).await };
         // The lookup has one result for each request that has a key.
@@ -354,7 +355,7 @@ impl ProblemSource for Intake {
     }
 }
 
-/// A request after its checks.
+/// A request after validation and routing.
 struct ParsedRequest {
     /// `None` if the request has no valid idempotency key.
     key: Option<IdempotencyKey>,
@@ -363,7 +364,7 @@ struct ParsedRequest {
     validate_only: bool,
 }
 
-/// Checks the requests of one caller.
+/// Validates the requests of one caller, and turns them into messages.
 struct RequestParser {
     caller: Caller,
     policy: Arc<Policy>,
@@ -389,7 +390,8 @@ impl RequestParser {
 
     /// Checks a request, and creates its message.
     fn message(&self, mut request: EmailRequest, assigned: Option<MessageId>) -> Result<NewMessage, Violations> {
-        // A request that expired while it waited to be read is valid if it was valid when it was made.
+        // A request with an assigned id may expire while it waits to be read. It is then validated as of the time when
+        // it was made.
         let has_expired = request.expire_at.is_some_and(|at| at <= self.now);
         let checked_at = match assigned {
             Some(id) if has_expired => id.time(),
@@ -399,7 +401,7 @@ impl RequestParser {
         self.route(request, email, assigned.unwrap_or_else(|| MessageId::new_at(self.now)))
     }
 
-    /// Creates the message of a checked email, with chain, correlation id and times.
+    /// Creates the message for a validated email: chooses its chain, and sets its correlation id and its times.
     fn route(&self, request: EmailRequest, email: Email, id: MessageId) -> Result<NewMessage, Violations> {
         let Caller { client, correlation_id, trace } = &self.caller;
         let chain = self.routes.choose_chain(client, request.priority, &email)?.to_owned();
@@ -412,7 +414,8 @@ impl RequestParser {
         // The database stores microseconds.
         let scheduled_for = request.send_at.map(OffsetDateTime::truncate_to_microsecond);
         let send_at = scheduled_for.map_or(self.now, |at| at.max(self.now));
-        // An expiry in the past is moved to the present, because claims seldom scan the past part of a lane.
+        // A past expiry is moved to the present. Claims read a lane onward from the due time that they last reached, so
+        // they would find an earlier time late.
         let expire_at = request.expire_at.map(|at| at.max(self.now).truncate_to_microsecond());
 
         let message = Message {

@@ -1,4 +1,4 @@
-//! The ways by which an email comes in.
+//! Names the protocols by which clients send emails.
 
 /// The protocol by which an email came in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

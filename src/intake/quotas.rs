@@ -1,6 +1,7 @@
 //! Enforces each client's daily quota of messages.
 //!
-//! The quota applies to all processes together: the outbox has the count, and each process reserves a part in advance.
+//! The quota applies to all processes together: the database holds the count. Each process reserves a number of
+//! messages in advance, counts them down in memory, and returns those that it does not use.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -18,7 +19,7 @@ use crate::{
     store::{Outbox, QuotaReservation, StoreError},
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::intake::clients";
 
 /// A reservation that is unused for this long is returned, so that other processes can use it.
@@ -42,20 +43,22 @@ struct Quota {
     reserved: Arc<Mutex<ReservedQuota>>,
 }
 
-/// What this process has reserved of a quota.
+/// The part of a client's quota that this process has reserved.
 #[derive(Debug)]
 struct ReservedQuota {
-    /// What is left of the reservation. Zero messages mean that the quota of that day is used up.
+    /// The unused messages of the reservation. `None` means that more must be reserved. A reservation of zero messages
+    /// means that the quota of that day is used up.
     part: Option<QuotaReservation>,
-    /// The quota that the reservation is a part of. A reload may have changed it since.
+    /// The daily quota at the time of the reservation. A reload may have changed it since.
     per_day: u64,
-    /// When something was last reserved or used.
+    /// When the reservation was last made or used.
     used_at: Instant,
     /// Whether a task is running that will return the reservation once it is idle.
     has_release_task: bool,
 }
 
 impl ReservedQuota {
+    /// Whether a message can be counted or refused without asking the database.
     fn is_usable(&self, today: time::Date) -> bool {
         let Some(part) = self.part else { return false };
         part.day == today && (part.messages > 0 || self.used_at.elapsed() < USED_UP_RECHECK_INTERVAL)
@@ -85,7 +88,7 @@ impl ReservedQuota {
 }
 
 impl Quota {
-    /// Reserves another part. This finishes even if the caller disconnects.
+    /// Reserves more of the quota in the database. This finishes even if the caller disconnects.
     async fn reserve_more(
         &self,
         client: &ClientId,
@@ -164,7 +167,7 @@ impl Quotas {
         Ok(())
     }
 
-    /// Takes back the count of a message that was not stored.
+    /// Undoes [`count`](Self::count) for a message that was not stored.
     pub(super) async fn refund(&self, client: &ClientId, outbox: &Outbox) {
         let Some(quota) = self.0.get(client.as_str()) else { return };
         let today = outbox.clock().now().date();

@@ -23,12 +23,13 @@ use crate::{
 /// After a log line, further refusals with the same client, protocol and reason are collected for this long.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
-/// How many combinations of detail and IP address get a line of their own in one interval. The others share one.
+/// How many combinations of detail and IP address get a line of their own in one interval. All further refusals share
+/// one line.
 const MAX_LINES: usize = 10;
 const OTHER_DETAILS: &str = "(other)";
 
-/// How many combinations of client, protocol and reason are tracked separately. Without clients in the settings,
-/// callers choose their own names.
+/// How many combinations of client, protocol and reason are tracked separately. This limits memory: if the settings
+/// list no clients, callers can use any number of client names.
 const MAX_SERIES: usize = 1_000;
 
 /// Placeholders for the client in logs and metrics. No real client can have these names.
@@ -60,7 +61,7 @@ struct Line {
 }
 
 impl RefusalLog {
-    /// Also counts the refusals for the overview.
+    /// Makes the log also count each refusal in the statistics that operators see in the overview.
     pub(super) fn with_statistics(self, statistics: StatisticsStore) -> Self {
         Self { statistics: Some(statistics), ..self }
     }
@@ -96,12 +97,12 @@ impl RefusalLog {
         self.clients.lock().add_accepted(client);
     }
 
-    /// The clients whose emails are being refused.
+    /// Returns a problem for each client whose emails are being refused.
     pub(super) fn problems(&self, now: OffsetDateTime, lifetime: Duration) -> Vec<Problem> {
         self.clients.lock().problems(now, lifetime)
     }
 
-    /// Logs the refusals that wait for the end of their interval, when the process stops.
+    /// Logs the collected refusals without waiting for the end of their interval. Call it when the process stops.
     pub fn flush(&self) {
         for (key, series) in self.series.lock().iter_mut() {
             for line in series.pending.take().unwrap_or_default() {
@@ -179,8 +180,8 @@ impl Line {
 }
 
 /// Masks email addresses in the text of a refusal. That text quotes no values, but it can name an unknown field, and a
-/// caller may have put an address there. A quoted "@" is spelled out, so that a search of the log for addresses finds
-/// nothing.
+/// caller may have put an address there. The text `"@"`, as in `has no "@"`, becomes "at sign", so that searching the
+/// log for leaked addresses gives no false match.
 fn mask_addresses(text: &str) -> String {
     let text = text.replace(" \"@\"", " at sign");
     text.split(' ').map(|word| if may_hold_address(word) { "…" } else { word }).collect::<Vec<_>>().join(" ")

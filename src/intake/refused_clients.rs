@@ -1,6 +1,7 @@
 //! Finds the clients whose emails are being refused: either all of their emails, however few, or a large share.
 //!
-//! A mistyped address among accepted emails is no problem, and neither is a scanner on the SMTP port.
+//! An occasional mistyped address is not reported, and neither is a scanner on the SMTP port. A streak is a run of
+//! refusals with no accepted email between them.
 
 use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
@@ -19,20 +20,20 @@ const MIN_STREAK: u32 = 3;
 /// The longest time between the refusals of a streak. It covers an application that sends one email a day.
 const MAX_GAP: Duration = Duration::from_secs(25 * 60 * 60);
 
-/// A streak is over when there has been no refusal for this many times its average gap.
+/// A streak stops being reported once the time since its last refusal exceeds its average gap by this factor.
 const QUIET_GAPS: u32 = 3;
 
 /// Refusals this soon after an accepted email do not extend a streak, because the refusals of a batch are recorded
 /// after its accepted emails.
 const SAME_CALL_WINDOW: Duration = Duration::from_secs(1);
 
-/// This many refusals are a problem even if an email is accepted afterwards. They must come in a row, or make up at
-/// least one in `SHARE` emails of a window.
+/// This many refusals are a problem even if an email is accepted afterwards. They must come in a row, or be at least
+/// one in `SHARE` of the client's emails within `WINDOW`.
 const MANY_REFUSALS: u32 = 10;
 const SHARE: u32 = 10;
 const WINDOW: Duration = Duration::from_secs(10 * 60);
 
-/// Limits memory: if the settings list no clients, callers choose their own names.
+/// Limits memory: if the settings list no clients, callers can use any number of client names.
 const MAX_CLIENTS: usize = 1_000;
 const MAX_PROBLEMS: usize = 20;
 
@@ -103,10 +104,10 @@ impl RefusedClients {
         }
     }
 
-    /// Returns one problem for each client whose emails are being refused. After `MANY_REFUSALS` it lasts for
-    /// `lifetime`.
+    /// Returns one problem for each client whose emails are being refused. A problem that was caused by `MANY_REFUSALS`
+    /// lasts for `lifetime`, even if emails are accepted again.
     pub(super) fn problems(&mut self, now: OffsetDateTime, lifetime: Duration) -> Vec<Problem> {
-        self.0.retain(|_, results| results.is_needed(lifetime));
+        self.0.retain(|_, results| results.is_worth_keeping(lifetime));
         let problems =
             self.0.iter_mut().filter_map(|(client, results)| results.problem(client.as_ref(), now, lifetime));
         let mut problems: Vec<Problem> = problems.collect();
@@ -125,7 +126,8 @@ impl RefusedClients {
 }
 
 impl RefusedEmail<'_> {
-    /// The per-recipient limit and server faults count as temporary. They are reported as separate problems.
+    /// Whether the refusal is temporary: it comes from a rate limit or a server fault. They are reported as separate
+    /// problems.
     fn is_temporary(&self) -> bool {
         matches!(self.reason, "RATE_LIMITED" | "OVERLOADED" | "STOPPING" | "DEADLINE_PASSED")
             || self.reason.ends_with("_UNAVAILABLE")
@@ -139,6 +141,7 @@ impl RefusedEmail<'_> {
 
 impl ClientResults {
     fn window(&mut self, now: Instant) -> &mut CountWindow {
+        // Discard the window if it has ended.
         self.window.take_if(|window| now - window.began_at >= WINDOW);
         self.window.get_or_insert(CountWindow { began_at: now, accepted: 0, refused: 0 })
     }
@@ -146,6 +149,7 @@ impl ClientResults {
     fn add_refused(&mut self, refused: &RefusedEmail<'_>, now: Instant) {
         let is_in_accepted_call = self.accepted_at.is_some_and(|at| now - at < SAME_CALL_WINDOW);
         if !is_in_accepted_call {
+            // Discard the streak if its last refusal is too long ago.
             self.streak.take_if(|streak| now - streak.last_at > MAX_GAP);
             let streak = self.streak.get_or_insert(Streak { first_at: now, last_at: now, count: 0 });
             streak.last_at = now;
@@ -154,6 +158,7 @@ impl ClientResults {
 
         let window = self.window(now);
         window.refused = window.refused.saturating_add(1);
+        // One refusal in `SHARE` emails is one refusal for every `SHARE - 1` accepted emails.
         let is_large_share = window.refused >= MANY_REFUSALS && window.refused >= window.accepted / (SHARE - 1);
         if is_large_share || self.streak.is_some_and(|streak| streak.count >= MANY_REFUSALS) {
             self.many_refusals_at = Some(now);
@@ -168,7 +173,7 @@ impl ClientResults {
         self.many_refusals_at.is_some_and(|at| at.elapsed() < lifetime)
     }
 
-    fn is_needed(&self, lifetime: Duration) -> bool {
+    fn is_worth_keeping(&self, lifetime: Duration) -> bool {
         self.had_many_refusals(lifetime)
             || self.window.as_ref().is_some_and(|window| window.began_at.elapsed() < WINDOW)
             || self.streak.is_some_and(|streak| streak.last_at.elapsed() <= MAX_GAP)
@@ -203,8 +208,8 @@ impl ClientResults {
 }
 
 impl Streak {
-    /// Whether the streak is long and recent enough to report. The allowed silence grows with the average gap, so that
-    /// the problem of an application that seldom sends does not end between its emails.
+    /// Whether the streak is long and recent enough to report. The time allowed since the last refusal grows with the
+    /// average gap. Otherwise, for an application that seldom sends, the problem would end between two emails.
     fn is_problem(self, lifetime: Duration) -> bool {
         if self.count < MIN_STREAK {
             return false;
@@ -243,7 +248,8 @@ mod tests {
         clients.problems(OffsetDateTime::UNIX_EPOCH, PROBLEM_LIFETIME)
     }
 
-    /// Each step is a number and a letter: accepted emails, refused emails, or seconds that pass.
+    /// Each step is a number and a letter: `a` for accepted emails, `r` for refused emails, or `s` for seconds that
+    /// pass.
     async fn is_problem_after(steps: &str) -> bool {
         let (mut clients, shop) = (RefusedClients::default(), ClientId::new("shop"));
         for step in steps.split_whitespace() {

@@ -14,7 +14,8 @@ use crate::{
     policy::{DomainPatterns, Violations},
 };
 
-/// Chooses the chain of a message, and checks that it can send it. Clones share their data.
+/// Chooses the chain of a message, and checks that a provider of that chain can send the email. Clones share their
+/// data.
 #[derive(Clone)]
 pub(super) struct Routes {
     routes: Arc<[Route]>,
@@ -34,7 +35,8 @@ struct Route {
 }
 
 impl Routes {
-    /// The routes of the settings, in order. Chains that this process does not have are not checked.
+    /// Builds the routes of the settings, in order. If a chain is missing from `chains`, its providers' capabilities
+    /// are not checked.
     pub(super) fn new(settings: &[config::Route], chains: BTreeMap<String, Chain>) -> Self {
         Self { routes: settings.iter().map(Route::new).collect(), chains: Arc::new(chains) }
     }
@@ -69,7 +71,8 @@ impl Routes {
         Err(violations)
     }
 
-    /// Whether a provider of the chain besides this one can send the email; `None` if this process lacks the chain.
+    /// Whether the chain has a provider other than `provider` that can send the email. Returns `None` if this process
+    /// does not know the chain.
     pub(super) fn has_alternative_to(&self, chain: &str, provider: &ProviderName, email: &Email) -> Option<bool> {
         Some(self.chains.get(chain)?.has_alternative_to(provider, email))
     }

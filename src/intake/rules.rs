@@ -1,4 +1,4 @@
-//! What the settings say about accepting emails. A reload replaces all of it atomically.
+//! The rules for accepting emails, built from the settings. A reload replaces all of them atomically.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -15,19 +15,20 @@ const NOTICE_DELAY: Duration = Duration::from_secs(10);
 
 /// The policies, routes and quotas of the settings.
 pub struct IntakeRules {
-    /// What each client may send.
+    /// The validation policy of each client.
     pub policies: Policies,
     pub(super) routes: Routes,
     pub(super) quotas: Quotas,
-    /// How long a problem lasts after its last email. It exceeds `alerts.after`, so that a short burst still raises an
-    /// alert.
+    /// How long a problem about refusals or a mail loop lasts after the last email that caused it. It exceeds
+    /// `alerts.after`, so that a short burst still raises an alert.
     pub(super) problem_lifetime: Duration,
     /// The clients of the settings, each with whether it has the scope `ignore_suppression`.
     clients: BTreeMap<String, bool>,
 }
 
 impl IntakeRules {
-    /// `chains` are those of the process: an email that none of its chain's providers can send is refused.
+    /// Builds the rules. `chains` are this process's chains, which are used to refuse an email that no provider of its
+    /// chain can send.
     pub fn new(settings: &Settings, chains: Chains) -> Self {
         let mut clients = BTreeMap::new();
         for (name, client) in &settings.clients {
@@ -54,6 +55,7 @@ impl IntakeRules {
         self.clients.is_empty() || self.clients.contains_key(client.as_str())
     }
 
+    /// Whether the client has the scope `ignore_suppression`. A client that the settings do not list has it.
     pub(super) fn may_ignore_suppression(&self, client: &ClientId) -> bool {
         self.clients.get(client.as_str()).copied().unwrap_or(true)
     }

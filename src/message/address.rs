@@ -9,7 +9,8 @@ const MAX_LOCAL: usize = 64;
 /// The longest address, in octets (RFC 5321, section 4.5.3.1.3, without the angle brackets of a path).
 const MAX_ADDRESS: usize = 254;
 
-/// A valid email address: the local part as given, the domain as lowercase A-labels.
+/// A valid email address: the local part as given, the domain as lowercase A-labels (ASCII, with Punycode for
+/// international names).
 ///
 /// `Debug` masks it, and there is no `Display`, so that it cannot be logged by accident.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -67,7 +68,7 @@ pub enum AddressError {
 }
 
 impl EmailAddress {
-    /// Parses `local@domain` (RFC 5321, section 4.1.2, with the letters of RFC 6531).
+    /// Parses `local@domain` (RFC 5321, section 4.1.2, with the non-ASCII characters that RFC 6531 allows).
     ///
     /// The domain is converted to lowercase A-labels. Domains that IDNA does not allow are refused, and so are
     /// underscores, IP addresses and single labels other than `localhost`. The local part is a dot-atom or a quoted
@@ -85,7 +86,8 @@ impl EmailAddress {
         }
         // A domain cannot contain an "@", but a quoted local part can.
         let (local, domain) = text.rsplit_once('@').ok_or(AddressError::NoAt)?;
-        // Checked first, so that very long input costs no further work.
+        // Refuse very long input before doing further work. Normalization can shorten the text, so this first limit is
+        // four times the real one, which is checked afterwards.
         if local.len() > 4 * MAX_LOCAL {
             return Err(AddressError::LocalPartTooLong);
         }
@@ -278,7 +280,8 @@ fn is_joiner(c: char) -> bool {
     matches!(c, '\u{200c}' | '\u{200d}')
 }
 
-/// Whether a text has an at sign, plain or escaped as in a URL, HTML or JSON. Such a text is masked like an address.
+/// Whether a text has an at sign, plain or escaped as in a URL, HTML or JSON. Callers mask these texts as they would
+/// mask an address.
 pub(crate) fn may_hold_address(text: &str) -> bool {
     ["@", "%40", "&#64;", "\\u0040"].iter().any(|sign| text.contains(sign))
 }

@@ -25,14 +25,16 @@ impl fmt::Debug for Attachment {
     }
 }
 
-/// The longest name of a saved attachment, in bytes. File systems take 255, and a number may be added.
+/// The longest name of a saved attachment, in bytes. File systems allow 255, and room is left for a number that makes
+/// the name unique.
 const MAX_SAVED_NAME: usize = 200;
 
 /// The longest extension that a shortened name keeps, in bytes.
 const MAX_EXTENSION: usize = 20;
 
-/// A name under which an attachment can be saved. It is not empty, hidden or a path, and has no character that a common
-/// file system refuses, that controls a terminal, or that changes the direction of text.
+/// Returns a name under which an attachment can safely be saved. The name is not empty, not that of a hidden file, and
+/// not a path. It has no character that a common file system refuses, that controls a terminal, or that changes the
+/// direction of text.
 pub(crate) fn safe_filename(name: &str) -> String {
     let name = name.replace(is_unsafe_in_filename, "_");
     let name = name.trim_start_matches(['.', ' ', '-']).trim_end_matches(['.', ' ']);
@@ -49,7 +51,8 @@ fn is_unsafe_in_filename(c: char) -> bool {
         || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// Divides a file name before the dot of its extension. The second part is empty if it has none.
+/// Splits a file name before the dot of its extension. The second part is empty if there is no extension, or if it is
+/// longer than `MAX_EXTENSION`.
 pub(crate) fn split_extension(name: &str) -> (&str, &str) {
     match name.rfind('.') {
         Some(dot) if name.len() - dot <= MAX_EXTENSION => name.split_at(dot),
@@ -152,7 +155,7 @@ pub(crate) fn is_content_id(id: &str) -> bool {
 type Parameter = (String, String);
 
 /// Parses ` name=value ` up to the next semicolon or the end, and returns it with the remaining text. Some programs
-/// write a parameter without a value, or only its semicolon: such a parameter is `None`.
+/// write a parameter without a value, or only its semicolon: the parameter is then returned as `None`.
 fn parse_parameter(text: &str) -> Result<(Option<Parameter>, &str), MediaTypeError> {
     let text = text.trim_start_matches([' ', '\t']);
     if text.is_empty() || text.starts_with(';') {

@@ -29,8 +29,9 @@ impl Clock {
         self.offset_us.store(us, Ordering::Relaxed);
     }
 
-    /// Corrects the clock if the database's time `at` lies outside `between`, which holds this clock's readings from
-    /// before and after the query. Returns by how much the clock was ahead (positive) or behind (negative).
+    /// Corrects the clock from one query of the database's time, `at`. `between` holds this clock's readings from
+    /// before and after the query. If `at` lies outside that range, the clock is moved by the distance to the nearer
+    /// end. Returns by how much the clock was ahead (positive) or behind (negative).
     pub(crate) fn correct_by(&self, at: OffsetDateTime, between: RangeInclusive<OffsetDateTime>) -> Duration {
         let ahead = (*between.start() - at).max(Duration::ZERO);
         let behind = (*between.end() - at).min(Duration::ZERO);

@@ -22,8 +22,8 @@ pub enum MessageIdError {
 }
 
 impl MessageId {
-    /// Creates an id with that time, which must be the database's: its day decides in which partition the message is
-    /// stored.
+    /// Creates an id that contains `time`. The time must come from the database's clock, because its day decides in
+    /// which partition the message is stored.
     pub fn new_at(time: OffsetDateTime) -> Self {
         let seconds = u64::try_from(time.unix_timestamp()).unwrap_or(0);
         Self(Uuid::new_v7(Timestamp::from_unix(NoContext, seconds, time.nanosecond())))
@@ -42,7 +42,7 @@ impl MessageId {
         self.0.as_bytes().ends_with(NOTICE_MARK)
     }
 
-    /// The id with that UUID, which must be of version 7.
+    /// Wraps a UUID. Fails unless it is of version 7.
     pub(crate) fn from_uuid(uuid: Uuid) -> Result<Self, MessageIdError> {
         if uuid.get_version_num() == 7 { Ok(Self(uuid)) } else { Err(MessageIdError::NotVersion7) }
     }

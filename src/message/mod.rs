@@ -1,9 +1,10 @@
-//! The message and its parts, parsed once when it is accepted, and its MIME form.
+//! The types of a message and its email, and their rendering as MIME. The values are parsed once, when the message is
+//! accepted.
 //!
 //! Whether a message may be sent is decided in [`crate::policy`].
 //!
-//! A new field of the email also needs `proto/` (API and stored content), `policy/request.rs`, `intake/fingerprint.rs`,
-//! `store/outbox/content/`, `message/mime/`, and the adapters that send JSON.
+//! When you add a field to the email, also change `proto/` (API and stored content), `policy/request.rs`,
+//! `intake/fingerprint.rs`, `store/outbox/content/`, `message/mime/`, and the adapters that send JSON.
 
 mod address;
 mod attachment;
@@ -96,7 +97,7 @@ impl fmt::Debug for Message {
 pub struct ClientId(Arc<str>);
 
 impl ClientId {
-    /// The client with that name, which the API has validated.
+    /// Wraps a client's name. The caller must have validated it.
     pub fn new(name: &str) -> Self {
         Self(name.into())
     }
@@ -207,8 +208,8 @@ impl Email {
         }
     }
 
-    /// Keeps only what people may see of a sensitive email: its mailboxes, subject, tags and document type. The
-    /// original of a MIME email is replaced by an empty line.
+    /// Keeps only the fields of a sensitive email that may be shown: its mailboxes, subject, tags and document type.
+    /// The original of a MIME email is replaced by an empty line.
     pub(crate) fn without_body(self) -> Self {
         let Self { from, to, cc, bcc, reply_to, subject, tags, document_type, mut origin, .. } = self;
         if let Origin::Mime(original) = &mut origin {
@@ -231,8 +232,8 @@ impl Email {
         self.to.len() + self.cc.len() + self.bcc.len()
     }
 
-    /// The size of the bodies and attachments, or of the original, in bytes. That is nearly all the memory that it
-    /// takes.
+    /// The size of the bodies and attachments, or of the original, in bytes. This is nearly all the memory that the
+    /// email uses.
     pub fn content_bytes(&self) -> u64 {
         let texts = [&self.text, &self.html].into_iter().flatten().map(String::len);
         let attachments = self.attachments.iter().map(|attachment| attachment.content.len());
@@ -254,7 +255,7 @@ impl fmt::Debug for Email {
     }
 }
 
-/// A header besides those that Postrider writes itself.
+/// A custom header that the caller sets, in addition to the headers that Postrider writes itself.
 #[derive(Clone, PartialEq, Eq)]
 pub struct EmailHeader {
     /// The field name, without the colon.

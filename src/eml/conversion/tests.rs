@@ -31,7 +31,7 @@ fn conversion_of(email: &Email) -> &Converted {
     converted
 }
 
-/// Text, HTML, and each file with its type and its id.
+/// Returns the text, the HTML, and a list of the attachments with their media types and Content-IDs.
 fn content(email: &Email) -> [String; 3] {
     let files = email.attachments.iter().map(|file| {
         let id = file.content_id.as_ref().map(|id| format!(" <{id}>")).unwrap_or_default();
@@ -241,7 +241,7 @@ fn a_report_loses_only_the_returned_parts_that_the_policy_refuses() {
     }
 }
 
-/// If the work were quadratic, each of these would take minutes, or all memory.
+/// If the work were quadratic, each of these emails would take minutes, or all memory.
 #[test]
 fn html_that_repeats_a_pattern_is_converted_in_linear_time() {
     let image = encoded("Content-Type: image/gif\nContent-Location: a.gif", b"GIF89a\x01\0\x01\0\0\0\0");

@@ -50,7 +50,8 @@ fn original(email: &Email) -> &Original {
     original
 }
 
-/// The original after its first line, with `ID` for the id in that line.
+/// Returns the stored original without its first line, which holds the message ID. Elsewhere that ID is replaced by the
+/// text `ID`.
 fn repaired_text(data: &str) -> String {
     let mime = String::from_utf8(original(&accepted(&to_ada(data)).email).mime.to_vec()).expect("UTF-8");
     let (id, rest) = mime.strip_prefix("X-Postrider-Id: ").and_then(|it| it.split_once("\r\n")).expect("the ID");
@@ -382,7 +383,7 @@ const MIXED: &str = "From: =?utf-8?q?Ad=C3=A1?= <a@shop.example>\r\nTo: ada@exam
     --z\r\n\r\nb\r\n--z--\r\n\
     --x\r\nContent-Type: application/pdf; name*0=a; name*1=\"b.pdf\"\r\n\r\n%PDF-1.4\r\n--x--\r\n";
 
-/// Pieces of syntax that are inserted into that email.
+/// Pieces of syntax that are inserted into `MIXED`.
 const PIECES: [&[u8]; 24] = [
     b"\r\n",
     b"\n",
@@ -420,7 +421,7 @@ fn a_randomly_damaged_email_is_refused_or_converted_within_the_policy() {
             data.splice(at.min(data.len())..(at + removed).min(data.len()), piece.iter().copied());
         }
         let request = request(&["dan@example.com", "cy@example.com", "ada@example.com"], &data);
-        // `read` does not hide a panic.
+        // Call `read`, because `read_mime` would catch a panic.
         let Ok(draft) = read(&request, MessageId::new_at(NOW), NOW, &Policy::new(&settings)) else { return Ok(()) };
         if Policy::new(&settings).check_mime(&draft, NOW).is_err() {
             return Ok(());

@@ -12,7 +12,7 @@ const PDF: &str = "Content-Type: application/pdf; name=a.pdf\n\n%PDF-1.4";
 const PROGRAM: &str = "Content-Type: application/pdf\nContent-Transfer-Encoding: base64\n\nTVqQAAMAAAAEAAAA";
 const IS_PROGRAM: &str = "is detected as application/vnd.microsoft.portable-executable";
 
-/// A multipart of this subtype, which is also its boundary.
+/// Builds a multipart of this subtype. The subtype also serves as the boundary.
 pub(in crate::eml) fn multipart(subtype: &str, parts: &[&str]) -> String {
     let parts: String = parts.iter().map(|part| format!("--{subtype}\n{part}\n")).collect();
     format!("Content-Type: multipart/{subtype}; boundary=\"{subtype}\"\n\n{parts}--{subtype}--\n")
@@ -45,7 +45,8 @@ fn forwarded(email: &str) -> String {
     format!("Content-Type: message/rfc822\n\nSubject: a\n{email}")
 }
 
-/// Checks that each email is refused with a text that begins as expected, or accepted if nothing is expected.
+/// Checks that the refusal of each email begins with the expected text. An empty text means that the email must be
+/// accepted.
 fn assert_refusals<const N: usize>(settings: &config::Policy, table: [(String, &str); N]) {
     for (email, expected) in table {
         let found = refusal(settings, &request(&["ada@example.com"], &email));

@@ -1,7 +1,7 @@
 //! Counts the emails of each client to each address, for `policy.emails_per_recipient_per_hour` and to find mail loops.
 //!
-//! Each process counts for itself, and keeps only keyed hashes of addresses. Bcc counts only in an email without To
-//! and Cc, since a fixed Bcc to an archive gets every email of its client.
+//! Each process counts for itself, and keeps only keyed hashes of addresses. Bcc recipients are counted only if the
+//! email has no To or Cc, because some clients send every email to an archive by Bcc.
 
 mod table;
 #[cfg(test)]
@@ -25,11 +25,11 @@ use crate::{
     problem::{Problem, ProblemCode, ProblemSubject, Severity},
 };
 
-/// This many refusals for one address within its hour are reported as a problem.
+/// This many refusals for one address within its one-hour window are reported as a problem.
 const MANY_REFUSALS: u32 = 3;
 
-/// The maximum number of clients whose loops are reported. Without clients in the settings, callers choose their own
-/// names.
+/// The maximum number of clients whose mail loops are reported. This limits memory: if the settings list no clients,
+/// callers can use any number of client names.
 const MAX_LOOPS: usize = 20;
 
 /// A client has sent as many emails to an address as it may in an hour.
@@ -56,7 +56,7 @@ struct Shared {
     hasher: RandomState,
     created_at: Instant,
     state: Mutex<State>,
-    /// Notified when a reservation under a limit ends.
+    /// Notified when a held reservation is confirmed or dropped.
     released: Notify,
 }
 
@@ -65,7 +65,7 @@ struct State {
     loops: BTreeMap<ClientId, MailLoop>,
 }
 
-/// A client that sends unusually many emails to an address, or to several.
+/// A client that sends unusually many emails to at least one address.
 struct MailLoop {
     began_at: Instant,
     /// `began_at` by the database's clock. It is computed once, so that it stays the same.
@@ -107,8 +107,8 @@ impl RecipientCounts {
         }))
     }
 
-    /// Admits an email under the client's limit, which is 0 if there is none. It may wait for the commits of other
-    /// emails to the same address.
+    /// Reserves one email for each recipient's address, or refuses the email. `limit` is the client's hourly limit per
+    /// address, or 0 for no limit. It may wait for the commits of other emails to the same address.
     pub(super) async fn reserve(
         &self,
         client: &ClientId,
@@ -137,7 +137,8 @@ impl RecipientCounts {
         }
     }
 
-    /// One problem for each client with a loop. It ends `lifetime` after the last email of the loop.
+    /// Returns one problem for each client with a mail loop. The problem ends `lifetime` after the last email of the
+    /// loop.
     pub(super) fn problems(&self, now: OffsetDateTime, lifetime: Duration) -> Vec<Problem> {
         let mut state = self.0.state.lock();
         state.loops.retain(|_, mail_loop| mail_loop.last_email_at.elapsed() < lifetime);
@@ -170,7 +171,7 @@ impl RecipientCounts {
         }
     }
 
-    /// Reserves for all addresses, or for none. A refusal names the address that is limited for longest.
+    /// Reserves one email for every address, or for none of them. A refusal names the address with the longest wait.
     fn try_hold(&self, keys: &[(u64, usize)], limit: u32) -> Admission {
         let mut state = self.0.state.lock();
         let now_ms = self.now_ms();
@@ -203,7 +204,7 @@ impl RecipientCounts {
 }
 
 impl RecipientReservation {
-    /// Counts the email, which was stored as this message.
+    /// Counts the email, once it has been stored as the message `id`.
     pub(super) fn confirm(mut self, id: MessageId) {
         let counts = self.counts.clone();
         let mut state = counts.0.state.lock();

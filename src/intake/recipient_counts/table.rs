@@ -11,10 +11,12 @@ const GROUP_ENTRIES: usize = 8;
 
 const HOUR_MS: u64 = 60 * 60 * 1000;
 
-/// How many emails an hour to one address are ordinary, unless the client's limit is higher.
+/// The ordinary rate: up to this many emails an hour to one address are not reported as a mail loop. If the client's
+/// limit is higher, that limit is used.
 const ORDINARY_PER_HOUR: u32 = 1_200;
 
-/// The burst allowance: a client may be this far ahead of the ordinary rate. That equals 200 emails.
+/// The size of the leaky bucket that detects loops, as the time it needs to drain at the ordinary rate. That equals 200
+/// emails. Each email adds to the bucket, and a full bucket means a mail loop.
 const BURST_MS: u64 = 10 * 60 * 1000;
 
 pub(super) struct RecipientTable {
@@ -77,8 +79,8 @@ impl RecipientEntry {
         Duration::from_millis(self.hour_ends_ms.saturating_sub(now_ms))
     }
 
-    /// Counts an accepted email, and returns whether the address gets unusually many emails. `limit` is the client's,
-    /// or 0.
+    /// Counts an accepted email, and returns whether the address gets unusually many emails. `limit` is the client's
+    /// hourly limit per address, or 0 for no limit.
     pub(super) fn add_accepted(&mut self, id: MessageId, limit: u32, now_ms: u64) -> bool {
         if now_ms >= self.hour_ends_ms {
             self.hour_ends_ms = now_ms + HOUR_MS;
@@ -105,8 +107,9 @@ impl RecipientEntry {
         self.drained_ms.saturating_sub(now_ms)
     }
 
-    /// The entry with the lowest weight is evicted first. The weight includes the bucket level, because a loop has few
-    /// emails in a window that has just begun.
+    /// The entry with the lowest weight is evicted first. Entries with a reservation rank highest; the others rank by
+    /// their number of emails. That number includes the leaky bucket's level, because even a mail loop has few emails
+    /// in a window that has just begun.
     fn weight(&self, now_ms: u64) -> (bool, u64) {
         let in_hour = if now_ms < self.hour_ends_ms { self.accepted.saturating_add(self.refused) } else { 0 };
         let in_bucket = self.level_ms(now_ms) * u64::from(ORDINARY_PER_HOUR) / HOUR_MS;
@@ -123,7 +126,7 @@ mod tests {
     #[test]
     fn only_hundreds_of_emails_in_minutes_are_unusual() {
         let id = MessageId::new_at(OffsetDateTime::UNIX_EPOCH);
-        // The time between emails, the limit, and which of 5,000 emails is the first unusual one.
+        // Each case has the time between emails, the limit, and the number of the first email that is unusual.
         let cases = [
             (0, 0, Some(200)),
             (1_000, 0, Some(300)),

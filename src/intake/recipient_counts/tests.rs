@@ -7,7 +7,7 @@ use crate::message::{EmailAddress, Mailbox};
 const MINUTE: Duration = Duration::from_secs(60);
 const PROBLEM_LIFETIME: Duration = Duration::from_secs(600);
 
-/// An email to `"TO; CC; BCC"`, each a list of local parts.
+/// Builds an email. `recipients` has the form `"TO; CC; BCC"`, where each list has local parts separated by spaces.
 fn email(recipients: &str) -> Email {
     let mailbox =
         |local: &str| Mailbox { name: None, address: EmailAddress::parse(&format!("{local}@example.org")).unwrap() };

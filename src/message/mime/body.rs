@@ -8,7 +8,8 @@ use std::borrow::Cow;
 use memchr::memchr2_iter;
 use wide::u8x32;
 
-/// The longest line of quoted-printable (RFC 2045, section 6.7), minus two characters for an escape at its start.
+/// The longest line of quoted-printable (RFC 2045, section 6.7), minus the two characters that are added if its first
+/// character must be escaped (see `has_unsafe_start`).
 const QUOTED_LINE: usize = 76 - 2;
 
 /// The length of a line of base64 (RFC 2045, section 6.8), and the bytes that it encodes.
@@ -47,8 +48,8 @@ pub(super) fn write_base64(bytes: &[u8], out: &mut String) {
     }
 }
 
-/// The text of a forwarded email with CRLF line ends, if it can be sent unencoded. For that it must be ASCII, have no
-/// line that a server could misread, and not contain `seed`, which is part of every MIME boundary.
+/// Returns a forwarded email with CRLF line ends if it can be sent unencoded, else `None`. The email must be ASCII,
+/// have no line that a server could misread, and not contain `seed`, which is part of every MIME boundary.
 pub(super) fn unencoded<'a>(content: &'a [u8], seed: &str) -> Option<Cow<'a, str>> {
     let text = std::str::from_utf8(content).ok().filter(|text| text.is_ascii() && !text.contains(['\0', '\x1a']))?;
     let text = with_crlf(text);
@@ -115,7 +116,7 @@ impl QuotedPrintable<'_> {
     }
 
     fn push_escape(&mut self, byte: u8) {
-        // The mask tells the compiler that a digit is one byte of UTF-8.
+        // `& 127` shows the compiler that the digit is ASCII, so `push` needs no code for longer characters.
         let digit = |value: u8| char::from(b"0123456789ABCDEF"[usize::from(value)] & 127);
         self.out.push('=');
         self.out.push(digit(byte >> 4));
@@ -133,7 +134,7 @@ fn line_limit(is_line_end_next: bool) -> usize {
     QUOTED_LINE - usize::from(!is_line_end_next)
 }
 
-/// How many bytes at the start need no escape: tabs, and printable ASCII except "=".
+/// Counts the leading bytes that need no escape, which are tabs, and printable ASCII except "=".
 fn literal_length(bytes: &[u8]) -> usize {
     let (blocks, rest) = bytes.as_chunks::<32>();
     for (index, block) in blocks.iter().enumerate() {

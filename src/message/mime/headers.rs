@@ -14,7 +14,7 @@ use crate::message::{HeaderKind, MAX_TOKEN, Mailbox, quoted, structured::split_n
 const LINE_LENGTH: usize = 76;
 
 /// The longest single word in a caller's header that is left unencoded: with the header's name it still fits into a
-/// line of 998 characters. Programs may have to read it, so it is not encoded just to shorten the line.
+/// line of 998 characters. Programs may have to parse the word, so it is not encoded just to meet `LINE_LENGTH`.
 const MAX_RAW_WORD: usize = 900;
 
 /// The longest quoted display name. It must stay on one line, because many mail clients do not unfold quoted strings.
@@ -109,15 +109,16 @@ pub(super) fn write_parameter(w: &mut EmailWriter<'_>, name: &str, value: &str) 
 /// Writes a file name of any script and length as a parameter (RFC 2231).
 pub(super) fn write_filename(w: &mut EmailWriter<'_>, name: &str, filename: &str) -> fmt::Result {
     let is_plain = needs_no_encoding(filename) && !filename.contains(['"', '\\']);
-    // The encoder splits a value that does not fit into the rest of the line into sections, which not all mail clients
-    // support.
+    // Write a short, plain name directly, on a line of its own (the 4 is for a space, `=` and two quotes). The RFC 2231
+    // encoder might split it into sections, which not all mail clients support.
     if is_plain && name.len() + filename.len() + 4 < LINE_LENGTH {
         return write_parameter(w, name, filename);
     }
     w.write_char(';')?;
     w.space();
-    // The encoder writes all ASCII in quotes. But some mail clients decode "=?…?=" there, although they should not, and
-    // they differ in how they handle backslashes.
+    // The encoder would write any ASCII name as a quoted string. But some mail clients wrongly decode "=?…?=" inside
+    // quotes, and they differ in how they handle backslashes. So the name is percent-encoded here, with three
+    // characters per byte.
     if !is_plain && filename.is_ascii() && 3 * filename.len() <= MAX_RAW_WORD {
         w.new_line()?;
         let escaped: String = filename.bytes().map(|b| format!("%{b:02X}")).collect();
@@ -136,8 +137,8 @@ fn write_mailbox(w: &mut EmailWriter<'_>, mailbox: &Mailbox) -> fmt::Result {
     let Some(display) = mailbox.name.as_deref().filter(|name| !name.is_empty()) else {
         return w.write_str(address);
     };
-    // The encoder's own quoted strings are folded in the middle, and it leaves dots unquoted, which atoms must not
-    // contain.
+    // A plain name is quoted here, because `email-encoding` would fold a quoted string in the middle, and would leave a
+    // name with dots unquoted, which is invalid.
     if needs_no_encoding(display) && display.len() <= MAX_QUOTED {
         w.write_str(&quoted(display))?;
     } else {

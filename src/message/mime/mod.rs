@@ -35,7 +35,7 @@ pub enum MimeError {
     Control(&'static str),
     #[error("the name of a header has an invalid character")]
     HeaderName,
-    /// An attachment's media type is invalid, or its content must not be encoded.
+    /// An attachment's media type is invalid, or is a multipart or message type that does not allow base64.
     #[error("the content type of an attachment is invalid or cannot be attached")]
     ContentType,
     #[error("the time of acceptance does not fit into a Date header")]
@@ -90,7 +90,7 @@ fn render_with_recipients(message: &Message, [to, cc, bcc]: [&[Mailbox]; 3]) -> 
     }
     headers::write_mailboxes(&mut out, "From", std::slice::from_ref(&email.from))?;
     if to.is_empty() && cc.is_empty() && bcc.is_empty() {
-        // RFC 5322, section 3.6.3 does not require it, but many mail clients and spam filters expect it.
+        // RFC 5322, section 3.6.3 does not require a To header, but many mail clients and spam filters expect it.
         out.push_str(UNDISCLOSED);
     }
     headers::write_mailboxes(&mut out, "To", to)?;
@@ -113,8 +113,9 @@ fn render_with_recipients(message: &Message, [to, cc, bcc]: [&[Mailbox]; 3]) -> 
     Ok(out.into_bytes())
 }
 
-/// The value of the header Message-ID: the client's for a converted email, else the message's id at the sender's
-/// domain. It is the same whichever provider sends the message, so that a recipient's server can recognize duplicates.
+/// The value of the header Message-ID: the client's Message-ID for a converted email, else the message's id at the
+/// sender's domain. It is the same whichever provider sends the message, so that a recipient's server can recognize
+/// duplicates.
 pub(crate) fn message_id_header(message: &Message) -> String {
     // Gateways rely on the form `<left@right>`, so a client's Message-ID of any other form is not used.
     if let Some(converted) = message.email.converted()
@@ -142,6 +143,8 @@ fn client_date(message: &Message) -> Option<OffsetDateTime> {
 
 /// Estimates the size of the rendered email in bytes, without encoding anything.
 fn estimated_size(email: &Email) -> usize {
+    // Allow a quarter more for the encoding of texts, 1,000 bytes for the headers of each attachment, and 2,000
+    // for those of the email.
     let texts = [&email.text, &email.html].into_iter().flatten().map(|text| text.len() + text.len() / 4);
     let attachments = email.attachments.iter().map(|attachment| encoded_len(attachment.content.len()) + 1_000);
     2_000 + texts.chain(attachments).sum::<usize>()
@@ -178,11 +181,12 @@ fn date_header(message: &Message) -> Result<String, MimeError> {
     }
 }
 
-/// A MIME part (RFC 2046): appends its headers, an empty line and its body, without a final line end.
+/// A function that writes a MIME part (RFC 2046): it appends the part's headers, an empty line and its body, without a
+/// final line end.
 type Part<'a> = Box<dyn Fn(&mut String) -> Result<(), MimeError> + 'a>;
 
-/// The parts of an email: `mixed(alternative(text, related(html, images)), files)`. A level with only one part is left
-/// out. Boundaries are derived from `seed`, which must be unique to the message.
+/// Builds the MIME tree of an email: `mixed(alternative(text, related(html, images)), files)`. A level with only one
+/// part is left out. Boundaries are derived from `seed`, which must be unique to the message.
 fn body_part<'a>(email: &'a Email, seed: &'a str) -> Part<'a> {
     // Without an HTML body, images are attached like other files.
     let (images, files): (Vec<&Attachment>, Vec<&Attachment>) =

@@ -233,7 +233,8 @@ fn random_content_cannot_break_the_message() {
     }
 }
 
-/// Checks the rules for all rendered messages, then parses the message with `mail-parser` and compares.
+/// Renders the message and checks its characters and lines. Then parses it with `mail-parser`, and compares the result
+/// with the message.
 fn assert_reads_back(message: &Message) {
     let email = &message.email;
     let bytes = render(message).expect("can be rendered");
