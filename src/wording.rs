@@ -51,7 +51,7 @@ pub(crate) fn count(count: u64, noun: &str) -> String {
     format!("{} {noun}{}", number(count), plural::form(count, "", "s"))
 }
 
-/// A duration in its largest units.
+/// Formats a duration in its largest units, such as "59 s", "1 h 2 min" or "3 days".
 pub(crate) fn duration(duration: Duration) -> String {
     match duration.as_secs() {
         ..10 => milliseconds(duration.as_secs_f64() * 1e3),
@@ -62,7 +62,7 @@ pub(crate) fn duration(duration: Duration) -> String {
     }
 }
 
-/// The time between two moments, at least a second.
+/// Formats the time between two moments as a [`duration`] of at least one second.
 pub(crate) fn age(time: OffsetDateTime, now: OffsetDateTime) -> String {
     duration(Duration::from_secs((now - time).whole_seconds().unsigned_abs().max(1)))
 }

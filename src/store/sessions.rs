@@ -1,4 +1,4 @@
-//! Stores the sessions of the console, by the hash of their cookie. Each call is one statement.
+//! Stores the sessions of the console, keyed by the hash of their cookie. Each method runs one SQL statement.
 
 use std::{sync::Arc, time::Duration};
 

@@ -1,4 +1,5 @@
-//! Opens the ports, begins a session for each connection, and waits for them when the process stops.
+//! Opens the SMTP ports, starts a session for each connection, and waits for the sessions to end when the process
+//! stops.
 
 use std::{future::pending, io, net::SocketAddr, sync::Arc};
 
@@ -85,8 +86,8 @@ impl Port {
 }
 
 impl SubmissionServer {
-    /// Serves until `stop` is canceled. Then it closes the ports and ends all sessions with 421. An email whose data
-    /// has begun is finished first, within `server.call_timeout`.
+    /// Serves until `stop` is canceled. Then it closes the ports and ends all sessions with 421. A session that is
+    /// already receiving an email's DATA may finish that email first, within `server.call_timeout`.
     pub async fn serve(self, ports: SubmissionPorts, stop: CancellationToken) {
         let sessions = Sessions {
             connections: OpenConnections::new(self.max_connections),
@@ -130,7 +131,7 @@ impl Sessions {
         }
     }
 
-    /// Never returns.
+    /// Accepts connections on a port, if it is open. Never returns.
     async fn accept_all(&self, port: Option<Port>, encryption: Encryption) {
         let Some(port) = port else { return pending().await };
         self.connections.accept_all(port.socket, &SmtpPort { sessions: self, encryption }).await;
@@ -179,8 +180,8 @@ impl Protocol for SmtpPort<'_> {
         Box::pin(self.session(connection).serve())
     }
 
-    /// Tells the client that the server is full. Without TLS, that does not wait for the client. With TLS it takes a
-    /// handshake, so concurrent refusals are limited.
+    /// Tells the client that the server is full. Without TLS, the reply is sent without waiting for the client. With
+    /// TLS, the reply needs a handshake first, so the number of concurrent refusals is limited.
     fn refuse(&self, connection: AcceptedConnection) -> Option<BoxFuture<'static, ()>> {
         let permit = match self.encryption {
             Encryption::None => None,

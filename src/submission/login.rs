@@ -23,7 +23,7 @@ impl Identity {
         Self { credential, last_client: None }
     }
 
-    /// The client to which a refusal is attributed.
+    /// Returns the client under whose name a refusal in this session is recorded.
     pub(super) fn client(&self, clients: &ClientDirectory) -> Option<ClientId> {
         if clients.is_empty() { Some(ClientId::new(DEFAULT_CLIENT)) } else { self.last_client.clone() }
     }

@@ -1,8 +1,8 @@
 //! The SMTP server, to which applications submit emails. [`crate::intake`] accepts them.
 //!
 //! It shares the clients, the memory budget, the certificates and the wording of refusals with the API server.
-//! `listener.rs` opens the ports, `session.rs` answers commands, `login.rs` knows who the client is,
-//! `transaction.rs` collects one email, and `reply.rs` has the codes of refusals.
+//! `listener.rs` opens the ports, `session.rs` answers commands, `login.rs` authenticates the client, `transaction.rs`
+//! collects one email, `reply.rs` maps refusals to SMTP replies, and `wait.rs` has the timeouts.
 
 mod listener;
 mod login;

@@ -1,4 +1,5 @@
-//! SMTP error replies: the codes, the API's reason and a message, on one line of ASCII.
+//! SMTP error replies. Each is one line of ASCII with the SMTP codes, the same reason that the API would give, and a
+//! message.
 
 use std::{
     fmt::{self, Write as _},
@@ -69,17 +70,17 @@ impl ErrorReply {
         &self.codes[..3]
     }
 
-    /// Whether it refuses a key or a certificate.
+    /// Whether this reply refuses a key or a certificate.
     pub(super) fn is_failed_login(&self) -> bool {
         self.code() == "535"
     }
 
-    /// Whether the server closes the connection after it (RFC 5321, section 3.8).
+    /// Whether the server closes the connection after this reply (RFC 5321, section 3.8).
     pub(super) fn ends_session(&self) -> bool {
         self.code() == "421"
     }
 
-    /// Whether it refuses a command that came at the wrong time.
+    /// Whether this reply refuses a command that came at the wrong time.
     pub(super) fn is_out_of_order(&self) -> bool {
         self.code() == "503"
     }
@@ -132,7 +133,7 @@ pub(super) fn count_accepted() {
     telemetry::count_submission_reply("250", "OK", 1);
 }
 
-/// Initializes the counters that alerts use to zero, so that the first reply shows as an increase.
+/// Exports the counters that alerts use as zero from the start, so that the first reply shows as an increase.
 pub(super) fn init_counters() {
     for (code, reason) in [
         ("250", "OK"),

@@ -1,4 +1,5 @@
-//! One SMTP session (RFC 5321): the order of commands, and their replies. Most refusals leave the session open.
+//! Runs one SMTP session (RFC 5321): checks the order of commands and replies to them. Most refusals leave the session
+//! open.
 
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -40,9 +41,10 @@ pub(super) enum Encryption {
 
 /// An accepted connection, with the tokens that end it.
 pub(super) struct SessionConnection {
-    /// Used only in logs and refusal records. No decision depends on it, so a proxy in front need not pass it on.
+    /// The client's address. It is used only in logs and refusal records, so a proxy in front need not pass it on.
     pub(super) address: SocketAddr,
     pub(super) encryption: Encryption,
+    /// Until the client logs in, the connection may be evicted (closed) to make room for a new connection.
     pub(super) unauthenticated: Arc<UnauthenticatedConnection>,
     /// Canceled when the process stops.
     pub(super) stop: CancellationToken,
@@ -122,7 +124,7 @@ impl Session {
         self.close(end).await;
     }
 
-    /// Greets with the reply that the server is full.
+    /// Sends the reply that the server is full instead of the greeting, and closes the connection.
     pub(super) async fn refuse(mut self) {
         // A client connects in order to send an email, so record this as a refused email.
         self.stage = Stage::Email;
@@ -165,7 +167,8 @@ impl Session {
         let may_have_input = matches!(end, SessionEnd::Stopping);
         match end {
             SessionEnd::Replied => {}
-            // Probes of load balancers end this way every few seconds.
+            // The health probes of load balancers end this way every few seconds, so this is logged only at debug
+            // level.
             SessionEnd::Broken(error) => {
                 tracing::debug!(from = %self.connection.address, %error, "an SMTP session ended without QUIT");
             }
@@ -178,7 +181,8 @@ impl Session {
                 self.stream.discard_input().await;
             }
         };
-        // The accept loop waits for an evicted session, so such a session only gets what can be written immediately.
+        // The accept loop waits until an evicted session has closed. So an evicted session gets no grace period, and
+        // its last reply is sent only if it can be written immediately.
         tokio::select! {
             biased;
             _ = self.timer.within(REPLY_GRACE_PERIOD, closing) => {}
@@ -210,7 +214,7 @@ impl Session {
     fn refuses_an_email(&self, refusal: &ErrorReply) -> bool {
         match self.stage {
             Stage::Idle => false,
-            // After an unknown mechanism, a client tries its next one.
+            // An unknown SASL mechanism does not stop an email, because the client then tries its next mechanism.
             Stage::Login => refusal.reason != reason::INVALID_REQUEST,
             // A pipelining client sends the rest of an email's commands before it reads the refusal. Count the email
             // once.
@@ -257,7 +261,7 @@ impl Session {
                 self.stream.reply("221 2.0.0 Bye");
                 return Err(SessionEnd::Replied.into());
             }
-            // A web page can make a browser post commands to this port.
+            // A malicious web page can make a browser send an HTTP request with SMTP commands in its body.
             Verb::Http => return self.end_with(&ErrorReply::invalid("500 5.5.1", "this port speaks SMTP, not HTTP")),
             Verb::Unknown => return Err(ErrorReply::invalid("500 5.5.1", "unknown command").into()),
         }
@@ -274,7 +278,8 @@ impl Session {
 impl Session {
     fn hello(&mut self, verb: Verb) {
         self.transaction = None;
-        // Without clients there is no login to wait for, and a pool may hold the session idle until its first email.
+        // If no clients are configured, there is no login to wait for. Allow the longer timeout, because a connection
+        // pool may keep the session idle until its first email.
         if self.server.clients.get().is_empty() {
             self.command_timeout = self.server.idle_timeout;
         }
@@ -369,7 +374,7 @@ impl Session {
         Ok(())
     }
 
-    /// Reads and stores an email. A stop of the process does not interrupt it.
+    /// Reads and stores an email. A graceful shutdown lets this finish.
     async fn data(&mut self) -> Result<(), Failure> {
         let Some(mut transaction) = self.transaction.take_if(|transaction| transaction.has_recipients()) else {
             return Err(ErrorReply::out_of_order("no recipient has been accepted").into());

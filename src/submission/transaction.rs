@@ -1,7 +1,7 @@
 //! Collects one email, from MAIL to the final dot, within the limits on recipients, size and memory.
 //!
-//! An email over a limit is refused as a whole, after its final dot, because some clients ignore a refused RCPT and
-//! none reads a reply while it sends data. Its memory is released as soon as it exceeds the limit.
+//! An email over a limit is refused as a whole, after its final dot, because some clients ignore a refused RCPT and no
+//! client reads a reply while it sends data. The email's memory is released as soon as it exceeds the limit.
 
 use std::sync::Arc;
 
@@ -18,14 +18,14 @@ use crate::{
 };
 
 /// How many copies of an email are in memory until it is stored: as received, repaired, decoded, and in stored form.
-const COPIES: usize = 4;
+const COPIES_IN_MEMORY: usize = 4;
 
-/// The memory of a recipient besides its text.
+/// The memory that is counted for each recipient in addition to the length of its address.
 const RECIPIENT_BYTES: usize = 64;
 
 /// Returns the size of the largest email that fits into the memory budget.
 pub(super) fn max_email_bytes(memory: &MemoryBudget) -> usize {
-    memory.max_for_one() / COPIES
+    memory.max_for_one() / COPIES_IN_MEMORY
 }
 
 /// A mail transaction in progress, from MAIL to the final dot.
@@ -33,7 +33,7 @@ pub(super) struct Transaction {
     pub(super) client: ClientId,
     policy: Arc<Policy>,
     max_bytes: usize,
-    /// How many bytes of data have arrived, kept or not.
+    /// How many bytes of DATA have arrived, including bytes that were discarded because the email is refused.
     bytes: usize,
     has_recipients: bool,
     email: Result<ReceivedEmail, Refusal>,
@@ -46,8 +46,9 @@ pub(super) struct ReceivedEmail {
 }
 
 impl Transaction {
-    /// Begins a transaction from the arguments of MAIL. Any sender is accepted, since the From header may have a better
-    /// one. Parameters other than SIZE are ignored: the email's own bytes show what it needs.
+    /// Begins a transaction from the arguments of MAIL. Any envelope sender is accepted, since the From header may have
+    /// a usable address instead. Parameters other than SIZE are ignored, because the email's content shows which
+    /// extensions it needs.
     pub(super) fn begin(server: &SubmissionServer, client: ClientId, arguments: &str) -> Result<Self, ErrorReply> {
         let path = Path::parse(arguments, "FROM", Syntax::Lenient);
         let path = path.ok_or_else(|| ErrorReply::invalid("501 5.5.4", "expected MAIL FROM:<address>"))?;
@@ -106,7 +107,7 @@ impl Transaction {
     pub(super) fn finish(self) -> Result<ReceivedEmail, Refusal> {
         let email = self.email?;
         // Capped at the limit for one request, so that the largest email still fits when its recipients are added.
-        email.memory.grow_to((email.memory.bytes() * COPIES).min(email.memory.budget().max_for_one()))?;
+        email.memory.grow_to((email.memory.bytes() * COPIES_IN_MEMORY).min(email.memory.budget().max_for_one()))?;
         Ok(email)
     }
 
@@ -148,7 +149,7 @@ fn declared_size(path: &Path<'_>) -> Option<u128> {
     size?.parse().ok()
 }
 
-/// Whether the bytes of this part of a command were UTF-8.
+/// Whether this part of a command was valid UTF-8. Decoding the line has turned invalid bytes into U+FFFD.
 fn is_utf8(text: &str) -> bool {
     !text.contains(char::REPLACEMENT_CHARACTER)
 }

@@ -10,11 +10,11 @@ use tokio::{
 /// Why a session ends.
 #[derive(Debug)]
 pub(super) enum SessionEnd {
-    /// Its last reply is in the output buffer.
+    /// The session's last reply is already in the output buffer.
     Replied,
     /// The client has left, or the connection has failed.
     Broken(io::Error),
-    /// The client has not sent or read in this time.
+    /// The client has not sent or read the expected data within this time limit.
     TimedOut(Duration),
     /// The process stops.
     Stopping,
@@ -22,7 +22,8 @@ pub(super) enum SessionEnd {
     Full,
 }
 
-/// The single timer of a session. Moving its deadline later takes no lock, unlike starting a timer for each command.
+/// The single timer of a session, which is reset for each step. Moving a tokio timer's deadline later takes no lock,
+/// whereas starting a timer for each command would.
 pub(super) struct Timer(Pin<Box<Sleep>>);
 
 impl Timer {

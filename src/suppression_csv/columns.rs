@@ -1,4 +1,4 @@
-//! The names that providers give to the columns of their exports, and their words for reasons.
+//! Recognizes the column names in providers' exports, and the words that providers use for suppression reasons.
 
 use crate::delivery::SuppressionReason;
 
@@ -87,8 +87,9 @@ impl Columns {
         self.indexes[column as usize]
     }
 
-    /// Whether the file has only an address column, or besides it a column called "reason" and at most a time and a
-    /// detail. A file with IDs, names or times but no reasons may be a list of customers.
+    /// Whether the columns are those of a plain suppression list: either just an address, or an address and an explicit
+    /// reason column, optionally with a time and a detail. A file with other columns, or with times but no reasons, may
+    /// be a list of customers.
     pub(super) fn are_plain(&self) -> bool {
         self.names.iter().enumerate().all(|(index, name)| name.is_empty() || self.is_plain(index))
     }
@@ -99,7 +100,7 @@ impl Columns {
         self.index(Column::Address) == Some(index) || (is_explanation && self.has_explicit_reason_column())
     }
 
-    /// Whether the reason column has "reason" in its name. One called "type" or "origin" may mean something else.
+    /// Whether the reason column has "reason" in its name. A column called "type" or "origin" may mean something else.
     pub(super) fn has_explicit_reason_column(&self) -> bool {
         self.index(Column::Reason).is_some_and(|index| self.names[index].contains("reason"))
     }
@@ -108,7 +109,7 @@ impl Columns {
         names.iter().all(|name| self.names.iter().any(|column_name| column_name == name))
     }
 
-    /// Whether each column with a name is one of these.
+    /// Whether the file has no columns other than `names`. Columns without a name are ignored.
     pub(super) fn are_among(&self, names: &[&str]) -> bool {
         self.names.iter().all(|column_name| column_name.is_empty() || names.contains(&column_name.as_str()))
     }
@@ -134,7 +135,8 @@ fn position(names: &[String], wanted: &str) -> Option<usize> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum RowAction {
     Suppress(SuppressionReason),
-    /// Nothing that rules out further email: a block, a full mailbox, a soft bounce, a delivery.
+    /// The row is no reason to stop sending: it reports a block, a full mailbox, a soft bounce or a delivery, for
+    /// example.
     Skip,
 }
 

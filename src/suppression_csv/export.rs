@@ -11,7 +11,7 @@ use crate::{
 /// The first line of an export.
 pub(crate) const CSV_HEADER: &str = "address,client,reason,created_at,provider,message_id,code,detail\n";
 
-/// The characters with which a formula begins, also in full width.
+/// The characters that start a spreadsheet formula, and their full-width Unicode forms.
 const FORMULA_STARTS: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
 
 /// The maximum number of entries in one file. That many entries of the largest size fit into one API call.
@@ -69,9 +69,9 @@ pub(crate) fn csv_rows(entries: &[SuppressionEntry]) -> Vec<u8> {
     writer.into_inner().expect("a vector grows as needed")
 }
 
-/// Escapes formulas (CSV injection) with an apostrophe: at the start of the cell, and wherever a spreadsheet that
-/// expects another separator would start a cell. An apostrophe in such a place is doubled, so that the import can undo
-/// the escape.
+/// Prevents CSV injection by putting an apostrophe before each possible formula. A formula may begin at the start of
+/// the cell, or inside it if a spreadsheet splits the file at another separator. An existing apostrophe in these places
+/// gets a second apostrophe, so that the import can undo the escape.
 fn escape(cell: &str) -> String {
     let cell = cell.trim();
     let mut escaped = String::from(if is_escaped_at_start(cell) { "'" } else { "" });
@@ -84,7 +84,7 @@ fn escape(cell: &str) -> String {
     escaped + &cell[copied..]
 }
 
-/// Removes the apostrophe at the beginning of a cell. Spreadsheets and other programs write it too.
+/// Removes the escaping apostrophe at the start of a cell. Spreadsheets and other programs escape cells this way too.
 pub(super) fn unescape_start(cell: &str) -> &str {
     cell.strip_prefix('\'').filter(|rest| is_escaped_at_start(rest)).unwrap_or(cell)
 }
@@ -106,8 +106,8 @@ fn is_escaped_at_start(cell: &str) -> bool {
     cell.starts_with(FORMULA_STARTS) || cell.starts_with('\'')
 }
 
-/// The offsets after a separator where a formula begins, with or without apostrophes before it. Quotation marks between
-/// them do not count, since a spreadsheet drops those.
+/// Returns the offsets inside a cell at which a formula follows a separator. If the formula has leading apostrophes,
+/// the offset is that of the first. Quotation marks after the separator are skipped, since a spreadsheet drops them.
 fn inner_formulas(cell: &str) -> impl Iterator<Item = usize> {
     let mut may_begin = true;
     cell.char_indices().filter_map(move |(offset, c)| {

@@ -11,10 +11,10 @@ use super::{
 };
 use crate::delivery::SuppressionReason::{self, Manual, Unsubscribe};
 
-/// How many rows are compared with a format. More than half of them have to fit.
+/// How many rows are checked against a format. More than half of them must match it.
 const SAMPLE_ROWS: usize = 100;
 
-/// The kind of a file, which decides the meaning of a row that has no known word for its reason.
+/// The kind of a file. It decides how to treat a row that has no recognized reason.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum FileKind {
     /// An export of Postrider, which also names clients, providers and messages.
@@ -27,7 +27,7 @@ pub(super) enum FileKind {
     Bounces,
     /// Every row has this reason.
     AllOf(SuppressionReason),
-    /// A provider's list with a word for each reason.
+    /// A provider's suppression list in which each row states its reason.
     Reasons,
     /// An unrecognized file.
     Other,
@@ -132,7 +132,7 @@ static FORMATS: [ExportFormat; 11] = [
         kind: FileKind::Reasons,
         required: &["email", "origin"],
         optional: Some(&["createdat", "id", "object", "sourceid"]),
-        // In a list of customers, the origin "manual" says how they were entered.
+        // In a list of customers, the origin "manual" means that the customer was entered by hand.
         matches_row: |table, row| {
             let is_manual = RowAction::parse(table.cell(row, Column::Reason)) == Some(RowAction::Suppress(Manual));
             has_known_reason(table, row) && (!is_manual || table.columns.has(&["sourceid"]))

@@ -25,7 +25,7 @@ const MAX_LISTED_PROBLEMS: usize = 20;
 /// The maximum length of a code, and of a provider's name, in characters.
 const MAX_NAME_CHARS: usize = 100;
 
-/// The defaults for what a file does not say itself.
+/// The defaults for values that are missing from the file.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ImportOptions {
     /// The client of the entries; `None` for all clients.
@@ -123,7 +123,7 @@ struct RowReader<'a> {
     advice: String,
     /// The date order. It is found lazily, because that may take a pass through the file.
     date_order: OnceCell<Option<DateOrder>>,
-    /// Whether any row has a reason. This may take a pass too.
+    /// Whether any row has a reason. This is also found lazily.
     has_reasons: OnceCell<bool>,
     replies: Replies,
 }
@@ -230,7 +230,7 @@ impl<'a> RowReader<'a> {
             return None;
         }
         let action = RowAction::parse(word).or_else(|| RowAction::parse(code))?;
-        // In a list of customers, "manual" says how they were entered.
+        // In a list of customers, "manual" means that the customer was entered by hand.
         let is_uncertain = self.kind == FileKind::Other && action == RowAction::Suppress(SuppressionReason::Manual);
         (!is_uncertain || self.table.columns.has_explicit_reason_column()).then_some(action)
     }
@@ -242,11 +242,11 @@ impl<'a> RowReader<'a> {
             (FileKind::Log, _) => (Column::Reason, "unknown event; export the log in English"),
             (_, Some(reason)) | (FileKind::AllOf(reason), None) => return Ok(reason),
             _ if !is_empty => (Column::Reason, "unknown reason; set reason (--reason) for such rows"),
-            // It may be a list of all contacts.
+            // The file may be a list of all contacts, which must not all be suppressed.
             (FileKind::Other | FileKind::Reasons, None) if !self.has_plain_columns => {
                 (Column::Address, "the file has no reasons; set reason (--reason) to suppress all rows")
             }
-            // It may be a list of all contacts, with a reason for those that get no email.
+            // The file may be a list of all contacts, in which only the suppressed contacts have a reason.
             _ if self.has_reasons() => {
                 (Column::Reason, "the reason is empty, unlike that of other rows; set reason (--reason) for such rows")
             }
@@ -281,7 +281,7 @@ impl<'a> RowReader<'a> {
         self.replies.classify(code, reply, bare_address(self.table.cell(row, Column::Address)))
     }
 
-    /// The column of details, or else a reason that is free text.
+    /// Returns the row's detail column. If that is empty, returns the reason column if it holds free text.
     fn detail<'r>(&self, row: &'r Row) -> &'r str {
         match (self.table.cell(row, Column::Detail), self.table.cell(row, Column::Reason)) {
             ("", text) if self.kind == FileKind::BouncesOrBlocks || RowAction::parse(text).is_none() => text,

@@ -21,7 +21,7 @@ pub(super) struct ReplyClass {
     pub(super) names_another_cause: bool,
 }
 
-/// The replies that were classified so far.
+/// A cache of classified replies. The key is the code, the reply's [`pattern`] and its [`named_parts`].
 #[derive(Default)]
 pub(super) struct Replies(HashMap<[String; 3], ReplyClass>);
 
@@ -43,11 +43,12 @@ impl Replies {
     }
 }
 
-/// The mailbox and the domain of the address, each only if the pattern still contains it. They are part of the cache
-/// key, because "Domain example.org not found" means something else for an address at another domain.
+/// Returns the mailbox and the domain of the address, each only if the pattern still contains it. They are part of the
+/// cache key, because "Domain example.org not found" means something else for an address at another domain.
 fn named_parts(pattern: &str, address: &str) -> String {
     let (pattern, address) = (pattern.to_lowercase(), address.to_lowercase());
-    // The reply may write such a domain in another encoding.
+    // The reply may write an internationalized domain in its other form (Unicode or Punycode), so use the whole
+    // address.
     if !address.is_ascii() || address.contains("xn--") {
         return address;
     }
@@ -56,7 +57,7 @@ fn named_parts(pattern: &str, address: &str) -> String {
     [mailbox, domain].map(|part| if pattern.contains(part) { part } else { "" }).join("@")
 }
 
-/// The reply without the address and without IDs.
+/// Returns the reply with the address replaced by `@` and session IDs by `#`, so that similar replies are equal.
 pub(super) fn pattern(reply: &str, address: &str) -> String {
     let mut pattern = String::with_capacity(reply.len());
     for word in reply.split(' ') {
@@ -72,8 +73,8 @@ pub(super) fn pattern(reply: &str, address: &str) -> String {
     pattern
 }
 
-/// Whether a word is a session ID: letters and digits alternate, and no part of it is a word. A server's error code,
-/// such as "S2017062302", has its letters only at one end.
+/// Whether a word looks like a session ID: letters and digits alternate in it, and no part of it is an ordinary word. A
+/// server's error code, such as "S2017062302", does not match, because its letters are all at one end.
 fn is_id(word: &str) -> bool {
     let parts = word.split(|c: char| !c.is_alphanumeric());
     word.len() >= 12 && parts.clone().any(alternates_letters_and_digits) && !parts.clone().any(is_word)

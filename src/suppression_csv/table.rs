@@ -42,7 +42,8 @@ impl CsvTable {
     /// Finds encoding, separator and header. The error completes the sentence "the file …".
     pub(super) fn read(bytes: &[u8]) -> Result<Self, String> {
         let text = decode(bytes)?;
-        // The separator that gives the most columns wins, and the first in `SEPARATORS` if several do.
+        // Choose the separator that gives the most columns. In a tie, the first in `SEPARATORS` wins: `max_by_key`
+        // returns the last maximum, hence `rev`.
         let layouts = SEPARATORS.into_iter().rev().filter_map(|separator| Some((separator, header(&text, separator)?)));
         match layouts.max_by_key(|(_, (_, columns))| columns.len()) {
             Some((separator, (header_line, columns))) => Ok(Self { text, separator, header_line, columns }),
@@ -85,7 +86,7 @@ fn decode(bytes: &[u8]) -> Result<String, String> {
     Ok(if text.contains('\r') { text.replace("\r\n", "\n").replace('\r', "\n") } else { text })
 }
 
-/// The line of the header and its columns, if the file has this separator.
+/// Returns the line number of the header and its columns; `None` if no address column is found with this separator.
 fn header(text: &str, separator: u8) -> Option<(u64, Columns)> {
     let first = rows(text, separator).find(|row| !row.cells.as_slice().starts_with("sep="))?;
     if first.cells().next().is_some_and(|cell| EmailAddress::parse(cell).is_ok()) {

@@ -276,7 +276,8 @@ fn replies_are_the_same_if_only_their_address_and_ids_differ() {
     }
 }
 
-/// Up to `max` pieces that mean something in CSV, in a date or to a spreadsheet, or any characters.
+/// Generates a text of up to `max` pieces. Most pieces have a special meaning in CSV, in a date or in a spreadsheet;
+/// the others are random characters.
 fn text(max: usize) -> impl Strategy<Value = String> {
     let pieces =
         ", ; | \t \n \r \" ' = + - @ ＝ email ;;;;;;;;;email; sep= bounce mar. 13 2026 : . / pm 1e9 5.1.1 a@x.example";

@@ -33,8 +33,8 @@ const FILLERS: [&str; 14] = ["st", "nd", "rd", "th", "of", "at", "t", "um", "er"
 /// The spreadsheet serial number of 1 January 1970.
 const EPOCH_AS_SERIAL: f64 = 25_569.0;
 
-/// Parses a time; without a zone it is UTC. `order` is called only if the text is neither an integer timestamp nor
-/// RFC 3339.
+/// Parses a time; without a zone it is UTC. `order` may be expensive, so it is called only if the text is neither an
+/// integer timestamp nor RFC 3339.
 pub(super) fn read(text: &str, order: impl FnOnce() -> Option<DateOrder>) -> Result<OffsetDateTime, &'static str> {
     let is_number = text.bytes().all(|byte| byte.is_ascii_digit());
     let exact = if is_number { parse_timestamp(text) } else { OffsetDateTime::parse(text, &Rfc3339).ok() };
@@ -52,7 +52,7 @@ pub(super) fn read(text: &str, order: impl FnOnce() -> Option<DateOrder>) -> Res
     }
 }
 
-/// The order of a date that can be read in one way only.
+/// Returns the order of day and month if the date is valid in only one order, such as 13/01/2026.
 pub(super) fn order_of(text: &str) -> Option<DateOrder> {
     match (read_as(text, DateOrder::DayFirst), read_as(text, DateOrder::MonthFirst)) {
         (Some(_), None) => Some(DateOrder::DayFirst),
@@ -64,7 +64,7 @@ pub(super) fn order_of(text: &str) -> Option<DateOrder> {
 fn read_as(text: &str, order: DateOrder) -> Option<OffsetDateTime> {
     let time = match OffsetDateTime::parse(text, &Rfc3339) {
         Ok(time) => Some(time),
-        // Numbers come before dates, since one such as 1.7E+09 has three groups of digits too.
+        // Try numbers before dates, since a number such as 1.7E+09 has three groups of digits, like a date.
         Err(_) if decimal(text).is_some() => parse_timestamp(text),
         Err(_) => parse_date_time(&text.to_lowercase(), order),
     };
@@ -139,8 +139,9 @@ fn date(text: &str, order: DateOrder) -> Option<Date> {
     Date::from_calendar_date(year.into(), month, day).ok()
 }
 
-/// The month that the words of a date name. Only a day of the week may precede it, and that can look like a month:
-/// "mar." is also Tuesday. Any other word gives `None`, because it may be the real month in another language.
+/// Returns the month that is named among the words of a date. Only a day of the week may precede the month, even if it
+/// looks like a month: "mar." is also Tuesday in French. Any other extra word gives `None`, because that word may be
+/// the real month in an unknown language.
 fn named_month(text: &str, words: &[&str]) -> Option<u16> {
     let words: Vec<&str> = words.iter().copied().filter(|word| !FILLERS.contains(word)).collect();
     match words[..] {

@@ -1,8 +1,8 @@
-//! Connects to an OpenTelemetry collector, by gRPC or by HTTP, with the certificates that the variables name
-//! (<https://opentelemetry.io/docs/specs/otel/protocol/exporter/>).
+//! Connects to an OpenTelemetry collector, by gRPC or by HTTP, with the certificates that the `OTEL_` environment
+//! variables name (<https://opentelemetry.io/docs/specs/otel/protocol/exporter/>).
 //!
-//! The exporters read the headers and the compression themselves. Create them inside the runtime that is to run their
-//! connections.
+//! The exporters read the variables for headers and compression themselves. Create an exporter inside the tokio runtime
+//! that should run its connection.
 
 use std::{env, error::Error, fmt::Display, path::Path, sync::Arc, time::Duration};
 
@@ -21,7 +21,7 @@ use tonic::transport::{ClientTlsConfig, Endpoint, Identity};
 
 use crate::config::{self, ServerVerifier};
 
-/// The target of OpenTelemetry's own HTTP client.
+/// The log target of OpenTelemetry's own HTTP client.
 const HTTP_LOG_TARGET: &str = "opentelemetry_http";
 
 /// How a signal is sent to the collector.
@@ -31,7 +31,7 @@ pub(super) enum OtlpProtocol {
     HttpProtobuf,
 }
 
-/// Traces or metrics.
+/// A signal in OpenTelemetry's sense: traces or metrics.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Signal {
     /// Its name in the `OTEL_` environment variables.
@@ -118,7 +118,8 @@ struct ClientCertificate {
 }
 
 impl Tls {
-    /// A client certificate that cannot be used is only a warning, since the collector may not ask for one.
+    /// Reads the certificates for a signal. An unusable client certificate causes only a warning, since the collector
+    /// may not ask for a certificate.
     fn read(signal: Signal, warnings: &mut Vec<String>) -> Result<Self, String> {
         let verifier = match signal.read_file("CERTIFICATE", |file| server_verifier(Some(file)))? {
             Some(verifier) => verifier,
@@ -204,14 +205,15 @@ impl HttpClient for Http {
         let client = self.client.clone();
         let response = self.runtime.spawn(async move { client.send_bytes(request).await }).await?;
         if let Err(error) = &response {
-            // The exporter reports only "network error". This target makes the exporter's rate limit apply to the line.
+            // The exporter reports only "network error", so log the cause here. With this target, the line falls under
+            // the rate limit for the exporter's log lines.
             tracing::warn!(target: HTTP_LOG_TARGET, error = %root_cause(&**error), "the collector does not answer");
         }
         response
     }
 }
 
-/// The outer errors contain the URL.
+/// Returns the innermost error. The outer errors are left out because they contain the URL.
 fn root_cause<'a>(error: &'a (dyn Error + 'static)) -> &'a dyn Error {
     error.source().map_or(error, root_cause)
 }

@@ -1,4 +1,4 @@
-//! Starts the export of spans and metrics, and ends it. No message ever waits for it.
+//! Starts and stops the export of spans and metrics. Accepting and sending emails never waits for the export.
 
 use std::{
     fmt,
@@ -26,7 +26,7 @@ static HAS_READERS: AtomicBool = AtomicBool::new(false);
 /// Distinguishes this process from the others of the service, whose series would otherwise overwrite each other.
 static INSTANCE_ID: LazyLock<Uuid> = LazyLock::new(|| uuid::Builder::from_random_bytes(rand::random()).into_uuid());
 
-/// The connections to the collector. Each is made when the first spans or metrics are due.
+/// The exporters of spans and metrics. Each connects to the collector when it first has data to send.
 pub(super) struct Exporters {
     spans: Option<SpanExporter>,
     metrics: Option<MetricExporter>,
@@ -34,7 +34,8 @@ pub(super) struct Exporters {
 }
 
 impl Exporters {
-    /// Creates what the settings ask for. What cannot be created adds a warning and does not affect the rest.
+    /// Creates the exporters that the settings ask for. If an exporter cannot be created, this adds a warning to
+    /// `settings` and goes on without it.
     pub(super) fn new(settings: &mut ExportSettings) -> Self {
         let ExportSettings { warnings, .. } = settings;
         if settings.spans.is_none() && settings.metrics.is_none() {
@@ -94,7 +95,8 @@ impl Drop for ExportRuntime {
 }
 
 impl Pipeline {
-    /// Starts what the settings ask for. What cannot be started adds a warning and does not affect the rest.
+    /// Starts the exports that the settings ask for. If an export cannot be started, this adds a warning to `settings`
+    /// and goes on without it.
     pub(super) fn start(settings: &mut ExportSettings) -> Self {
         let Exporters { spans, metrics, runtime } = Exporters::new(settings);
         let _context = runtime.as_ref().and_then(ExportRuntime::enter);
@@ -148,7 +150,7 @@ fn meter_provider(exporter: Option<MetricExporter>, reader: Option<PrometheusExp
     Some(meters)
 }
 
-/// Whether metrics are exported or kept for scraping. If not, skip the statements that only feed metrics.
+/// Whether metrics are exported or kept for scraping. If not, callers skip the SQL statements that only feed metrics.
 pub(crate) fn has_readers() -> bool {
     HAS_READERS.load(Ordering::Relaxed)
 }

@@ -1,15 +1,15 @@
-//! Reads what OpenTelemetry's variables ask for: which signals are exported, and by which protocol.
+//! Reads OpenTelemetry's environment variables: which signals (traces, metrics) are exported, and by which protocol.
 
 use super::collector::{OtlpProtocol, Signal};
 use crate::config;
 
-/// What OpenTelemetry's variables ask for.
+/// The export settings from OpenTelemetry's environment variables.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ExportSettings {
     /// How spans are exported, if at all.
     pub(super) spans: Option<OtlpProtocol>,
     pub(super) metrics: Option<OtlpProtocol>,
-    /// Whether metrics are kept for scraping.
+    /// Whether metrics are collected for Prometheus to scrape at `/metrics`.
     pub(super) scraped: bool,
     /// Whether trace headers are read and written.
     pub(super) propagate: bool,

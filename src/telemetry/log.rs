@@ -42,7 +42,7 @@ const CONTEXT_FIELDS: [(&str, &str); 6] = [
 /// Enough room for the fields of most spans.
 const USUAL_FIELD_BYTES: usize = 256;
 
-/// Keeps the fields of a span that log lines carry: one `name=value` per line, the value as JSON.
+/// Stores the [`CONTEXT_FIELDS`] of a span for its log lines, as one `name=value` per line with the value in JSON.
 pub(super) struct SpanFields;
 
 impl<'a> FormatFields<'a> for SpanFields {
@@ -103,7 +103,8 @@ where
     }
 }
 
-/// Adds the fields of the spans around the event, unless it has them itself. The innermost span takes precedence.
+/// Adds the fields of the spans around the event, except fields that the event already has. The innermost span takes
+/// precedence.
 fn add_span_fields<S>(fields: &mut Fields, ctx: &FmtContext<'_, S, SpanFields>)
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
@@ -230,7 +231,7 @@ impl Visit for EventFields {
 const EXPORTER_WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Selects only Postrider's own spans for export. Spans of the exporter's connection would cause more spans with each
-/// export, and spans of libraries may hold data that ours leave out.
+/// export, and spans of libraries may contain private data that Postrider's spans leave out.
 pub(super) fn exported() -> Targets {
     Targets::new().with_target("postrider", Level::INFO)
 }
@@ -240,15 +241,15 @@ pub(super) fn without_retries() -> Targets {
     Targets::new().with_default(Level::TRACE).with_target("object_store", Level::WARN)
 }
 
-/// Rate-limits the exporter's own log lines to one warning or error per interval, and drops its lower levels. It also
-/// drops the warning that an export failed, since the error that follows it has the cause.
+/// Limits the OpenTelemetry exporter's own log lines to one warning or error per interval, and drops its lines of lower
+/// levels. It also drops the warning that an export failed, since the error that follows names the cause.
 #[derive(Default)]
 pub(super) struct RateLimitFilter {
     last: Mutex<Option<Instant>>,
 }
 
 impl RateLimitFilter {
-    fn is_due(&self, now: Instant) -> bool {
+    fn try_take_permit(&self, now: Instant) -> bool {
         let mut last = self.last.lock();
         let due = last.is_none_or(|last| now.duration_since(last) >= EXPORTER_WARNING_INTERVAL);
         if due {
@@ -266,8 +267,8 @@ fn is_warning(metadata: &Metadata<'_>) -> bool {
     *metadata.level() <= Level::WARN && !metadata.name().starts_with("Export.Failed")
 }
 
-/// Decides once per call site where possible. Otherwise a library that creates a span for each frame of a connection
-/// would call the filter for every frame.
+/// `callsite_enabled` decides once per call site where possible. Otherwise a library that creates a span for each frame
+/// of a connection would call the filter for every frame.
 impl<S> Filter<S> for RateLimitFilter {
     fn callsite_enabled(&self, metadata: &'static Metadata<'static>) -> Interest {
         if !is_from_exporter(metadata) {
@@ -288,7 +289,7 @@ impl<S> Filter<S> for RateLimitFilter {
     }
 
     fn event_enabled(&self, event: &Event<'_>, _: &Context<'_, S>) -> bool {
-        !is_from_exporter(event.metadata()) || self.is_due(Instant::now())
+        !is_from_exporter(event.metadata()) || self.try_take_permit(Instant::now())
     }
 }
 
@@ -328,9 +329,9 @@ mod tests {
     #[test]
     fn the_exporters_warnings_are_let_through_once_per_interval() {
         let (filter, start) = (RateLimitFilter::default(), Instant::now());
-        assert!(filter.is_due(start));
-        assert!(!filter.is_due(start + EXPORTER_WARNING_INTERVAL / 2));
-        assert!(filter.is_due(start + EXPORTER_WARNING_INTERVAL));
-        assert!(!filter.is_due(start + EXPORTER_WARNING_INTERVAL));
+        assert!(filter.try_take_permit(start));
+        assert!(!filter.try_take_permit(start + EXPORTER_WARNING_INTERVAL / 2));
+        assert!(filter.try_take_permit(start + EXPORTER_WARNING_INTERVAL));
+        assert!(!filter.try_take_permit(start + EXPORTER_WARNING_INTERVAL));
     }
 }

@@ -1,14 +1,16 @@
-//! Logs, traces and metrics: how they are set up, exported and closed. No address, body, header value or secret is in a
-//! span or a log line.
+//! Sets up logs, traces and metrics, and starts and stops their export. Spans and log lines never contain an address, a
+//! body, a header value or a secret.
 //!
 //! # Where traces and metrics go
 //!
-//! Spans and metrics are exported over OTLP when `OTEL_EXPORTER_OTLP_ENDPOINT` is set. Only one of them is
-//! exported when `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` or `OTEL_EXPORTER_OTLP_METRICS_ENDPOINT` is set, or when
-//! `OTEL_TRACES_EXPORTER` or `OTEL_METRICS_EXPORTER` is `otlp`. Protocol, certificates, headers, timeout, compression,
-//! sampler, resource, interval and batch sizes come from OpenTelemetry's own variables as well. The exporter `none`
-//! turns an export off; `OTEL_PROPAGATORS=none` turns off reading and writing trace headers. With an HTTP port the same
-//! metrics are at `/metrics`, whatever is exported. `OTEL_SDK_DISABLED=true` turns off everything but the headers.
+//! Spans and metrics are both exported over OTLP when `OTEL_EXPORTER_OTLP_ENDPOINT` is set. To export only one of them,
+//! set `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` or `OTEL_EXPORTER_OTLP_METRICS_ENDPOINT`, or set `OTEL_TRACES_EXPORTER` or
+//! `OTEL_METRICS_EXPORTER` to `otlp`. Protocol, certificates, headers, timeout, compression, sampler, resource,
+//! interval and batch sizes also come from OpenTelemetry's own variables. If `web.listen` is set, the metrics are
+//! served at `/metrics` too, whether or not they are exported.
+//!
+//! Setting an exporter to `none` turns that export off. `OTEL_PROPAGATORS=none` turns off reading and writing trace
+//! headers. `OTEL_SDK_DISABLED=true` turns off traces and metrics, but not the trace headers.
 //!
 //! Telemetry never stops email: the export runs on a thread of its own, spans are dropped when its queue is full, and
 //! unsupported settings cause only a warning.
@@ -146,7 +148,7 @@ fn init_with(
         .with(traces)
         .try_init()
         .map_err(|_| InitError::AlreadyDone)?;
-    LEVEL.get_or_init(|| level);
+    LOG_FILTER.get_or_init(|| level);
     traces::configure(is_exported, export.propagate);
     for warning in &export.warnings {
         tracing::warn!("{warning}");
@@ -155,13 +157,13 @@ fn init_with(
 }
 
 /// The active filter for log lines, which can be changed while the process runs.
-static LEVEL: OnceLock<reload::Handle<EnvFilter, Registry>> = OnceLock::new();
+static LOG_FILTER: OnceLock<reload::Handle<EnvFilter, Registry>> = OnceLock::new();
 
 /// Changes the log level to that of the settings. If the filter is invalid, the previous one stays active.
 pub(crate) fn change_level(settings: &config::Telemetry) -> Result<(), InitError> {
     let new_filter = filter(settings)?;
     let log_level = new_filter.to_string();
-    if let Some(level) = LEVEL.get()
+    if let Some(level) = LOG_FILTER.get()
         && let Err(error) = level.reload(new_filter)
     {
         tracing::warn!(%error, "changing the log level failed; the previous level stays");

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 /// Replaces each character that a terminal interprets by an escape such as `\u009b`. Line feeds are kept.
 ///
-/// Strings in JSON and TOML have the same escape, so such a document keeps its meaning.
+/// JSON and TOML strings use the same escape syntax, so a JSON or TOML document keeps its meaning.
 pub(crate) fn printable(text: &str) -> Cow<'_, str> {
     if !text.contains(is_terminal_control) {
         return Cow::Borrowed(text);

@@ -20,7 +20,7 @@ use crate::{
     rfc3339,
 };
 
-/// The longest `tracestate` that is accepted: the standard asks everybody to pass on at least this much.
+/// The longest `tracestate` that is accepted. The W3C standard asks vendors to propagate at least this many characters.
 const TRACESTATE_LIMIT: usize = 512;
 
 static IS_PROPAGATED: AtomicBool = AtomicBool::new(true);
@@ -47,15 +47,15 @@ fn is_propagated() -> bool {
 pub fn accept_context(headers: &HeaderMap) -> TraceContext {
     let call = Span::current();
     let context = match span_context(&call).or_else(|| caller_context(headers)) {
-        Some(context) => to_store(&context),
+        Some(context) => to_stored_context(&context),
         None => generate_context(),
     };
     call.record("trace_id", logged_trace(&context));
     context
 }
 
-/// The trace ID for the log lines of a span. It is `None` if spans are exported, since the formatter then finds it
-/// itself.
+/// Returns the trace ID to record as a span field, so that log lines show it. Returns `None` if spans are exported,
+/// since the log formatter then reads the ID from the span's OpenTelemetry context.
 fn logged_trace(context: &TraceContext) -> Option<&str> {
     if is_exported() { None } else { trace_id(context) }
 }
@@ -123,7 +123,7 @@ fn header(context: &SpanContext) -> String {
     )
 }
 
-fn to_store(context: &SpanContext) -> TraceContext {
+fn to_stored_context(context: &SpanContext) -> TraceContext {
     TraceContext { traceparent: header(context), tracestate: context.trace_state().header() }
 }
 
@@ -137,8 +137,8 @@ fn generate_context() -> TraceContext {
 /// The span of a call to the server, a child of the caller's span. `system` is the protocol, and `method` the full
 /// name, `package.Service/Method`.
 ///
-/// Recorded during the call: `messaging.message.id` and `postrider.correlation_id`. Recorded at its end:
-/// `rpc.response.status_code`, and only for errors of the server `otel.status_code` and `error.type`.
+/// The fields `messaging.message.id` and `postrider.correlation_id` are recorded during the call, and
+/// `rpc.response.status_code` at its end. `otel.status_code` and `error.type` are recorded only for server errors.
 pub fn server_span(system: &'static str, method: &str, headers: &HeaderMap) -> Span {
     let span = tracing::info_span!(
         "call",
@@ -154,7 +154,7 @@ pub fn server_span(system: &'static str, method: &str, headers: &HeaderMap) -> S
         trace_id = field::Empty,
     );
     if let Some(caller) = caller_context(headers) {
-        span.record("trace_id", logged_trace(&to_store(&caller)));
+        span.record("trace_id", logged_trace(&to_stored_context(&caller)));
         set_remote_parent(&span, caller);
     }
     span
@@ -162,7 +162,7 @@ pub fn server_span(system: &'static str, method: &str, headers: &HeaderMap) -> S
 
 /// The span of an email that is submitted by SMTP, from its final dot to the reply. It begins a trace.
 ///
-/// Recorded later: the same as in a [`server_span`], with `code` for the reply's code.
+/// Its empty fields are recorded later, as in a [`server_span`]. The field `code` gets the SMTP reply code.
 pub(crate) fn submission_span(client: &ClientId) -> Span {
     tracing::info_span!(
         parent: None,
@@ -255,8 +255,8 @@ pub fn end_attempt(span: &Span, outcome: &Outcome) {
     mark_if_error(span, verdict.class);
 }
 
-/// Records how the current round ended: by the class of its last attempt, so that a successful failover is not an
-/// error. If no provider could be used, records why each was skipped.
+/// Records how the current round ended. Only the class of the last attempt counts, so that a successful failover is not
+/// an error. If no provider could be used, records why each provider was skipped.
 pub fn end_dispatch(round: &Round) {
     let span = Span::current();
     let Some(last_attempt) = round.attempts.last() else { return record_skips(&span, &round.skipped) };

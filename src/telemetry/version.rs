@@ -1,4 +1,5 @@
-//! The version that people see, in `--version` and in the console. Metrics and traces have only its number.
+//! The version text for `--version` and the console: the version number and the commit. Metrics and traces carry only
+//! the number.
 
 use std::sync::OnceLock;
 

@@ -50,7 +50,7 @@ const LIMITS: HttpLimits = HttpLimits {
     connections: 128,
     // A console URL can hold 1,000 message IDs, and a proxy may add large cookies.
     buffer_bytes: 128 * 1024,
-    // Time for the download of a large email.
+    // Leave enough time for a last request that downloads a large email.
     last_request: Duration::from_secs(5 * 60),
 };
 
@@ -87,8 +87,8 @@ impl WebServer {
 struct WebPort(Router);
 
 impl HttpHandler for WebPort {
-    /// No connection is ever marked as authenticated. So the oldest can always be evicted, and a probe is never
-    /// refused.
+    /// No connection is ever marked as authenticated. So at the connection limit, the oldest connection can always be
+    /// closed to make room, and a health probe is never refused.
     async fn answer(&self, request: Request<Incoming>, _: &UnauthenticatedConnection) -> Response {
         let Ok(response) = self.0.clone().oneshot(request).await;
         response
@@ -155,7 +155,7 @@ enum Lifecycle {
     Stopping,
 }
 
-/// What the port knows about the process.
+/// The state of the process from which the handlers answer requests.
 #[derive(Clone, Default)]
 struct WebState {
     lifecycle: Lifecycle,
@@ -179,7 +179,7 @@ impl LifecycleHandle {
         self.0.lock().process.clone()
     }
 
-    /// Answers `/problems` with this operator's list while the process runs.
+    /// Answers `/problems` with the problems that this [`Operator`] finds, while the process runs.
     pub(crate) fn set_problems(&self, operator: Operator) {
         let find = move || {
             let operator = operator.clone();
@@ -207,8 +207,8 @@ impl LifecycleHandle {
 impl Lifecycle {
     /// Whether messages can be stored, claimed and updated.
     ///
-    /// The process is ready without a partition for today, since only accepting needs one. It is also ready without an
-    /// available provider: accepted messages wait, and are safer here than with their sender.
+    /// The process is ready even without a partition for today, since only accepting emails needs that partition. It is
+    /// also ready without an available provider: accepted messages wait, and are safer here than with their sender.
     fn is_ready(&self) -> bool {
         matches!(self, Lifecycle::Running(Readiness { database: DatabaseState::Healthy, .. }))
     }
@@ -218,7 +218,7 @@ impl Lifecycle {
         matches!(self, Lifecycle::Running(Readiness { database, .. }) if database.answers())
     }
 
-    /// All problems, in words.
+    /// Describes why the process is not ready, and any warnings.
     fn reasons(&self) -> Vec<String> {
         match self {
             Lifecycle::Starting => vec!["it is starting".to_owned()],

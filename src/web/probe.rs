@@ -27,7 +27,7 @@ pub(crate) struct ReadinessAnswer {
     pub text: String,
 }
 
-/// Asks the process that listens on that address whether it is ready.
+/// Asks the process that listens on the address `listens_on` whether it is ready.
 pub(crate) async fn ask_readiness(listens_on: SocketAddr) -> io::Result<ReadinessAnswer> {
     let answer = async {
         let mut stream = TcpStream::connect(on_this_machine(listens_on)).await?;

@@ -29,7 +29,8 @@ const MAX_AGE: Duration = Duration::from_secs(5);
 #[derive(Clone)]
 pub(super) struct ProblemsEndpoint {
     find: Arc<dyn Fn() -> BoxFuture<'static, Vec<Problem>> + Send + Sync>,
-    /// Locked while the list is made, so that concurrent requests wait for the same one.
+    /// The cached answer. It stays locked while the problems are being listed, so that concurrent requests share one
+    /// result.
     last: Arc<Mutex<Option<Answer>>>,
 }
 
@@ -110,7 +111,8 @@ mod tests {
         }
     }
 
-    /// An endpoint whose list takes a second, and the number of lists that it has begun.
+    /// Returns an endpoint that takes a second to list the problems, and a counter of how often it has started to list
+    /// them.
     fn slow_endpoint() -> (ProblemsEndpoint, Arc<AtomicUsize>) {
         let lists = Arc::new(AtomicUsize::new(0));
         let counter = lists.clone();

@@ -13,24 +13,25 @@ const FAILURE_THRESHOLD: u32 = 5;
 /// The longest backoff between two probes of a failing endpoint.
 const MAX_PROBE_DELAY: Duration = Duration::from_secs(60);
 
-/// The backoff after an event has had `attempts` attempts. `random`, from 0 to 1, adds a jitter of up to 10 % either
-/// way.
+/// Returns the backoff for an event that has had `attempts` attempts. `random`, from 0 to 1, selects a jitter between
+/// -10% and +10%.
 pub(super) fn retry_delay(settings: &config::Webhook, attempts: u32, random: f64) -> Duration {
     doubled(settings.pause, attempts.saturating_sub(1)).min(settings.ceiling).mul_f64(0.9 + 0.2 * random)
 }
 
-/// Limits this process's requests to one endpoint. A failing endpoint gets one probe at a time, with exponential
-/// backoff. As long as the failures may be specific to single events, only retries are limited.
+/// Limits this process's requests to one endpoint. A failing endpoint gets one request (a probe) at a time, with
+/// exponential backoff. As long as the failures may be specific to single events, only retries are limited.
 pub(super) struct Throttle {
     concurrency: usize,
     first_delay: Duration,
     max_delay: Duration,
     /// Failures in a row.
     failures: u32,
-    /// How many of the latest failures in a row show that the endpoint accepts no events at all.
+    /// How many consecutive failures, up to the latest, indicate that the endpoint accepts no events at all.
     outages: u32,
     /// How many events were refused since the last success.
     refusals: u32,
+    /// How often the backoff between probes was started. Each time doubles the next delay.
     probes: u32,
     next_probe: Instant,
     /// The end of the cooldown that the endpoint asked for with `Retry-After`.
@@ -67,7 +68,8 @@ impl Throttle {
         }
     }
 
-    /// How many requests may be in flight if they are first attempts. Only an outage or a cooldown limits those.
+    /// How many requests may be in flight if they are first attempts. First attempts are limited only by an outage or a
+    /// cooldown.
     pub(super) fn limit_of_first_attempts(&self, now: Instant) -> usize {
         if now >= self.cooldown_until && self.outages < FAILURE_THRESHOLD { self.concurrency } else { self.limit(now) }
     }

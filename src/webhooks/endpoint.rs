@@ -69,7 +69,7 @@ impl PostFailureKind {
 }
 
 impl WebhookEndpoint {
-    /// Opens no connection. An error says what is wrong with the settings.
+    /// Creates the endpoint without opening a connection. An error says what is wrong with the settings.
     pub(super) fn new(settings: &config::Webhook, clock: Clock) -> Result<Self, String> {
         let url = Url::parse(settings.url.as_deref().unwrap_or_default()).map_err(|error| format!("url: {error}"))?;
         // An IP address in the URL bypasses the resolver, so it has to be checked here.

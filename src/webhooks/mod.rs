@@ -1,8 +1,8 @@
 //! Posts the events of clients to their endpoints, as Standard Webhooks (<https://www.standardwebhooks.com>).
 //!
 //! One poller adds the events of all clients to the queue in Postgres. Each client has a worker with its own
-//! connections, so a failing endpoint delays no other. Any number of processes may do this concurrently: each event is
-//! posted under a lease, at least once.
+//! connections, so a failing endpoint does not delay other clients. Any number of processes may do this concurrently:
+//! each event is posted under a lease, at least once.
 
 mod backoff;
 mod endpoint;
@@ -73,8 +73,8 @@ impl Webhooks {
         }
     }
 
-    /// Builds the workers for these settings; those of unchanged webhooks are kept. `events.webhook` belongs to
-    /// `default_client`.
+    /// Builds the workers for these settings, and reuses the workers of unchanged webhooks. The webhook in the setting
+    /// `events.webhook` belongs to `default_client`.
     pub(crate) fn build(
         &self,
         settings: &Settings,
@@ -106,8 +106,8 @@ impl Webhooks {
 
     /// Polls once for the webhooks in `workers` that are not running yet, which registers them in the database.
     ///
-    /// A webhook that has never run gets the events that are stored after this call or, if the database is
-    /// unavailable, after its first poll.
+    /// A webhook that has never run gets only the events that are stored after this call. If the database is
+    /// unavailable, it gets the events that are stored after its first successful poll.
     pub(crate) async fn open(&self, workers: &WebhookWorkers) {
         let in_use = self.workers.get();
         let added = WebhookWorkers(workers.0.iter().filter(|worker| !in_use.has(worker)).cloned().collect());
@@ -165,8 +165,8 @@ impl Webhooks {
         while running.next().await.is_some() {}
     }
 
-    /// Adds events to the queue, and wakes the workers that have something to post. If all are idle, it runs one
-    /// statement.
+    /// Adds events to the queue, and wakes the workers that have something to post. If no webhook has pending work,
+    /// this runs only one SQL statement.
     async fn poll(&self, workers: Arc<WebhookWorkers>) -> Result<(), StoreError> {
         if workers.0.is_empty() {
             return Ok(());
@@ -223,7 +223,7 @@ async fn run_periodically<Job: Future<Output = Result<(), StoreError>>>(interval
 
 fn log_failure(error: &StoreError) {
     match error {
-        // The process logs an outage once, elsewhere.
+        // A database outage is already logged once by another part of the process.
         StoreError::Unavailable(_) => tracing::debug!(%error, "webhooks wait for the database"),
         _ => tracing::warn!(%error, "a statement for webhooks failed; it is tried again"),
     }

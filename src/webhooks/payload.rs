@@ -1,4 +1,4 @@
-//! The body of a webhook's request, as `docs/event-stream.md` and `docs/events.md` show it.
+//! Builds the JSON body of a webhook request. `docs/event-stream.md` and `docs/events.md` describe the format.
 
 use serde_json::{Value, json};
 use time::OffsetDateTime;

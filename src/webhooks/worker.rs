@@ -22,14 +22,14 @@ use crate::{
     telemetry,
 };
 
-/// How much longer than the timeout of a request a lease lasts. Leases are not renewed.
+/// A lease lasts for the request timeout plus this margin. Leases are not renewed.
 const LEASE_MARGIN: Duration = Duration::from_secs(30);
 
 /// Posts the webhooks of one client.
 pub(super) struct Worker {
     pub(super) client: ClientId,
     pub(super) settings: config::Webhook,
-    /// Notified by each poll that finds something due.
+    /// The poller notifies this when the client has webhooks to post.
     pub(super) due: Notify,
     endpoint: Arc<WebhookEndpoint>,
     queue: WebhookQueue,
@@ -133,7 +133,8 @@ impl Worker {
             return Ok(());
         }
         self.queue.settle_webhooks(&self.client, outcomes, self.settings.retry_for).await?;
-        // A failing endpoint is throttled, so not every webhook gets a last attempt. Give up the expired ones here.
+        // A failing endpoint is throttled, so a webhook may pass its retry period without another attempt. Give up
+        // those webhooks here.
         if throttle.is_failing() {
             self.queue.give_up_webhooks(&self.client, self.settings.retry_for).await?;
         }

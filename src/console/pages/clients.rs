@@ -135,7 +135,7 @@ impl ClientsView {
 /// The filter for a row's messages. No filter can select the row that combines several clients, so that row links to
 /// all messages of the period.
 fn message_filter(activity: &ClientActivity, start: OffsetDateTime) -> Parameters {
-    let client = if activity.is_one_client() { activity.client.as_str() } else { "" };
+    let client = if activity.is_real_client() { activity.client.as_str() } else { "" };
     Parameters::from_pairs(&[("client", client), ("accepted_after", &filter::write_time(start))])
 }
 

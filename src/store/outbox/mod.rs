@@ -68,7 +68,7 @@ pub struct Outbox {
     lanes: Arc<LaneCache>,
     packing: Packing,
     write_health: WriteHealth,
-    /// The extra wait that an overdue message gets if it was never tried; `None` if it gets none.
+    /// How much longer an overdue message may wait if it was never tried; `None` if it gets no extra time.
     longest_wait: Option<Duration>,
     overdue: OverdueLog,
     unconfirmed: UnconfirmedClaims,

@@ -1,4 +1,5 @@
-//! Partitions: content and history are stored in one table for each day, created ahead of time.
+//! Creates and lists the partitions of the outbox. Content and history are stored in one table for each day, which is
+//! created ahead of time.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -39,6 +40,7 @@ const INLINE_COLUMNS: [&str; 11] = [
 /// How long a DDL statement waits for a lock before it gives up, so that the sessions queued behind it can go on.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(500);
 
+/// How often the creation of a day's partitions is tried if it fails to get a lock.
 const MAX_TRIES: u32 = 20;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,7 +71,7 @@ impl Partition {
 /// Which days have their partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PartitionStatus {
-    /// Whether there is a partition for what is accepted now or within the hour.
+    /// Whether the partitions exist for messages that are accepted now or within the next hour.
     pub is_ready_for_intake: bool,
     /// For how many days after today there are partitions, without a gap.
     pub ahead: u32,
@@ -104,8 +106,8 @@ impl Outbox {
         Ok(created)
     }
 
-    /// Creates the missing partitions for ids that were made long ago, or by another clock. Runs no statement if all
-    /// ids are from today.
+    /// Creates the missing partitions for the days of these ids, which may be old or come from another machine's clock.
+    /// Runs no SQL statement if all ids are from today.
     pub(crate) async fn create_partitions_for(&self, ids: &[MessageId]) -> Result<(), StoreError> {
         let today = Day::from_time(self.database.clock.now());
         let days: BTreeSet<Day> = ids.iter().map(|id| Day::from_time(id.time())).filter(|&day| day != today).collect();
@@ -124,6 +126,7 @@ impl Outbox {
         let mut tries = 1;
         loop {
             match create(&self.database, day.into()).await {
+                // The codes mean "lock not available" and "deadlock detected".
                 Err(error) if tries < MAX_TRIES && has_code(&error, &["55P03", "40P01"]) => tries += 1,
                 result => return Ok(result?),
             }

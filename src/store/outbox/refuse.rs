@@ -1,4 +1,5 @@
-//! Stores refused requests as failed messages, for callers that cannot be answered.
+//! Stores a refused request as a failed message. This is for callers that get no direct reply, so that they can still
+//! find out why their request was refused.
 
 use super::{
     Outbox,
@@ -11,7 +12,7 @@ use crate::{
     store::{NewMessage, StoreError},
 };
 
-/// The values of a refused request by which its message can be found.
+/// The fields of a refused request that are stored so that a search can find its message.
 #[derive(Default)]
 pub(crate) struct SearchFields {
     pub(crate) sender: Option<EmailAddress>,
@@ -26,15 +27,16 @@ pub(crate) struct RefusedRequest<'a> {
     pub(crate) id: MessageId,
     pub(crate) client: &'a ClientId,
     pub(crate) fields: &'a SearchFields,
-    /// The message, if a retry may send it. Without it neither content nor idempotency key is stored.
+    /// The complete message, if a retry may still send it. If `None`, neither content nor idempotency key is stored.
     pub(crate) retryable: Option<&'a NewMessage>,
     pub(crate) code: &'a str,
     pub(crate) detail: &'a str,
 }
 
 impl Outbox {
-    /// Stores a message that is FAILED_NOT_RETRYABLE; `false` if its id or its idempotency key is taken. One statement,
-    /// and two more for a lane that this process has not seen yet.
+    /// Stores the request as a message with the status FAILED_NOT_RETRYABLE. Returns `false` if its id or its
+    /// idempotency key is already in use. Runs one SQL statement, and two more for a lane that this process has not
+    /// seen yet.
     pub(crate) async fn store_refused(&self, refused: RefusedRequest<'_>) -> Result<bool, StoreError> {
         let RefusedRequest { id, client, fields, retryable, code, detail } = refused;
         let (chain, priority, unknown_outcome) = match retryable {

@@ -16,7 +16,7 @@ use crate::{
     },
 };
 
-/// The number of deltas from which compacting is worthwhile. A query sums fewer in less than a millisecond.
+/// The minimum number of deltas that is worth compacting. A query sums fewer deltas in less than a millisecond.
 const MIN_DELTAS: i64 = 1000;
 
 /// The maximum number of deltas that one transaction compacts.
@@ -26,9 +26,9 @@ impl Outbox {
     /// Replaces deltas by their sums if there are many, and returns how many it compacted. Any number of processes may
     /// call it concurrently; only one compacts at a time.
     ///
-    /// Compacting limits what a count has to read: the latest sums for each day and status, and the deltas since. While
-    /// a session holds a snapshot, the replaced rows stay on disk, but they come before the latest sums in the index
-    /// and are not read. Rows written since the oldest open write transaction began are still read.
+    /// After compacting, a count reads only the latest sums for each day and status, and the deltas written since.
+    /// While a session holds a snapshot, the replaced rows stay on disk, but they come before the latest sums in the
+    /// index and are not read. Rows written since the oldest open write transaction began are still read.
     pub async fn compact_tally(&self) -> Result<u64, StoreError> {
         let mut compacted = 0;
         while is_worth_compacting(&self.database.slow).await? {
@@ -87,7 +87,7 @@ async fn compact(database: &Runner) -> sqlx::Result<u64> {
 }
 
 impl Outbox {
-    /// How many stored messages there are in each status. Exact, and never a scan of the messages.
+    /// Returns the number of stored messages in each status. The counts are exact, and need no scan of the messages.
     pub async fn counts(&self) -> Result<Vec<(Status, u64)>, StoreError> {
         self.counts_since(None).await
     }
@@ -115,8 +115,8 @@ impl Outbox {
         Ok(counts)
     }
 
-    /// For each priority, how long the oldest due message has been due; zero if none is. Paused lanes are left out,
-    /// since they wait for an operator. One index lookup for each of the others.
+    /// Returns, for each priority, how long the oldest due message has been due, or zero if no message is due. Paused
+    /// lanes are left out, since they wait for an operator. Each other lane costs one index lookup.
     pub async fn oldest_due(&self) -> Result<Vec<(Priority, Duration)>, StoreError> {
         let rows = sqlx::query!(
             r#"
@@ -165,7 +165,7 @@ impl Outbox {
     }
 }
 
-/// A part of a client's quota that this process may use without asking again.
+/// A part of a client's daily quota that this process may use without querying the database again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct QuotaReservation {
     /// The day in UTC.
@@ -175,8 +175,9 @@ pub(crate) struct QuotaReservation {
 }
 
 impl Outbox {
-    /// Reserves a part of today's quota for a client that may send `per_day` messages a day. One statement. The unused
-    /// part must be given back. If a process dies, its part is lost, which is at most 1/64 of the quota that remained.
+    /// Reserves a part of today's quota for a client that may send `per_day` messages a day. Runs one SQL statement.
+    /// The caller must release the unused part. If a process dies, its part is lost, which is at most 1/64 of the quota
+    /// that remained.
     pub(crate) async fn reserve_quota(&self, client: &ClientId, per_day: u64) -> Result<QuotaReservation, StoreError> {
         let per_day = i64::try_from(per_day).unwrap_or(i64::MAX);
         // A retry after a lost reply reserves a second part. That errs on the side of refusing too many messages.
@@ -207,8 +208,8 @@ impl Outbox {
         Ok(QuotaReservation { day: row.day, messages: u64::try_from(row.last_taken).unwrap_or(0) })
     }
 
-    /// Gives back the unused part of a reservation. One statement, which is not retried after a lost reply: if the part
-    /// were given back twice, the client could exceed its quota.
+    /// Gives back the unused part of a reservation. The statement is not retried after a lost reply: if the part were
+    /// given back twice, the client could exceed its quota.
     pub(crate) async fn release_quota(&self, client: &ClientId, unused: QuotaReservation) -> Result<(), StoreError> {
         let messages = i64::try_from(unused.messages).unwrap_or(i64::MAX);
         sqlx::query!(

@@ -38,14 +38,14 @@ impl Outbox {
     /// wherever `SendEmail` would: on a read-only database, on a full disk, without a partition for today. The commit
     /// leaves nothing behind, but waits for the write-ahead log as any other does.
     ///
-    /// One round trip, and one dead row in each table, which the next vacuum removes.
+    /// Costs one round trip, and leaves one dead row in each table, which the next vacuum removes.
     pub async fn probe_write(&self) -> Result<(), StoreError> {
         let database = &self.database.frequent;
         let statement = || database.transact(include_str!("write_probe.sql"));
         within(PROBE_TIMEOUT, database.with_retries("trial", statement)).await
     }
 
-    /// How long ago emails were last stored here, if they ever were.
+    /// The time since this process last stored an email; `None` if it has stored none.
     pub(crate) fn time_since_last_accept(&self) -> Option<Duration> {
         self.write_health.0.stored_at.lock().map(|at| at.elapsed())
     }

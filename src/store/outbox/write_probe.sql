@@ -7,7 +7,7 @@ with stored as (
         traceparent, tracestate, size_bytes, content_version, content
     )
     select
-        -- An id of today, as `day_of` reads it.
+        -- An id with the current time in its first 48 bits, from which `day_of` reads the day.
         (lpad(to_hex((extract(epoch from now()) * 1000)::bigint), 12, '0') || right(md5(random()::text), 20))::uuid,
         'postrider', now(), '', 'BULK', 'RESEND', '',
         '{}',
@@ -15,8 +15,8 @@ with stored as (
         '', '', '',
         length(content),
         0, content
-    -- More than half a page, so that each probe needs an unused page, and fails if the disk is full. Hashes
-    -- cannot be compressed.
+    -- The filler is larger than half a page, so that each probe needs an unused page and fails if the disk is full. It
+    -- consists of hashes because Postgres cannot compress them.
     from (
         select string_agg(sha256(int4send(n)), '') as content
         from generate_series(1, 132) as n

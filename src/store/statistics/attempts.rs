@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-// The stored histograms depend on these two constants.
+// The stored histograms were built with these two constants, so changing either would misread them.
 const FIRST_BUCKET_START: Duration = Duration::from_micros(100);
 const BUCKETS_PER_DOUBLING: f64 = 4.0;
 
@@ -21,8 +21,8 @@ pub struct AttemptCounts {
 }
 
 impl AttemptCounts {
-    /// The duration that this percentage of the attempts did not exceed; `None` without attempts. It is interpolated
-    /// within a bucket, so it is off by 19% at most.
+    /// Returns the duration that `percent` percent of the attempts did not exceed, or `None` if there were no attempts.
+    /// It is interpolated within a bucket, so it is off by at most 19%, the width of a bucket.
     pub(crate) fn percentile(&self, percent: u64) -> Option<Duration> {
         let mut rank = (self.latency.iter().sum::<u64>() * percent).div_ceil(100).max(1);
         for (bucket, &count) in self.latency.iter().enumerate() {

@@ -22,7 +22,7 @@ const MAX_CLIENTS: usize = 500;
 /// The name under which clients beyond the limit are counted. No real client can have it.
 const OTHER_CLIENTS: &str = "(other)";
 
-/// A client, and the reason of its refusals. The reason is empty for the other counts.
+/// A client and a refusal reason. The reason is empty for accepted and bounced emails.
 pub(super) type ClientKey = (ClientId, &'static str);
 
 /// The emails of one client.
@@ -36,10 +36,10 @@ pub struct ClientCounts {
     pub refused: u64,
 }
 
-/// What one client has sent in a period.
+/// The email counts of one client in a period.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClientActivity {
-    /// Its name; `(unknown)` for callers without a valid key, and `(other)` for clients beyond the limit.
+    /// The client's name; `(unknown)` for callers without a valid key, and `(other)` for clients beyond the limit.
     pub client: String,
     /// The counts of the whole period.
     pub total: ClientCounts,
@@ -49,7 +49,7 @@ pub struct ClientActivity {
     pub refusals: Vec<(String, u64)>,
 }
 
-/// What all clients have sent in a period.
+/// The email counts of all clients in a period.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClientStatistics {
     /// When the first interval began.
@@ -62,7 +62,7 @@ pub struct ClientStatistics {
     pub clients: Vec<ClientActivity>,
 }
 
-/// The clients that have counts of their own today.
+/// The clients that are counted under their own name today, up to [`MAX_CLIENTS`].
 #[derive(Default)]
 pub(super) struct CountedClients {
     day: Option<Day>,
@@ -79,7 +79,7 @@ impl ClientCounts {
 
 impl ClientActivity {
     /// Whether this is a real client, and not `(unknown)` or `(other)`. Only then can a filter find its messages.
-    pub(crate) fn is_one_client(&self) -> bool {
+    pub(crate) fn is_real_client(&self) -> bool {
         !self.client.starts_with('(')
     }
 }
@@ -100,7 +100,7 @@ impl CountedClients {
 }
 
 impl StatisticsStore {
-    /// The emails of each client in the last 1 to 24 hours. One statement.
+    /// Returns the email counts of each client for the last `hours` hours (1 to 24). Runs one SQL statement.
     pub async fn clients(&self, hours: u32) -> Result<ClientStatistics, StoreError> {
         let now = self.database.clock.now();
         let period = Period::new(hours, now);
@@ -154,7 +154,7 @@ impl StatisticsStore {
         Ok(ClientStatistics { start: period.start(), step: period.step_duration(), now, clients })
     }
 
-    /// Counts an email that Postrider has refused. No statement.
+    /// Counts an email that Postrider has refused. Counts in memory only.
     pub fn count_refusal(&self, client: &ClientId, reason: &'static str) {
         let minute = minute_of(self.database.clock.now());
         self.add_to_client(client, reason, minute, ClientCounts { refused: 1, ..ClientCounts::default() });
@@ -181,7 +181,7 @@ impl StatisticsStore {
     fn add_to_client(&self, client: &ClientId, reason: &'static str, minute: i64, counts: ClientCounts) {
         let now = self.database.clock.now();
         let client = self.counters.clients.lock().name_of(client, Day::from_time(now));
-        // An SQL request is timed by the caller's database, whose clock may be ahead.
+        // The time of an SQL request comes from the caller's database, whose clock may be ahead of ours.
         let minute = minute.min(minute_of(now));
         self.counters.update(minute, |all| all.clients.entry((client, reason)).or_default().add(counts));
     }

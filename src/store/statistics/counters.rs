@@ -15,7 +15,7 @@ use crate::{
     message::{Message, MessageId},
 };
 
-/// Counts by minute since 1970.
+/// The counts of each minute, keyed by minutes since 1970.
 pub(super) type Minutes = BTreeMap<i64, MinuteCounts>;
 
 #[derive(Default)]
@@ -34,7 +34,7 @@ pub(super) struct ProviderCounts {
 
 #[derive(Default)]
 pub(in crate::store) struct Counters {
-    /// Has an entry for each minute in which something happened, up to as many as the tables keep.
+    /// Has an entry for each minute in which something happened. Holds at most [`KEPT_MINUTES`], like the tables.
     minutes: Mutex<Minutes>,
     pub(super) clients: Mutex<CountedClients>,
 }
@@ -54,7 +54,7 @@ impl Counters {
 }
 
 impl StatisticsStore {
-    /// Counts an attempt at a provider, in the minute in which it ended. No statement.
+    /// Counts an attempt at a provider, in the minute in which it ended. Counts in memory only.
     pub fn count_attempt(&self, message: MessageId, attempt: &Attempt) {
         let Some(provider) = &attempt.provider else { return };
         let accepted =
@@ -71,8 +71,8 @@ impl StatisticsStore {
         });
     }
 
-    /// Records that a provider has reported events of this kind, and counts those of them that are about stored
-    /// messages.
+    /// Records that a provider has just reported events of this kind. Only the `with_message` events that belong to a
+    /// stored message are counted.
     pub(in crate::store) fn count_events(&self, provider: ProviderName, kind: DeliveryEventKind, with_message: u64) {
         let now = self.database.clock.now();
         self.counters.update(minute_of(now), |minute| {
@@ -88,7 +88,7 @@ impl StatisticsStore {
     }
 
     /// Makes the writer recount the unfinished messages, if any have changed their status. Call it after the commit. An
-    /// ordinary claim does not call it, because the settle that follows does.
+    /// ordinary claim need not call it, because settling the message does.
     pub(in crate::store) fn record_status_changes(&self, messages: usize) {
         if messages > 0 {
             // Any entry, even an empty one, makes the writer run.

@@ -1,4 +1,4 @@
-//! What providers accepted and reported in the last 7 days, by the hour.
+//! Counts the recipients that providers accepted and the events that they reported, for each hour of the last 7 days.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -83,7 +83,8 @@ impl DeliveryCounts {
 }
 
 impl StatisticsStore {
-    /// The deliveries of the last 7 days. One statement, which reads a row for each hour and provider.
+    /// Returns the delivery counts of the last 7 days. Runs one SQL statement, which reads a row for each hour and
+    /// provider.
     pub async fn deliveries(&self) -> Result<DeliveryStatistics, StoreError> {
         let now = self.database.clock.now();
         let statement = || {

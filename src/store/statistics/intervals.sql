@@ -1,5 +1,5 @@
--- Returns, for each interval, the number of accepted messages and the numbers of unfinished messages at its end. For
--- the last interval, the unfinished messages are counted by this statement.
+-- Returns, for each interval, the number of accepted messages and the numbers of unfinished messages at its end. The
+-- last interval is still in progress, so it gets the current numbers of unfinished messages.
 --
 --  $1, $2  the first minutes of the first and the last interval
 --  $3      the length of an interval in minutes

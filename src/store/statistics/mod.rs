@@ -1,6 +1,6 @@
-//! What all processes accepted and sent in the last 24 hours, also by client (`clients.rs`), and what providers
-//! reported in the last 7 days (`deliveries.rs`). Each process counts in memory (`counters.rs`), and adds its counts to
-//! the tables every few seconds (`writer.rs`).
+//! Statistics of all processes: the emails accepted and sent in the last 24 hours, in total and by client
+//! (`clients.rs`), and the events that providers reported in the last 7 days (`deliveries.rs`). Each process counts in
+//! memory (`counters.rs`), and adds its counts to the tables every few seconds (`writer.rs`).
 
 mod attempts;
 mod clients;
@@ -23,7 +23,7 @@ pub(crate) use deliveries::DeliveryStatistics;
 pub(super) use deliveries::first_day_of_week;
 pub use writer::StatisticsWriter;
 
-/// The lengths of intervals, in minutes.
+/// The interval lengths (steps) for which counts are stored, in minutes. A longer period is read with a longer step.
 const STEPS: [i64; 3] = [1, 5, LONGEST_STEP];
 const LONGEST_STEP: i64 = 20;
 
@@ -45,7 +45,8 @@ pub struct Statistics {
     pub accepted: Vec<u64>,
     /// Unfinished messages at the end of each interval; `None` before they were first counted.
     pub unfinished: Vec<Option<UnfinishedCounts>>,
-    /// Attempts by provider. The providers are the same for any number of hours.
+    /// The attempts of each provider. Lists every provider with stored counts, even if it had no attempt in this
+    /// period.
     pub providers: BTreeMap<String, Vec<AttemptCounts>>,
 }
 
@@ -65,11 +66,11 @@ pub struct UnfinishedCounts {
 pub struct ProviderTotals {
     /// All attempts.
     pub attempts: u64,
-    /// Those in which it accepted no recipient.
+    /// The attempts in which the provider accepted no recipient.
     pub failures: u64,
     /// The median duration of an attempt.
     pub median: Option<Duration>,
-    /// The 95th percentile.
+    /// The 95th percentile of the duration of an attempt.
     pub p95: Option<Duration>,
 }
 
@@ -92,7 +93,8 @@ impl Statistics {
     }
 }
 
-/// The statistics of all processes, and the counts that this one has not written yet. Clones share those.
+/// Reads the statistics of all processes, and holds the counts that this process has not written yet. Clones share
+/// these counts.
 #[derive(Clone)]
 pub struct StatisticsStore {
     pub(super) database: Arc<Database>,
@@ -100,7 +102,7 @@ pub struct StatisticsStore {
 }
 
 impl StatisticsStore {
-    /// The statistics of the last 1 to 24 hours. Two statements.
+    /// Returns the statistics of the last `hours` hours (1 to 24). Runs two SQL statements.
     pub async fn read(&self, hours: u32) -> Result<Statistics, StoreError> {
         let now = self.database.clock.now();
         let period = Period::new(hours, now);

@@ -1,5 +1,5 @@
-//! When a provider last accepted an email and reported an event, and its last failed attempts. They are written with
-//! the statistics.
+//! Tracks the latest activity of a provider: when it last accepted an email, when it last reported an event, and its
+//! last failed attempts. This is written to the database together with the statistics.
 
 use serde_json::{Value, json};
 use time::OffsetDateTime;
@@ -32,7 +32,8 @@ impl LatestActivity {
         if let Some(kind) = FailureKind::from_outcome(&attempt.outcome) {
             self.failure = Some((ended_at, kind, attempt.outcome.health_cause()));
         }
-        // Wrong addresses are common, and would push out the failures of the provider.
+        // Skip attempts that failed only for wrong addresses. They are common, and would push the provider's own
+        // failures out of the list.
         if attempt.outcome.verdicts.iter().any(|(_, verdict)| verdict.class != OutcomeClass::RecipientRejected) {
             self.failed_messages.retain(|earlier| *earlier != message);
             self.failed_messages.insert(0, message);
@@ -44,7 +45,7 @@ impl LatestActivity {
         self.last_event_at = Some(at);
     }
 
-    /// Adds the traffic of a later minute.
+    /// Merges in the activity of a later minute.
     pub(super) fn add(&mut self, later: &Self) {
         self.accepted_at = self.accepted_at.max(later.accepted_at);
         self.last_event_at = self.last_event_at.max(later.last_event_at);

@@ -112,7 +112,7 @@ old_clients as (
         ) as expired
     ))
 ),
--- The newest of the old hours stays: it shows that the whole period was counted.
+-- The newest expired hour is kept, because it shows that counting began before the period did.
 old_deliveries as (
     delete from statistics_delivery
     where ctid = any (array(
@@ -140,7 +140,7 @@ old_attempts as (
         for update skip locked
     ))
 ),
--- The newest of the old counts is kept, because it gives the value at the beginning of the chart.
+-- The newest expired row is kept, because it gives the value at the beginning of the chart.
 old_statuses as (
     delete from statistics_status
     where minute = any (array(

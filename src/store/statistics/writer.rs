@@ -1,4 +1,5 @@
-//! Adds the counts of this process to the tables, each at most once.
+//! Adds the counts of this process to the statistics tables. Batches are numbered, so that a retry never adds a count
+//! twice.
 
 use std::collections::BTreeMap;
 
@@ -22,13 +23,13 @@ pub struct StatisticsWriter {
 }
 
 impl StatisticsWriter {
-    /// A writer for what this store and its clones count.
+    /// Creates a writer for the counts of this store and its clones.
     pub fn new(statistics: StatisticsStore) -> Self {
         Self { statistics, id: Uuid::now_v7(), batch: 0, unconfirmed: Minutes::new() }
     }
 
-    /// Writes what was counted since the last call, and removes old rows. One statement, or none if nothing has
-    /// happened. If the call fails or is dropped, the next call first retries its statement.
+    /// Writes the counts since the last call, and removes old rows. Runs one SQL statement, or none if nothing has
+    /// happened. If the call fails or is dropped, the next call first retries that statement.
     pub async fn write(&mut self) -> Result<(), StoreError> {
         self.write_unconfirmed().await?;
         self.unconfirmed = self.statistics.counters.take();

@@ -1,4 +1,6 @@
--- Adds entries to the suppression list, and returns how many were not on it.
+-- Adds entries to the suppression list, and returns how many were not on it before. If an address is already listed,
+-- the entry may record this second addition in its `second_*` columns, so that undoing the first addition leaves the
+-- address suppressed (see `remove.sql`).
 --
 --  $1 … $8  the columns of the entries
 --  $9       the ID of the import, or null
@@ -9,18 +11,19 @@ with upserted as (
     from unnest(
         $1::text[], $2::text[], $3::text[], $4::timestamptz[], $5::text[], $6::uuid[], $7::text[], $8::text[]
     ) with ordinality as entry (address, client, reason, at, provider, message_id, code, detail, ordinal)
-    -- In the order of the key, so that there are no deadlocks.
+    -- Rows are locked in the order of the key, so that there are no deadlocks.
     order by address collate "C", client collate "C", ordinal
     on conflict (address, client) do update
     set
         second_reason = excluded.reason,
         second_added_at = excluded.added_at,
         second_import_id = excluded.import_id
-    -- An existing entry records a second addition only if a removal could tell the two apart: it has another reason,
-    -- or an operator adds by hand what was imported.
+    -- The second addition is recorded only if a removal filter could tell it from the first: it has another reason, or
+    -- an operator adds by hand an address that was imported.
     where (suppression.reason <> excluded.reason or suppression.import_id is not null and excluded.import_id is null)
         and (excluded.import_id = suppression.import_id) is not true
-        -- Only one second addition is stored. A bounce or an import is the most likely to be wrong, so it is replaced.
+        -- There is room for only one second addition. If the stored one is a bounce or an import, which are the most
+        -- likely to be wrong, an addition that is not a bounce replaces it.
         and (
             suppression.second_reason is null
             or excluded.reason <> 'BOUNCE'

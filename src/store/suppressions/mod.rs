@@ -1,7 +1,7 @@
 //! Reads and changes the suppression list.
 //!
-//! The statements that accept a message for the express path and that read contents also look up the recipients, so
-//! the check before a round needs no statement of its own.
+//! The check before a round usually needs no SQL statement of its own. The statement that stores a message for the
+//! express path, and the statement that reads a message's content, also look up its recipients in the list.
 
 use std::sync::Arc;
 
@@ -29,7 +29,8 @@ pub struct SuppressionFilter {
     pub since: Option<OffsetDateTime>,
     /// Entries created before this time.
     pub before: Option<OffsetDateTime>,
-    /// Entries that came onto the list at this time or later, whichever time an imported file gave them.
+    /// Entries that were added to the list at this time or later, regardless of the time that an imported file gave
+    /// them.
     pub added_since: Option<OffsetDateTime>,
     /// Entries that came onto the list before this time.
     pub added_before: Option<OffsetDateTime>,
@@ -76,7 +77,7 @@ fn has_ascii_case_only(address: &EmailAddress) -> bool {
     address.is_ascii() || address.as_str().to_ascii_lowercase() == address.key()
 }
 
-/// Collects one text from each entry into an array parameter for a statement.
+/// Collects one text field of each entry into an array, for use as an SQL parameter.
 fn column(entries: &[SuppressionEntry], text: fn(&SuppressionEntry) -> &str) -> Vec<&str> {
     entries.iter().map(text).collect()
 }
@@ -98,7 +99,7 @@ pub struct SuppressionList {
 }
 
 impl SuppressionList {
-    /// The recipients of a message that are suppressed for its client. One statement.
+    /// Returns the recipients of a message that are suppressed for its client. Runs one SQL statement.
     pub async fn suppressed(&self, message: &Message) -> Result<SuppressedRecipients, StoreError> {
         let keys: Vec<String> = message.email.recipients().map(|(_, to)| to.address.key()).collect();
         let client = message.client.as_str();
@@ -109,8 +110,8 @@ impl SuppressionList {
         Ok(recipients(message, &self.database.frequent.with_retries("suppression", statement).await?))
     }
 
-    /// Adds entries, and returns how many were added. An existing entry of the same address and client stays as it is,
-    /// and remembers the second reason for [`Self::remove_entries`]. One statement.
+    /// Adds entries, and returns how many were added. An existing entry for the same address and client keeps its
+    /// reason, and records the new reason as a second addition for [`Self::remove_entries`]. Runs one SQL statement.
     pub async fn suppress(&self, entries: &[SuppressionEntry]) -> Result<u64, StoreError> {
         self.insert_entries(entries, None).await
     }
@@ -145,8 +146,8 @@ impl SuppressionList {
         Ok(self.database.general.with_retries("suppression", statement).await?.unsigned_abs())
     }
 
-    /// Removes the entry of an address for one client, or without a client all its entries. Returns how many were
-    /// removed. One statement.
+    /// Removes an address's entry for one client, or all its entries if `client` is `None`. Returns how many were
+    /// removed. Runs one SQL statement.
     pub(crate) async fn unsuppress(
         &self,
         address: &EmailAddress,
@@ -170,13 +171,13 @@ impl SuppressionList {
 
     /// Removes the entries that `filter` has found, unless their reason has changed since. If an address was suppressed
     /// a second time and the filter does not match that second suppression, it replaces the entry instead. Returns how
-    /// many entries were removed or replaced. One statement.
+    /// many entries were removed or replaced. Runs one SQL statement.
     pub(crate) async fn remove_entries(
         &self,
         entries: &[SuppressionEntry],
         filter: &SuppressionFilter,
     ) -> Result<u64, StoreError> {
-        // Of two bounds, the narrower one applies.
+        // The filter has two lower and two upper time bounds. The narrower bound of each pair applies.
         let since = filter.since.into_iter().chain(filter.added_since).max();
         let before = filter.before.into_iter().chain(filter.added_before).min();
         let statement = || {
@@ -195,8 +196,8 @@ impl SuppressionList {
         Ok(self.database.general.with_retries("suppression", statement).await?.unsigned_abs())
     }
 
-    /// Clears the text and the message ID in the entries of an address, and in those that quote it. The entries stay,
-    /// so that the address still gets no email. One statement.
+    /// Clears the detail text and the message ID in the entries for an address, and in other entries whose text quotes
+    /// the address. The entries stay, so that the address still gets no email. Runs one SQL statement.
     pub(crate) async fn erase_suppression_details(&self, address: &EmailAddress) -> Result<(), StoreError> {
         let pattern = AddressPattern::new(address.as_str());
         let statement = || {
@@ -216,7 +217,7 @@ impl SuppressionList {
         self.database.slow.with_retries("erase", statement).await.map(drop)
     }
 
-    /// Up to `limit` entries, sorted by address and client. One statement.
+    /// Up to `limit` entries, sorted by address and client. Runs one SQL statement.
     pub async fn list(
         &self,
         filter: &SuppressionFilter,

@@ -1,5 +1,5 @@
--- Removes entries from the suppression list, and returns their number. If an address was added a second time and the
--- filter does not cover that, the second addition takes the place of the entry.
+-- Removes entries from the suppression list, and returns their number. If an address was added a second time (see
+-- `insert.sql`) and the filter does not match that second addition, the second addition replaces the entry.
 --
 --  $1 … $3  address, client and reason of the entries
 --  $4 … $6  the reason and the period of the filter, or null

@@ -49,7 +49,7 @@ cross join lateral (
         and position = claimed.position
     limit 1
 ) as stored
--- The limit makes this a lookup in one partition for each event.
+-- The `limit` makes the planner look up each event's message in a single partition.
 left join lateral (
     select
         correlation_id, idempotency_key,

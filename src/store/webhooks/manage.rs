@@ -39,12 +39,12 @@ pub(crate) struct FailedWebhookCount {
     pub has_more: bool,
     /// How many of the counted webhooks get no further attempt.
     pub given_up: u64,
-    /// When the first of the counted ones was queued.
+    /// When the oldest of the counted webhooks was queued.
     pub since: OffsetDateTime,
 }
 
 impl WebhookQueue {
-    /// Counts the failed webhooks of one client or of all; `None` if there is none. One statement.
+    /// Counts the failed webhooks of one client or of all; `None` if there is none. Runs one SQL statement.
     pub(crate) async fn count_failed(
         &self,
         client: Option<&ClientId>,
@@ -76,7 +76,7 @@ impl WebhookQueue {
     }
 
     /// Lists up to `limit` failed webhooks of one client or of all, ordered by client and position, starting after
-    /// `after`. One statement.
+    /// `after`. Runs one SQL statement.
     pub(crate) async fn failed_webhooks(
         &self,
         client: Option<&ClientId>,
@@ -106,8 +106,8 @@ impl WebhookQueue {
         Ok(failed.collect())
     }
 
-    /// Queues the failed webhooks of a client again, or only that of one event, and returns their number. Those that
-    /// are being posted are skipped. Two statements, and one more for every 5,000.
+    /// Queues all failed webhooks of a client again, or only the webhook of `event`, and returns their number. Webhooks
+    /// that are being posted are skipped. Runs two SQL statements, and one more for every 5,000 webhooks.
     pub async fn retry_webhooks(&self, client: &ClientId, event: Option<EventId>) -> Result<usize, StoreError> {
         Ok(self.retry(client, event, Log::Delivery).await? + self.retry(client, event, Log::Status).await?)
     }
@@ -133,7 +133,7 @@ impl WebhookQueue {
         }
     }
 
-    /// Counts the queue of each of these clients. One statement.
+    /// Counts the queue of each of these clients. Runs one SQL statement.
     pub async fn webhook_backlogs(&self, clients: &[ClientId]) -> Result<Vec<WebhookBacklog>, StoreError> {
         let clients: Vec<&str> = clients.iter().map(ClientId::as_str).collect();
         let statement = || {
@@ -162,8 +162,8 @@ impl WebhookQueue {
         Ok(backlogs.collect())
     }
 
-    /// Removes the webhooks whose events retention has removed, of all clients, and returns their number. One
-    /// statement.
+    /// Removes the webhooks of all clients whose events were removed by retention, and returns their number. Runs one
+    /// SQL statement.
     pub async fn remove_orphaned_webhooks(&self) -> Result<u64, StoreError> {
         let statement = || {
             sqlx::query!(

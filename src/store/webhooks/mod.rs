@@ -1,7 +1,9 @@
-//! The queue of webhooks: events are added from a cursor for each client, claimed under a lease, and settled.
+//! The queue of webhooks. Each client has a cursor into its events. Events after the cursor are added to the queue,
+//! claimed under a lease, and settled.
 //!
-//! A client's status events have a cursor and rows of their own, under the name `status_log(client)`. So a version that
-//! does not know them neither moves past them nor claims them.
+//! A client's status events have their own cursor and queue rows, in which the column `client` holds the result of the
+//! SQL function `status_log(client)`. So an older version that does not know status events neither skips nor claims
+//! them.
 
 pub(super) mod manage;
 
@@ -30,9 +32,9 @@ pub struct WebhookWork {
 /// Which webhooks a claim may take.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WebhookSelection {
-    /// All that are due, first attempts first.
+    /// All webhooks that are due. Webhooks that were never tried come first.
     Due,
-    /// Only those that were never tried.
+    /// Only webhooks that were never tried.
     FirstAttempts,
 }
 
@@ -71,7 +73,7 @@ pub struct WebhookQueue {
     pub(super) events: EventLog,
 }
 
-/// Which events of a client a statement is about.
+/// Selects one of a client's two event logs: delivery events or status events.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Log {
     Delivery,
@@ -92,8 +94,11 @@ impl WebhookQueue {
     }
 
     /// Returns the pending work for each webhook, in input order. A webhook is given as a client and the event kinds
-    /// that it posts. For webhooks with status events, this first begins or renews the subscription, and publishes the
-    /// staged events. One statement if neither is needed.
+    /// that it posts.
+    ///
+    /// For webhooks that post status events, this first begins or renews the client's subscription to them, and
+    /// publishes the status events that were written but have no position yet. Runs one SQL statement if neither is
+    /// needed.
     pub async fn webhook_work(&self, webhooks: &[(&ClientId, &[String])]) -> Result<Vec<WebhookWork>, StoreError> {
         let mut rows = self.read_work(webhooks).await?;
         for ((client, kinds), _) in zip(webhooks, &rows).filter(|(_, row)| row.to_subscribe) {
@@ -120,7 +125,7 @@ impl WebhookQueue {
     }
 
     /// Adds the client's next events of these kinds to the queue. The first call for a client adds none, and sets its
-    /// cursor after the events that it already has. One statement, and a second one for status events.
+    /// cursor after the events that it already has. Runs one SQL statement, and a second one for status events.
     pub async fn enqueue_webhooks(&self, client: &ClientId, kinds: &[String]) -> Result<(), StoreError> {
         self.enqueue(client, kinds, Log::Delivery).await?;
         if !status_kinds(kinds).is_empty() {
@@ -138,7 +143,7 @@ impl WebhookQueue {
         self.database.general.with_retries("webhook_enqueue", statement).await.map(drop)
     }
 
-    /// Claims up to `limit` webhooks. One statement, and a second one for status events.
+    /// Claims up to `limit` webhooks. Runs one SQL statement, and a second one for status events.
     pub async fn claim_webhooks(
         &self,
         client: &ClientId,
@@ -171,7 +176,8 @@ impl WebhookQueue {
         Ok(claimed)
     }
 
-    /// Stores outcomes. A webhook that fails after more than `retry_for` in the queue is given up. One statement.
+    /// Stores outcomes. A webhook that fails after more than `retry_for` in the queue is given up. Runs one SQL
+    /// statement.
     pub async fn settle_webhooks(
         &self,
         client: &ClientId,
@@ -199,7 +205,8 @@ impl WebhookQueue {
         self.database.general.with_retries("webhook_settle", statement).await.map(drop)
     }
 
-    /// Gives up the due webhooks that were queued more than `retry_for` ago, without another attempt. One statement.
+    /// Gives up the due webhooks that were queued more than `retry_for` ago, without another attempt. Runs one SQL
+    /// statement.
     pub(crate) async fn give_up_webhooks(&self, client: &ClientId, retry_for: Duration) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
@@ -217,7 +224,7 @@ impl WebhookQueue {
     }
 }
 
-/// The kinds of status events among those of a webhook.
+/// Picks the kinds of status events out of all the event kinds that a webhook posts.
 fn status_kinds(kinds: &[String]) -> Vec<StatusEventKind> {
     kinds.iter().filter_map(|kind| StatusEventKind::parse(kind)).collect()
 }

@@ -1,10 +1,10 @@
-//! Metrics of whether providers and chains are known to work.
+//! Metrics that show whether providers and chains are known to work.
 
 use opentelemetry::KeyValue;
 
 use super::gauge_by;
 
-/// What was last read about the providers and chains of this process.
+/// The latest known state of the providers and chains of this process.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CheckGauges {
     /// Each row is a provider, a condition, and 1 if the provider is in that condition.
@@ -33,7 +33,7 @@ pub(crate) fn observe_checks(read: impl Fn() -> CheckGauges + Clone + Send + Syn
     });
 }
 
-/// The series of a provider or a chain in one state. `key` is the attribute for its name.
+/// Builds the metric series for a provider or a chain in one state. `key` is the attribute that holds its name.
 fn state_series(key: &'static str, (name, state, value): (String, &'static str, u64)) -> (u64, [KeyValue; 2]) {
     (value, [KeyValue::new(key, name), KeyValue::new("state", state)])
 }

@@ -21,7 +21,7 @@ static MISSED: LazyLock<Counter<u64>> = LazyLock::new(|| {
     counter("postrider.content_store.missed", description, "{message}")
 });
 
-/// Exports whether the store works, if the process has one.
+/// Exports whether the content store works. `is_up` returns `None` if the process has no content store.
 pub(crate) fn observe_content_store(is_up: impl Fn() -> Option<bool> + Send + Sync + 'static) {
     // The counters start at zero, or the first failures would not show as an increase.
     for action in ["kept_in_database", "refused", "postponed"] {
@@ -42,7 +42,7 @@ pub(crate) fn record_content_request(operation: &'static str, duration: Duration
     REQUESTS.record(duration.as_secs_f64(), &attributes);
 }
 
-/// Counts a message whose content could not be written or read, by what was done instead.
+/// Counts a message whose content could not be written or read. `action` says what Postrider did instead.
 pub(crate) fn count_content_missed(action: &'static str) {
     MISSED.add(1, &[KeyValue::new("action", action)]);
 }

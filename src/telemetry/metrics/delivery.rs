@@ -52,7 +52,7 @@ impl CallTimer {
             KeyValue::new("rpc.response.status_code", code),
             KeyValue::new("error.type", code),
         ];
-        // Only an error of the server has `error.type`.
+        // The last attribute, `error.type`, is recorded only for server errors.
         let attributes = if is_server_error { &attributes[..] } else { &attributes[..3] };
         CALLS.record(self.started_at.elapsed().as_secs_f64(), attributes);
     }
@@ -111,7 +111,7 @@ pub(crate) fn count_lease_lost() {
     LEASES_LOST.add(1, &[]);
 }
 
-/// Counts an outcome that arrived too late: its message had already moved on without it.
+/// Counts a late outcome: an outcome that arrived after the lease on its message was lost.
 pub(crate) fn count_late_outcome() {
     LATE_OUTCOMES.add(1, &[]);
 }
@@ -152,9 +152,9 @@ pub(crate) struct ProviderGauges {
     pub provider: ProviderName,
     /// Each state of the circuit breaker, with whether it is the current one.
     pub circuit: Vec<(&'static str, bool)>,
-    /// Each reason not to use a provider, with whether it applies.
+    /// Each possible reason why the provider is out of use, with whether it currently applies.
     pub out: Vec<(&'static str, bool)>,
-    /// Each row is a kind of scope, a reason, and how many such demotions the provider has.
+    /// Each row is a kind of scope (what a demotion applies to), a reason, and the number of matching demotions.
     pub demotions: Vec<(&'static str, &'static str, u64)>,
 }
 

@@ -1,4 +1,4 @@
-//! Metrics of delivery events, and of the suppression list that they fill.
+//! Metrics of delivery events, and of the suppression list to which those events add addresses.
 
 use std::sync::LazyLock;
 
@@ -28,7 +28,7 @@ static REQUESTS: LazyLock<Counter<u64>> = LazyLock::new(|| {
     counter("postrider.delivery.event_requests", "Requests with delivery events, by provider and result.", "{request}")
 });
 
-/// Counts requests to the endpoint of a provider.
+/// Counts the requests in which a provider posts delivery events to Postrider.
 pub(crate) fn count_event_requests(provider: &str, result: &'static str, count: u64) {
     REQUESTS.add(count, &[KeyValue::new("provider", provider.to_owned()), KeyValue::new("result", result)]);
 }

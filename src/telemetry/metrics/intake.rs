@@ -1,6 +1,6 @@
-//! Metrics of incoming emails: those of each client, of the SMTP server and of the SQL intake.
+//! Metrics of incoming emails: counts for each client, and metrics of the SMTP server and the SQL intake.
 //!
-//! The attribute `source` has only names from the settings.
+//! The attribute `source` holds only names from the settings, so its cardinality is low.
 
 use std::sync::LazyLock;
 
@@ -36,7 +36,8 @@ pub(crate) fn observe_submission_sessions(open: impl Fn() -> usize + Send + Sync
     gauge("postrider.submission.sessions", "SMTP sessions that are open.", "{session}", move || Some(open() as u64));
 }
 
-/// Counts replies that accept an email or refuse something, by their SMTP reply code and the API's reason.
+/// Counts the SMTP replies that accept an email or report an error, by reply code and by the reason that the API would
+/// give.
 pub(crate) fn count_submission_reply(code: &'static str, reason: &'static str, count: u64) {
     static REPLIES: LazyLock<Counter<u64>> = LazyLock::new(|| {
         counter("postrider.submission.replies", "SMTP replies that accept an email or refuse something.", "{reply}")
@@ -73,8 +74,8 @@ fn problem_series(SourceGauges { source, problems, .. }: SourceGauges) -> impl I
     problems.into_iter().map(move |(reason, applies)| (u64::from(applies), source_labels(&source, reason)))
 }
 
-/// Counts messages in a source's write-ahead log that have the prefix of requests, but were not written by
-/// `send_email`.
+/// Counts entries in a source's write-ahead log that have the prefix of a request, but no valid signature. They were
+/// not written by the SQL function `send_email`.
 pub(crate) fn count_unsigned_requests(source: &str, count: u64) {
     static UNSIGNED: LazyLock<Counter<u64>> =
         LazyLock::new(|| counter("postrider.source.unsigned", "Log messages without a valid signature.", "{message}"));

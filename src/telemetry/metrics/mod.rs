@@ -7,8 +7,8 @@
 //!
 //! `docs/monitoring.md` lists them, with their attributes and meaning.
 //!
-//! Each file covers one area. `delivery.rs` has calls, sends and providers; `outbox.rs` also has statements and
-//! connections.
+//! Each file covers one area. `delivery.rs` covers API calls, sending and providers. `outbox.rs` covers the outbox, SQL
+//! statements and database connections.
 
 mod checks;
 mod content_store;

@@ -16,8 +16,8 @@ use crate::{delivery::Status, message::Priority};
 /// changed.
 const STALE_AFTER: Duration = Duration::from_secs(5 * 60);
 
-/// The latest values about the outbox. Clones share them. Values that were never set are not exported, nor are counts
-/// of waiting or unreported messages that are older than five minutes.
+/// The latest values of the outbox gauges. Clones share them. A value that was never set is not exported. The counts of
+/// waiting and unreported messages are exported only until they are five minutes old.
 #[derive(Clone, Debug, Default)]
 pub struct OutboxGauges(Arc<RwLock<Values>>);
 
@@ -34,7 +34,7 @@ struct Values {
     unreported: Option<(Vec<UnreportedMessages>, Instant)>,
 }
 
-/// The sent messages that a provider has not reported on in time.
+/// The sent messages for which a provider has not reported a delivery event in time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnreportedMessages {
     /// The provider that accepted them.
@@ -131,7 +131,7 @@ impl OutboxGauges {
         register("postrider.outbox.oldest_unreported", description, "s", |count| count.oldest.as_secs());
     }
 
-    /// Sets the unreported messages of each provider that is expected to report.
+    /// Sets the counts of unreported messages for each provider that is expected to report delivery events.
     pub(crate) fn set_unreported(&self, counts: Vec<UnreportedMessages>) {
         self.write(|values| values.unreported = Some((counts, Instant::now())));
     }
@@ -185,7 +185,8 @@ static STATEMENTS: LazyLock<Histogram<f64>> = LazyLock::new(|| {
     seconds("db.client.operation.duration", description, CALL_BUCKETS)
 });
 
-/// Records the duration of a statement by its name, with the kind of error if it failed. There are few kinds.
+/// Records the duration of an SQL statement under the name `operation`. `error` is the kind of error if it failed, and
+/// must have only a few possible values.
 pub(crate) fn record_statement(operation: &'static str, duration: Duration, error: Option<Cow<'static, str>>) {
     let attributes = [KeyValue::new("db.system.name", "postgresql"), KeyValue::new("db.operation.name", operation)];
     match error {

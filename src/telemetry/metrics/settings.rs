@@ -15,7 +15,8 @@ use crate::delivery::ProviderName;
 static RELOADS: LazyLock<Counter<u64>> =
     LazyLock::new(|| counter("postrider.settings.reloads", "Reloads of the settings, by result.", "{reload}"));
 
-/// The providers that a reload has removed. The SDK cannot remove a series of a counter or a histogram.
+/// The providers that a reload has removed. The OpenTelemetry SDK cannot remove a series from a counter or a histogram,
+/// so their series are filtered out at each scrape.
 static REMOVED_PROVIDERS: Mutex<BTreeSet<Arc<str>>> = Mutex::new(BTreeSet::new());
 
 /// Exports whether the last reload failed, so that the process still uses its previous settings.

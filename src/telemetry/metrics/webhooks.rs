@@ -14,7 +14,7 @@ pub struct WebhookBacklog {
     /// The webhooks that are still to be posted.
     pub waiting: u64,
     pub given_up: u64,
-    /// How long the oldest waiting one has been queued.
+    /// How long the oldest waiting webhook has been queued.
     pub oldest_seconds: u64,
 }
 

@@ -2,8 +2,9 @@
 -- locked. The copies stay valid: the only change to a message is the removal of its content, which waits for this
 -- transaction.
 --
--- The placeholders in capitals stand for the two partitions of the day, the first ids of this day and the next, and
--- the time since when finished messages are kept. `day.*` includes the columns of later migrations.
+-- `expire_day.rs` replaces the placeholders in capitals. They stand for the two partitions of the day, the first ids of
+-- this day and the next, and the cutoff time: messages that finished at or after it are kept. `day.*` also selects any
+-- columns that later migrations add.
 create temporary table staying_message on commit drop as
 select day.*
 from (

@@ -11,7 +11,7 @@ use crate::store::{
     outbox::partitions::{Partition, PartitionState, TABLES, content_lock_key},
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::outbox::retention::expire_day";
 
 /// Other sessions queue behind a DDL statement that waits for a lock, so it gives up soon.
@@ -50,8 +50,8 @@ impl Outbox {
         Ok(is_empty.fetch_one(&self.database.general).await?)
     }
 
-    /// Drops the partitions in one transaction, because behind a pooler there is no session to set a lock timeout on.
-    /// Other sessions queue behind it for at most the lock timeout.
+    /// Drops the partitions in one transaction. This is used behind a connection pooler, where a lock timeout can only
+    /// be set for a transaction. Other sessions wait behind it for at most the lock timeout.
     async fn drop_immediately(&self, day: Day, tables: &[Partition]) -> sqlx::Result<()> {
         let mut tx = self.database.general.begin(&format!("set local {LOCK_TIMEOUT}")).await?;
         within(LONG_TIMEOUT, detach_and_drop(tx.connection()?, day, tables, "")).await?;
@@ -59,8 +59,9 @@ impl Outbox {
     }
 }
 
-/// Detaching a partition concurrently waits for its readers and blocks nobody. It cannot be part of a transaction: an
-/// interruption leaves the partition half detached, and the next run completes that.
+/// Detaches the partitions with `concurrently`, which waits for their readers and blocks nobody, and then drops them.
+/// This cannot run in a transaction, so an interruption leaves a partition half detached. The next run finishes
+/// detaching it.
 async fn drop_concurrently(connection: &mut PgConnection, day: Day, tables: &[Partition]) -> sqlx::Result<()> {
     execute(connection, format!("set {LOCK_TIMEOUT}")).await?;
     detach_and_drop(connection, day, tables, "concurrently").await
@@ -121,6 +122,7 @@ const STEP_TIMEOUT: &str = "set local statement_timeout = '5s'";
 /// What happened to a day past retention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::store) enum ExpiryResult {
+    /// The partitions were emptied, and this many messages were removed.
     Dropped(u64),
     /// None of the day's messages was past retention.
     Nothing,
@@ -132,14 +134,15 @@ pub(in crate::store) enum ExpiryResult {
     Postponed {
         /// How many messages have to be kept, as far as they were counted.
         staying: i64,
+        /// How many messages the day has.
         all: i64,
     },
 }
 
 impl Outbox {
-    /// Removes the messages of a day that were finished before `kept_since`, provided that at most half of the day's
-    /// messages, or at most `batch`, must be kept. One transaction, which blocks other sessions only for a limited
-    /// time.
+    /// Removes the messages of a day that were finished before `kept_since`. Postpones the day if the messages that
+    /// must be kept are both more than half of its messages and more than `batch`. Runs one transaction, which blocks
+    /// other sessions only for a limited time.
     pub(in crate::store) async fn expire_day(
         &self,
         day: Day,
@@ -205,8 +208,8 @@ async fn has_any_past_retention(tx: &mut Tx, day: Day, kept_since: Day) -> sqlx:
     sqlx::query_scalar(AssertSqlSafe(sql)).bind(kept_since.start()).persistent(false).fetch_one(tx).await
 }
 
-/// Returns how many messages the day has, and how many of them must be kept. The latter count is capped at a value that
-/// already shows them to be the majority.
+/// Returns how many messages the day has, and how many of them must be kept. Counting the recently finished messages
+/// stops once their number exceeds the day's total.
 async fn count_staying(tx: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<(i64, i64)> {
     let (all, pending) = tally_of(&mut *tx, day).await?;
     let sql =

@@ -1,10 +1,11 @@
--- Empties the tables of a day and puts back what has to be kept: unfinished messages, and those finished too recently.
--- Both are found by an index; the rest is not read. Returns how many messages were removed.
+-- Empties the partitions of a day and puts back the messages that must be kept: unfinished messages, and messages that
+-- finished too recently. Both kinds are found through an index, so the other rows are not read. Returns how many
+-- messages were removed.
 --
 -- These statements run while both tables are locked, so no message of the day can be added or finished meanwhile. A
 -- message whose settlement waits for the lock is still in `pending`, and is kept.
 --
--- The placeholders in capitals are those of `copy.sql`, and the day's date.
+-- The placeholders in capitals are described in `copy.sql`. One more placeholder stands for the day's date.
 create temporary table staying on commit drop as
 select id
 from pending
@@ -52,8 +53,8 @@ insert into EVENTS
 select *
 from staying_event;
 
--- Corrects the tally by the difference between its sums and the messages that are left, which is what was removed. This
--- is one statement, so that it reads both at the same moment.
+-- Subtracts the removed messages from the tally. Their number is the difference between the tally and the messages that
+-- are left. This is one statement, so that it reads both at the same moment.
 with corrected as (
     insert into tally (day, status, n)
     select 'DAY', status, sum(n)

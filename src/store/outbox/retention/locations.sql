@@ -1,5 +1,5 @@
--- Returns the first messages in a range of ids, each with the encoded field `location` of its content. The value is
--- empty if the content has no location.
+-- Returns the first messages in a range of ids, each with the encoded field `location`, which says where its body is in
+-- the content store. The value is empty if the body is not in the content store.
 --
 -- Packed content begins with the length of its head. After the head comes a location, which is shorter than 128 bytes,
 -- or a compressed body.

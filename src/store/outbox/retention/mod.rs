@@ -22,22 +22,25 @@ use crate::{
 };
 use expire_day::ExpiryResult;
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::outbox::retention";
 
-/// Removes what is past retention, one run at a time. Any number of processes may run it concurrently: one at a time
-/// empties days, and all of them remove keys.
+/// Removes the data that is past retention. Any number of processes may run the job concurrently: only one of them at a
+/// time empties a day's partitions, but all of them remove idempotency keys.
 pub struct RetentionJob {
     outbox: Outbox,
     settings: config::Retention,
-    /// The days from which everything past retention was removed, and the `kept_since` that applied.
+    /// The days whose expired data was completely removed, each with the cutoff day (`kept_since`) that was used.
     processed: BTreeMap<Day, Day>,
-    /// Like `processed`, for the days whose objects were swept.
+    /// Like `processed`, for the days whose unneeded objects were deleted from the content store.
     swept: BTreeMap<Day, Day>,
-    /// The postponed days. This and the next two fields remember what was logged, so that it is logged once.
+    /// The days that were postponed because most of their messages must be kept. Each is logged once.
     postponed: BTreeSet<Day>,
+    /// The days that were skipped because other sessions were using their partitions. Each is logged once.
     locked: BTreeSet<Day>,
+    /// The warning that this database is a copy or has one (see `ownership.rs`). It is logged once.
     copy_warning: Option<&'static str>,
+    /// The oldest day that had a partition at the last run.
     oldest: Option<Day>,
     /// The time that the last run used as the current time.
     ran_at: Option<OffsetDateTime>,
@@ -48,11 +51,11 @@ pub struct RetentionJob {
 pub struct RetentionBacklog {
     /// How many finished messages past retention remain because other sessions are using their partitions.
     pub overdue: u64,
-    /// How long ago the oldest day began.
+    /// The time since the start of the oldest day that has a partition.
     pub oldest: Duration,
 }
 
-/// What one run has done.
+/// The counts of one retention run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RetentionResult {
     /// How many messages were removed because they were finished long enough ago.
@@ -66,8 +69,8 @@ pub struct RetentionResult {
 }
 
 impl Outbox {
-    /// Whether a message with this id may already have been removed, assuming that it finished immediately. An unknown
-    /// id that is this old may have belonged to a message.
+    /// Whether retention may already have removed a message with this id, assuming that the message finished
+    /// immediately. If such an id is not found, that does not prove that the message never existed.
     pub fn retention_passed(&self, id: MessageId, retention: &config::Retention) -> bool {
         id.time() + retention.finished < self.database.clock.now()
     }
@@ -113,8 +116,8 @@ impl RetentionJob {
         for set in [&mut self.postponed, &mut self.locked] {
             set.retain(|day| days.contains_key(day));
         }
-        // No further messages pass retention before midnight, so a processed day is skipped until then. The exception
-        // is when failed messages were removed, which may have emptied it.
+        // More messages pass retention only at midnight, so a processed day is skipped until then. But if failed
+        // messages were removed, a day may have become empty, so all days are processed again.
         self.processed.retain(|_, applied| *applied == kept_since && removed.unresolved == 0);
 
         days.retain(|day, _| !self.processed.contains_key(day));
@@ -124,8 +127,9 @@ impl RetentionJob {
         Ok(RetentionResult { days_postponed: self.postponed.len(), days_locked: self.locked.len(), ..removed })
     }
 
-    /// Reports what is still stored after the last run. Only days that other sessions are using count as overdue. What
-    /// remains of other days finished later, is unfinished, or was postponed because most of its day must be kept.
+    /// Reports what is still stored after the last run. Messages count as overdue only if their day could not be
+    /// locked. On the other days, the remaining messages finished too recently, are unfinished, or belong to a
+    /// postponed day.
     pub async fn backlog(&self) -> Result<RetentionBacklog, StoreError> {
         let mut overdue = 0;
         for day in &self.locked {

@@ -1,10 +1,10 @@
 //! Decides whether this database may delete objects in its folder of the content store. A copy of the database has the
 //! same folder, but does not know which objects the original needs.
 //!
-//! A copy restored from a dump can detect that it is a copy. A copy of the server's files cannot: it looks like a
-//! promoted standby. So before each sweep the owner records a random mark and writes it to the folder. A mark that it
-//! has not recorded shows that another database is running. Neither can tell which is the original, so both stop
-//! deleting.
+//! A copy restored from a dump can detect that it is a copy. A copy of the server's files cannot, because it looks like
+//! a promoted standby. So before each sweep (see `sweep.rs`), the owner stores a random ID, called a mark, both in the
+//! database and in the folder. A mark in the folder that is missing from the database shows that another database is
+//! running. Neither database can tell which is the original, so both stop deleting.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::{
     store::{Outbox, StoreError, error::interval},
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::outbox::retention";
 
 /// How long a server deletes nothing after it was started or promoted, in addition to one `retention.interval`. If it
@@ -28,8 +28,8 @@ const WAIT_ON_NEW_SERVER: Duration = Duration::from_secs(60 * 60);
 const MARK_LIFETIME: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 impl RetentionJob {
-    /// Marks the folder if this database owns it, and returns whether it may delete objects. Logs once if it is a copy
-    /// or has one.
+    /// Writes a mark to the folder if this database owns it, and returns whether this database may delete objects. Logs
+    /// a warning once if this database is a copy, or if a copy of it is running.
     pub(super) async fn may_sweep(&mut self, store: &ContentStore) -> Result<bool, StoreError> {
         let database = &self.outbox.database.general;
         let wait = WAIT_ON_NEW_SERVER + self.settings.interval;
@@ -59,7 +59,7 @@ impl RetentionJob {
         Ok(folder.was_unowned || folder.has_waited)
     }
 
-    /// Why the last sweep has deleted nothing, if this database is a copy or has one.
+    /// The warning of the last sweep, if it deleted nothing because this database is a copy or a copy of it is running.
     pub(crate) fn copy_warning(&self) -> Option<&'static str> {
         self.copy_warning
     }
@@ -92,7 +92,8 @@ impl Outbox {
         Ok(foreign)
     }
 
-    /// Which of the marks in the folder this database has recorded. Forgets old ones that are gone from the folder.
+    /// Returns the marks in the folder that this database has recorded. Also deletes the records of old marks that are
+    /// no longer in the folder.
     async fn recorded_marks(&self, marks: &[Mark]) -> Result<Vec<Uuid>, StoreError> {
         let ids: Vec<Uuid> = marks.iter().map(|mark| mark.id).collect();
         let statement = || {

@@ -13,8 +13,8 @@ use crate::store::{
     error::interval,
 };
 
-/// How many of the oldest messages are read to find out their days.
-const OLDEST_READ: i64 = 10_000;
+/// How many of the oldest failed messages are read to find the days that need purging.
+const MAX_OLDEST_FAILED: i64 = 10_000;
 
 impl Outbox {
     /// Removes, in batches, the messages that failed more than `max_age` ago. Returns how many it removed.
@@ -31,7 +31,7 @@ impl Outbox {
             ) as oldest
             "#,
             interval(max_age),
-            OLDEST_READ
+            MAX_OLDEST_FAILED
         )
         .fetch_all(&self.database.slow)
         .await?;
@@ -58,7 +58,7 @@ impl Outbox {
         }
     }
 
-    /// Removes the idempotency keys of a day whose messages are gone, in batches. Each key is read once.
+    /// Removes a day's idempotency keys whose messages no longer exist, in batches. Each key is read once.
     pub(in crate::store) async fn trim_keys(&self, day: Day, batch: u32) -> Result<(), StoreError> {
         let (mut from, to) = day.ids();
         loop {
@@ -107,11 +107,12 @@ impl Outbox {
     }
 }
 
-/// How far each run reaches back before the end of the previous one. A message's finish time is the start of its
-/// transaction, but the row becomes visible only at the commit.
+/// How far each run overlaps the previous run. The overlap is needed because a message's finish time is the start of
+/// its transaction, but the row becomes visible only at the commit.
 const OVERLAP: Duration = Duration::from_secs(60);
 
-/// Removes content that is not to be kept, one run at a time. Any number of processes may run it concurrently.
+/// Removes the content of finished messages that must not be kept: sensitive bodies, and optionally all sent content.
+/// Any number of processes may run it concurrently.
 pub struct ContentPurge {
     outbox: Outbox,
     /// How many messages one statement reads.
@@ -186,7 +187,7 @@ impl ContentPurge {
 }
 
 impl Outbox {
-    /// Removes the content of these messages, and returns how many still had content. One transaction.
+    /// Removes the content of these messages in one transaction, and returns how many still had content.
     async fn drop_contents(&self, ids: &[Uuid]) -> Result<u64, StoreError> {
         if ids.is_empty() {
             return Ok(0);

@@ -13,7 +13,7 @@ use crate::store::{
 /// The maximum number of messages in one transaction, which takes a lock for each.
 const BATCH: i64 = 200;
 
-/// A transaction takes no further message once their content has this size, since it holds them all in memory.
+/// A batch ends once its content reaches this size, because the whole batch is held in memory.
 const BATCH_BYTES: i64 = 8 * 1024 * 1024;
 
 impl Outbox {
@@ -33,8 +33,8 @@ impl Outbox {
         }
     }
 
-    /// Removes the bodies in one transaction. A message that retention or an erasure has emptied has no content to
-    /// replace.
+    /// Removes the bodies in one transaction. Skips messages whose content was already removed by retention or by an
+    /// erasure.
     async fn remove_bodies(&self, ids: &[Uuid]) -> sqlx::Result<u64> {
         let (min_id, max_id) = id_range(ids);
         let days: BTreeSet<Day> = ids.iter().map(|id| Day::from_id(*id)).collect();

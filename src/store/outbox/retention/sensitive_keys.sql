@@ -1,8 +1,9 @@
 -- Removes the hashes of sensitive emails' bodies from their idempotency keys, because such a hash lets an attacker test
 -- guesses of a short code in the body. The statement is idempotent.
 --
--- A key that the client gave is kept, with the fingerprint that leaves out the body. If an older version stored no such
--- fingerprint, it becomes empty. A key that was derived from a MIME email is itself such a hash, so it is removed.
+-- A key that the client chose is kept, and its fingerprint is replaced by the fingerprint without the body. If an older
+-- version did not store that second fingerprint, the fingerprint becomes empty. A key that was derived from a MIME
+-- email is itself a hash of the body, so it is removed.
 --
 --  $1      the messages
 --  $2, $3  the lowest and the highest id, so that only the partitions between them are read

@@ -1,5 +1,5 @@
--- Takes messages from `sensitive_message`, and returns their content. Those that another process has taken,
--- and those without content, are left out.
+-- Deletes these messages from `sensitive_message`, and returns their content. Skips messages that another process has
+-- already deleted from that table, and messages without content.
 --
 --  $1      the messages
 --  $2, $3  the lowest and the highest id, so that only the partitions between them are read

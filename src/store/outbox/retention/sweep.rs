@@ -28,7 +28,8 @@ impl RetentionJob {
         let days = store.days().await?.into_iter().map(Day::from);
         let mut days: Vec<Day> = days.filter(|day| *day < kept_since && !self.swept.contains_key(day)).collect();
         if !days.is_empty() {
-            // Skip other days: they are still full, or their partitions are being detached, which hides their rows.
+            // Sweep only days that were processed or have no partitions. The other days are still full, or their
+            // partitions are being detached, which hides their rows.
             let tables = self.outbox.day_tables().await?;
             days.retain(|day| self.processed.contains_key(day) || tables.iter().all(|table| table.day != *day));
         }
