@@ -1,4 +1,5 @@
-//! Limits the bytes that concurrent tasks hold together. A reservation that does not fit fails immediately.
+//! Limits the total number of bytes that concurrent tasks hold in memory. A reservation that does not fit fails
+//! immediately instead of waiting.
 
 use std::sync::{
     Arc,
@@ -12,7 +13,7 @@ pub(crate) struct ByteBudget {
     reserved: Arc<AtomicUsize>,
 }
 
-/// A share of a budget. It is released on drop.
+/// Bytes that are reserved from a budget. They are released on drop.
 #[derive(Debug)]
 pub(crate) struct ReservedBytes {
     /// The sum of all reservations of the budget.
@@ -40,7 +41,8 @@ impl ByteBudget {
         self.guard(0)
     }
 
-    /// Reserves `bytes` if they fit, or if nothing else is reserved. So an item above the limit can proceed alone.
+    /// Reserves `bytes` if they fit, or if nothing else is reserved. This lets an item that is larger than the whole
+    /// budget proceed, but only alone.
     pub(crate) fn try_reserve_allowing_oversized(&self, bytes: usize) -> Option<ReservedBytes> {
         let add = |total: usize| total.checked_add(bytes).filter(|sum| total == 0 || *sum <= self.limit);
         self.reserved.fetch_update(Relaxed, Relaxed, add).ok()?;

@@ -1,4 +1,7 @@
-//! Generated messages of the last day, and a steady load of delivery events about them.
+//! Generates messages that are spread over the last 24 hours, and posts delivery events about them at a steady rate.
+//!
+//! A *phase* is one timed part of a scenario, such as accepting a batch of emails. Its request bodies are built
+//! beforehand, so that building them is not measured.
 
 use std::{cell::Cell, ops::Range, time::Duration};
 
@@ -19,15 +22,17 @@ const EVENTS_PER_BODY: u32 = 500;
 /// The most concurrent requests. If the service answers too slowly, the load falls behind its rate.
 const MAX_REQUESTS: usize = 16;
 
-/// This share of the events is about the newest hundredth of the messages; the others are about any message.
+/// The fraction of events that refer to the newest 1 % of the messages. The other events refer to any message.
 const RECENT_SHARE: f64 = 0.9;
 
-/// Bodies are prepared for this many times the length of a phase, since some phases last until their work is done.
+/// Enough request bodies are prepared for this many times `Scale::event_phase`, because some phases run longer, until
+/// their work is done.
 const PREPARED_PHASES: u32 = 3;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
-/// Messages that are evenly spread over the last 24 hours. The id and the recipient of each follow from its number.
+/// Messages that are evenly spread over the last 24 hours. The id and the recipient of each are computed from its
+/// number.
 pub(super) struct StoredMessages {
     count: u64,
     first_ms: u64,
@@ -50,6 +55,7 @@ impl StoredMessages {
         Ok(Self { count, first_ms, step_ms })
     }
 
+    /// The numbers of the newest 1 % of the messages.
     fn recent(&self) -> Range<u64> {
         self.count - self.count.div_ceil(100)..self.count
     }
@@ -64,6 +70,7 @@ impl StoredMessages {
     fn random_event(&self, at: &str) -> String {
         let number = rand::random_range(if rand::random_bool(RECENT_SHARE) { self.recent() } else { 0..self.count });
         let time = u128::from(self.first_ms + number * self.step_ms);
+        // The same UUIDv7 as in `fill_delivered.sql`: 48 bits of time, then only the version and variant bits.
         let message = Uuid::from_u128((time << 80) | 0x7000_8000_0000_0000_0000);
         let fields = match rand::random_range(0..100) {
             0 => r#""kind":"BOUNCED","permanent":true,"bounce_reason":"NO_SUCH_ADDRESS","code":"550 5.1.1""#,
@@ -117,6 +124,7 @@ impl EventLoad {
         let done = CancellationToken::new();
         let work = async { work.await.inspect(|_| done.cancel()) };
         let (result, requests) = tokio::try_join!(work, self.post_until(&done))?;
+        // The last request counts for a whole interval, so that the result never exceeds the configured rate.
         let time = started_at.elapsed().max(self.interval * requests);
         let posted = u64::from(requests * EVENTS_PER_BODY);
         let count = self.schema.count_events_after(position).await?;

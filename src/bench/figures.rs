@@ -79,7 +79,7 @@ pub struct Figure {
     pub name: &'static str,
     pub value: f64,
     pub unit: Unit,
-    /// The goal: at most this value.
+    /// The highest value that meets the goal; `None` if the figure has no goal.
     pub max: Option<f64>,
 }
 
@@ -105,11 +105,12 @@ impl Figure {
         Self::new(name, value, Unit::Milliseconds)
     }
 
-    /// Sets the goal: at most this value.
+    /// Sets the goal that the value must not exceed `limit`.
     pub(crate) fn at_most(self, limit: f64) -> Self {
         Self { max: Some(limit), ..self }
     }
 
+    /// The key of this figure in the JSON report.
     pub(super) fn key(&self) -> String {
         [self.name, self.unit.suffix()].join("_").trim_end_matches('_').to_owned()
     }
@@ -133,7 +134,7 @@ impl fmt::Display for Figure {
     }
 }
 
-/// A value with its unit, printed to three digits or as a whole number.
+/// A value with its unit, printed with up to two decimals below 10, one below 100, and none from 100 on.
 struct Amount(f64, Unit);
 
 impl fmt::Display for Amount {
@@ -153,6 +154,7 @@ impl fmt::Display for Amount {
     }
 }
 
+/// Inserts a comma between each group of three digits.
 fn group_thousands(digits: &mut String) {
     let first = usize::from(digits.starts_with('-'));
     let mut at = digits.len();

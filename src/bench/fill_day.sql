@@ -1,13 +1,14 @@
--- Sent messages that are spread over a past day, each with an idempotency key and 1 KB of content.
+-- Inserts sent messages that are spread over a past day, each with an idempotency key and 1 KB of content.
 --
 --  $1  the start of the day
 --  $2  the number of messages
---  $3  one in this many messages has only just finished
+--  $3  one in this many messages finished just now, so retention must keep it
 with input as materialized (
     select
         number,
         accepted.at,
         (
+            -- A UUIDv7: the time in milliseconds, the version digit 7, a counter, the variant digit 8, random digits.
             lpad(to_hex((extract(epoch from accepted.at) * 1000)::bigint), 12, '0')
             || '7' || lpad(to_hex(number & 4095), 3, '0')
             || '8' || substr(md5(random()::text), 1, 15)

@@ -1,11 +1,12 @@
--- Messages without content, each with one recipient and one delivery event. `bench/events.rs` computes the same ids and
--- addresses.
+-- Inserts messages without content, each with one recipient and one delivery event. `bench/events.rs` computes the same
+-- ids and addresses.
 --
 --  $1      the time of message 0, in milliseconds since 1970
 --  $2      the milliseconds from one message to the next
 --  $3, $4  the number of the first message to add, and how many
 with input as materialized (
     select
+        -- A UUIDv7: the time in milliseconds, then only the version and variant bits.
         (lpad(to_hex($1::bigint + number * $2::bigint), 12, '0') || '70008000000000000000')::uuid as id,
         to_timestamp(($1 + number * $2)::float8 / 1000) as at,
         'c' || number || '@mail.example' as recipient

@@ -1,6 +1,6 @@
--- Sent messages to search, each with a key, a correlation ID, a provider's ID and about 300 bytes of content. Each
--- address has five of them, one in ten has a second recipient, and one in a hundred has bounced.
--- `bench/scenario/search.rs` computes the same values.
+-- Inserts sent messages for the search benchmark. Each has an idempotency key, a correlation ID, a provider message ID
+-- and about 300 bytes of content. Each address receives five messages. One message in ten has a second recipient, and
+-- one in a hundred has bounced. `bench/scenario/search.rs` computes the same values.
 --
 --  $1      the time of message 0, in milliseconds since 1970
 --  $2      the milliseconds from one message to the next
@@ -9,6 +9,7 @@
 with input as materialized (
     select
         number,
+        -- A UUIDv7: the time in milliseconds, the version and variant bits, and the message's number.
         (lpad(to_hex($1::bigint + number * $2::bigint), 12, '0') || '70008000'
             || lpad(to_hex(number), 12, 'f'))::uuid as id,
         to_timestamp(($1 + number * $2)::float8 / 1000) as at,
@@ -25,7 +26,8 @@ stored as (
         id, 'bench', at, 'default', 'NORMAL', 'RESEND', 'billing@shop.example',
         array_remove(array[recipient, case when number % 10 = 0 then 'copy.' || number || '@mail.example' end], null),
         '{}', 'order-' || number, '', '', 'key-' || number, 300, 1,
-        -- The fields `from`, `to`, `subject` and `text` of `stored.Content`.
+        -- Encodes the fields `from`, `to`, `subject` and `text` of the protobuf message `stored.Content` by hand. Each
+        -- field is a tag, a length and the value.
         convert_to(
             E'\n\x16\n\x14billing@shop.example'
                 || E'\x12' || chr(length(recipient) + 2) || E'\n' || chr(length(recipient)) || recipient

@@ -1,4 +1,5 @@
-//! Minimal gRPC servers: the handlers of the baselines, and an OTLP collector that counts spans.
+//! Minimal gRPC servers: the handlers for the baseline measurements, which run without Postrider, and an OpenTelemetry
+//! (OTLP) collector that counts spans.
 
 use std::{future::ready, net::SocketAddr, time::Duration};
 
@@ -58,7 +59,7 @@ where
     Grpc::new(ProstCodec::<Reply, Call>::default()).unary(service, request).await
 }
 
-/// An OTLP collector that only counts spans, so that it takes almost none of the machine's time.
+/// An OTLP collector that only counts spans, so that it uses almost no CPU time.
 pub(super) struct TestCollector {
     server: GrpcServer,
     /// How many spans it has received.
@@ -90,8 +91,8 @@ impl TestCollector {
         self.server.address
     }
 
-    /// Waits until `expected` spans have arrived. Fewer is an error, because a service that drops spans does less
-    /// work and would look faster.
+    /// Waits until `expected` spans have arrived. It is an error if fewer arrive in time, because a service that drops
+    /// spans does less work and would look faster.
     pub(super) async fn expect_spans(&self, expected: u64) -> Result<(), BenchError> {
         let mut spans = self.spans.subscribe();
         if let Ok(Ok(_)) = timeout(SPANS_TIMEOUT, spans.wait_for(|received| *received >= expected)).await {

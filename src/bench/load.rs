@@ -1,5 +1,5 @@
-//! Clients that call SendEmail, either as fast as they are answered or at a steady rate, and work that is divided among
-//! several tasks.
+//! Generates load: callers that call `SendEmail`, either as fast as they are answered or at a steady rate. Also has
+//! functions that divide other work among concurrent tasks.
 
 use std::{
     net::SocketAddr,
@@ -46,8 +46,8 @@ where
     Ok(started_at.elapsed())
 }
 
-/// Splits `numbers` among `tasks` concurrent tasks, each of which takes `batch` numbers at a time. Returns the numbers
-/// processed per second.
+/// Splits `numbers` among `tasks` concurrent tasks, each of which takes `batch` numbers at a time. Returns how many
+/// numbers were processed per second.
 pub(super) async fn divide<F>(
     tasks: usize,
     numbers: Range<u64>,
@@ -85,10 +85,11 @@ pub(super) struct AnsweredCall {
     pub(super) at: OffsetDateTime,
 }
 
-/// Callers of a service. Their emails are numbered.
+/// A group of gRPC clients that call the service concurrently. Each email gets a sequence number, by which it is
+/// recognized when it arrives at the provider.
 pub(super) struct Callers {
     clients: Vec<EmailServiceClient<Channel>>,
-    /// Makes the request with this number.
+    /// Builds the request for the email with the given number.
     pub(super) request: fn(u64) -> SendEmailRequest,
     /// The number of the next email.
     next: Arc<AtomicU64>,
@@ -111,6 +112,7 @@ impl Callers {
     /// Replaces the current callers with `callers` others, spread over the services at `addresses`.
     pub(super) async fn connect(&mut self, addresses: &[SocketAddr], callers: usize) -> Result<(), BenchError> {
         let mut connections = Vec::new();
+        // Open enough connections for all callers, and at least one to each service.
         for address in addresses.iter().cycle().take(callers.div_ceil(CALLERS_PER_CONNECTION).max(addresses.len())) {
             let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(failed("not an address"))?;
             let channel = endpoint.timeout(CALL_TIMEOUT).connect().await.map_err(failed("no connection to gRPC"))?;
@@ -151,6 +153,7 @@ impl Callers {
         run_all(self.clients.iter().map(|client| {
             let (mut client, request, next) = (client.clone(), self.request, self.next.clone());
             async move {
+                // Takes the next email number atomically, unless the load is over.
                 let take = move |number| should_send(number).then_some(number + 1);
                 while let Ok(number) = next.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take) {
                     call(&mut client, || request(number)).await?;

@@ -19,7 +19,7 @@ const HTML_BYTES: usize = 73_000;
 const PDF_BYTES: usize = 1_000_000;
 const ATTACHMENT_BYTES: usize = 5_000_000;
 
-/// The client of messages that are written to the outbox directly.
+/// The client name of the messages that the benchmark writes directly to the outbox.
 pub(super) const CLIENT: &str = "bench";
 
 const SENDER: &str = "billing@shop.example";
@@ -123,13 +123,13 @@ fn with_attachment(number: u64, bytes: usize) -> pb::SendEmailRequest {
     request
 }
 
-/// What the baselines write in place of this email.
+/// The email as protobuf bytes, for the baseline measurements, which write to Postgres without Postrider.
 pub(super) fn content(number: u64) -> Vec<u8> {
     request(number).email.unwrap_or_default().encode_to_vec()
 }
 
 /// The number in the subject, if the benchmark sent the email.
-pub(super) fn number(subject: &str) -> Option<u64> {
+pub(super) fn number_in_subject(subject: &str) -> Option<u64> {
     subject.strip_prefix(SUBJECT)?.parse().ok()
 }
 
@@ -144,7 +144,7 @@ pub(super) fn message(number: u64, accepted_at: OffsetDateTime) -> Message {
     Message { correlation_id: message.id.to_string(), ..message }
 }
 
-/// The message with this number, to be accepted at this time.
+/// Wraps [`message`] for insertion into the outbox.
 pub(super) fn new_message(number: u64, accepted_at: OffsetDateTime) -> NewMessage {
     NewMessage {
         message: Arc::new(message(number, accepted_at)),
@@ -164,8 +164,8 @@ mod tests {
     #[test]
     fn the_number_is_read_back_from_the_subject() {
         let email = request(17).email.unwrap_or_default();
-        assert_eq!(number(&email.subject), Some(17));
-        assert_eq!(number("Another"), None);
+        assert_eq!(number_in_subject(&email.subject), Some(17));
+        assert_eq!(number_in_subject("Another"), None);
         assert_eq!(message(18, OffsetDateTime::UNIX_EPOCH).email.subject, "Your invoice no. 18");
         assert_eq!(email.text.len(), TEXT_BYTES);
     }

@@ -1,9 +1,13 @@
-//! Measures how fast Postrider is on this machine, compared with baselines: what the machine does without Postrider,
-//! measured in the same run. A missed goal is a row of the report, not an error.
+//! Measures how fast Postrider is on this machine.
+//!
+//! A *scenario* is one benchmark, and a *case* is one variant of it, which becomes a row of the report. Many cases are
+//! compared with a *baseline*: the same work done without Postrider, measured in the same run. A *goal* is a limit that
+//! a measured value should meet. A missed goal is shown in the report, and is not an error.
 //!
 //! Unless a case says otherwise, the load, Postrider and the test providers run in one process next to a Postgres of
-//! their own: they share the cores, and so do the baselines. Each scenario has its own schemas, which are dropped
-//! afterwards. An interrupted run on a given database leaves its last schemas, `postrider_bench_…`, behind.
+//! their own. They share the CPU cores, and so do the baselines. Each scenario has its own schemas, which are dropped
+//! afterwards. An interrupted run on a database that the user supplied leaves its last schemas, `postrider_bench_…`,
+//! behind.
 
 mod baseline;
 mod cpu;
@@ -35,17 +39,17 @@ pub(crate) use report::{Figure, ReportRow, Unit};
 pub use scenario::{SCENARIOS, Scenario};
 use testbed::Testbed;
 
-/// The target of the log line that each statement writes at level `debug`.
+/// The log target under which sqlx logs each SQL statement, at level `debug`.
 const STATEMENT_TARGET: &str = "sqlx::query";
 
 /// A callback that receives each progress line.
 pub type Progress = dyn Fn(&str) + Send + Sync;
 
-/// What to measure, and on what.
+/// The scenarios to run, and the database and program that they use.
 pub struct Options {
     /// The scenarios, in the order to run them.
     pub scenarios: Vec<&'static Scenario>,
-    /// How much load and time they take.
+    /// The load and the duration of the scenarios.
     pub scale: Scale,
     /// A database to use, in separate schemas; without one a private Postgres is started.
     pub database_url: Option<SecretString>,
@@ -78,17 +82,17 @@ pub struct Scale {
     pub backlog: u64,
     /// How many claims are timed.
     pub claims: u32,
-    /// How long another transaction stays open under load.
+    /// How long another transaction stays open under load (scenario `held`).
     pub held: Duration,
-    /// Messages in the expired day that is removed.
+    /// The number of messages in the expired day that the scenario `retention` removes.
     pub retired: u64,
     /// How long the load lasts before the day is removed, and how long a reader's transaction then stays open.
     pub retention_phase: Duration,
     /// The backlog of one client while another sends single messages (scenario `fairness`).
     pub waiting: u64,
-    /// How many single messages are sent.
+    /// How many messages the scenarios `fairness` and `sql-intake` send one at a time, to measure their latency.
     pub singles: u64,
-    /// Messages with a large attachment.
+    /// How many messages with a large attachment the scenario `large` sends.
     pub large: u64,
     /// How many stored messages the scenarios `events` and `search` generate.
     pub stored: u64,
@@ -211,7 +215,7 @@ pub enum BenchError {
     Other(String),
 }
 
-/// An error that says what failed, followed by the reason.
+/// Returns a function for `map_err` that puts `what` in front of the error's text.
 fn failed<E: Display>(what: impl Display) -> impl FnOnce(E) -> BenchError {
     move |reason| BenchError::Other(format!("{what}: {reason}"))
 }

@@ -36,7 +36,7 @@ pub(super) enum TestProvider {
 }
 
 impl TestProvider {
-    /// Starts a provider that puts what it receives into the inbox.
+    /// Starts a provider that stores the emails that it receives in `inbox`.
     pub(super) async fn start(protocol: Protocol, name: &str, inbox: &Inbox) -> Result<Self, BenchError> {
         let (name, inbox) = (name.to_owned(), inbox.clone());
         Ok(match protocol {
@@ -54,7 +54,8 @@ impl TestProvider {
         }
     }
 
-    /// The settings of the provider; all but the address are the defaults.
+    /// The settings that point Postrider at this provider. Only the address and, for SMTP, the TLS mode differ from the
+    /// defaults.
     pub(super) fn settings(&self) -> config::Provider {
         config::Provider::new(match self {
             Self::Smtp(server) => {

@@ -13,15 +13,15 @@ pub struct ReportRow {
     pub name: &'static str,
     /// The variant that was measured, such as "64 callers" or "smtp".
     pub case: String,
-    /// What was measured; the figure that the goal is about comes first.
+    /// The measured figures. The first is the main one, from which the ratio is calculated.
     pub measured: Vec<Figure>,
     /// The baseline figure, followed by its components or related figures.
     pub against: Vec<Figure>,
     /// The measured figure as a multiple of the one it is compared with.
     pub ratio: Option<f64>,
-    /// The goal: a ratio of at least this.
+    /// The lowest ratio that meets the goal.
     pub min_ratio: Option<f64>,
-    /// The goal: a ratio of at most this.
+    /// The highest ratio that meets the goal.
     pub max_ratio: Option<f64>,
     /// The error, if the scenario failed and has no figures.
     pub failure: Option<String>,
@@ -44,12 +44,12 @@ impl ReportRow {
         Self { ratio: pair.map(|(measured, against)| measured.value / against.value), ..row }
     }
 
-    /// Sets the goal: a ratio of at least this.
+    /// Sets the lowest ratio that meets the goal.
     pub(crate) fn at_least(self, ratio: f64) -> Self {
         Self { min_ratio: Some(ratio), ..self }
     }
 
-    /// Sets the goal: a ratio of at most this.
+    /// Sets the highest ratio that meets the goal.
     pub(crate) fn at_most(self, ratio: f64) -> Self {
         Self { max_ratio: Some(ratio), ..self }
     }
@@ -61,8 +61,8 @@ impl ReportRow {
         self.failure.is_none() && meets_min && meets_max && self.measured.iter().all(Figure::is_met)
     }
 
-    /// Whether the row has a goal or failed. Otherwise nothing is met or missed.
-    fn has_verdict(&self) -> bool {
+    /// Whether the report shows "met" or "missed" for this row. It does if the row has a goal or the scenario failed.
+    fn shows_met_or_missed(&self) -> bool {
         self.failure.is_some() || !self.goal().is_empty()
     }
 
@@ -83,7 +83,7 @@ impl ReportRow {
             "figures": figures,
             "ratio": self.ratio,
             "goal": self.goal(),
-            "met": self.has_verdict().then(|| self.is_met()),
+            "met": self.shows_met_or_missed().then(|| self.is_met()),
             "failure": self.failure,
         })
     }
@@ -92,7 +92,7 @@ impl ReportRow {
 /// The results of a run.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct BenchReport {
-    /// The conditions of the run, one fact each.
+    /// The conditions of the run, such as the number of cores and the Postgres version.
     pub conditions: Vec<String>,
     /// A row for each case of each scenario.
     pub lines: Vec<ReportRow>,
@@ -105,7 +105,7 @@ impl BenchReport {
     }
 }
 
-/// A table; below each row are the parts of its baseline.
+/// Prints a table. Below each row, an indented line lists the figures that the row is compared with.
 impl fmt::Display for BenchReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut rows = vec![["scenario", "case", "measured", "ratio", "goal", ""].map(str::to_owned)];
@@ -113,6 +113,7 @@ impl fmt::Display for BenchReport {
         let widths: [usize; 6] =
             std::array::from_fn(|column| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0));
         writeln!(f, "{}", self.conditions.join(", "))?;
+        // The first row is the header, which has no `ReportRow`.
         for (row, line) in rows.iter().zip(std::iter::once(None).chain(self.lines.iter().map(Some))) {
             let mut text = String::new();
             for (cell, width) in row.iter().zip(widths) {
@@ -130,7 +131,7 @@ impl fmt::Display for BenchReport {
 fn row(line: &ReportRow) -> [String; 6] {
     let measured = line.failure.as_ref().map_or_else(|| join(&line.measured), |failure| format!("failed: {failure}"));
     let ratio = line.ratio.map_or_else(String::new, |ratio| format!("{ratio:.2}"));
-    let met = if !line.has_verdict() {
+    let met = if !line.shows_met_or_missed() {
         ""
     } else if line.is_met() {
         "met"

@@ -51,7 +51,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) struct TestService {
     pub(super) settings: Settings,
     pub(super) schema: Schema,
-    /// Where the emails arrive.
+    /// The inbox in which all test providers store the emails that they receive.
     pub(super) inbox: Inbox,
     pub(super) providers: Vec<(&'static str, TestProvider)>,
     pub(super) callers: Callers,
@@ -61,7 +61,7 @@ pub(super) struct TestService {
     pub(super) processes: Vec<ServiceProcess>,
 }
 
-/// When `SendEmail` was called for one email and answered, and when the email arrived, by this machine's clock.
+/// The timestamps of one email, from the `SendEmail` call to its arrival at the provider, by this machine's clock.
 pub(super) struct Delivery {
     pub(super) called_at: OffsetDateTime,
     pub(super) answered_at: OffsetDateTime,
@@ -174,7 +174,7 @@ impl TestService {
         Ok(rate(messages, started_at.elapsed()))
     }
 
-    /// Half of the maximum rate, after a warm-up.
+    /// Measures the maximum rate in messages per second, after a warm-up, and returns half of it.
     pub(super) async fn half_rate(&self, messages: u64) -> Result<f64, BenchError> {
         let batch = (messages / 2).max(1);
         self.send(batch).await?;
@@ -212,7 +212,7 @@ impl TestService {
         let answers: HashMap<u64, &AnsweredCall> = answers.iter().map(|answered| (answered.number, answered)).collect();
         let mut deliveries = Vec::new();
         for email in self.inbox.all() {
-            if let Some(number) = mail::number(&email.subject)
+            if let Some(number) = mail::number_in_subject(&email.subject)
                 && let Some(call) = answers.get(&number)
             {
                 deliveries.push(Delivery {
@@ -246,7 +246,7 @@ pub(super) struct ServiceProcess {
     child: Child,
     pub(super) address: SocketAddr,
     pub(super) events_address: Option<SocketAddr>,
-    /// How many statements it has logged.
+    /// How many SQL statements the process has logged.
     statements: Arc<AtomicU64>,
 }
 
@@ -279,13 +279,13 @@ impl ServiceProcess {
         self.child.id()
     }
 
-    /// How many statements it has run, if it logs them.
+    /// How many SQL statements the process has run. It is zero unless `RUST_LOG` turns on their logging.
     pub(super) fn statements(&self) -> u64 {
         self.statements.load(Ordering::Relaxed)
     }
 
-    /// Its memory in megabytes, by a field of `/proc/PID/status`: `VmRSS` is the current memory, `VmHWM` the peak.
-    /// `None` on other systems than Linux.
+    /// Reads the process's memory in megabytes from a field of `/proc/PID/status`: `VmRSS` is the current memory,
+    /// `VmHWM` the peak. Returns `None` on systems other than Linux.
     pub(super) fn megabytes(&self, field: &str) -> Option<f64> {
         let status = fs::read_to_string(format!("/proc/{}/status", self.pid()?)).ok()?;
         let value = status.lines().find_map(|line| line.strip_prefix(field)?.strip_prefix(':'))?;

@@ -1,4 +1,4 @@
-//! A caller's database, in which the benchmark sends by SQL.
+//! Sends emails through SQL intake, as an application would from its own database.
 
 use std::{ops::Range, time::Duration};
 
@@ -8,7 +8,7 @@ use tokio::time::{sleep, timeout};
 
 use super::{BenchError, load::AnsweredCall, mail, service::timed_out};
 
-/// Sends a request.
+/// The statement that sends an email through SQL intake.
 pub(super) const SEND: &str = "select postrider_intake.send_email($1::jsonb)";
 
 /// Inserts the same request into a table, as an application with an outbox of its own would.
@@ -18,9 +18,11 @@ pub(super) const INSERT: &str = "insert into own_outbox (request) values ($1::js
 pub(super) const SESSIONS: usize = 16;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The longest wait until Postrider reads the write-ahead log through its replication slot.
 const SLOT_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Sessions of a caller. Clones share them.
+/// A pool of connections to the caller's database. Clones share the pool.
 #[derive(Clone)]
 pub(super) struct SqlCaller(PgPool);
 

@@ -1,4 +1,5 @@
-//! What the scenarios of a run share: a database, the way to repeat a measurement, and progress messages.
+//! The environment that all scenarios of a run share. It provides the database, repeats measurements, and reports
+//! progress.
 
 use std::{path::Path, time::Duration};
 
@@ -35,7 +36,7 @@ pub(super) struct Testbed<'a> {
     database_url: SecretString,
     /// The schemas that exist, each with the inbox for its emails.
     schemas: Mutex<Vec<(Schema, Inbox)>>,
-    /// Stopped when the run ends.
+    /// The private Postgres, if one was started. Dropping it at the end of the run stops it.
     _postgres: Option<Postgres>,
 }
 
@@ -67,7 +68,7 @@ impl<'a> Testbed<'a> {
         })
     }
 
-    /// Runs a scenario, and reports every few seconds how far it is.
+    /// Runs a scenario, and reports its progress every few seconds.
     pub(super) async fn run(
         &self,
         name: &'static str,
@@ -89,7 +90,7 @@ impl<'a> Testbed<'a> {
         removed.map(|()| rows)
     }
 
-    /// Reports what is done next.
+    /// Starts the next step of the scenario, and prints its description as a progress message.
     pub(super) fn begin_step(&self, what: &str) {
         let mut step = self.step.lock();
         step.description = what.to_owned();

@@ -27,7 +27,7 @@ const SMALL_BACKLOG: u64 = 20_000;
 /// The number of lanes in which messages wait.
 const LANES: u32 = 10;
 
-/// How long a claim takes while millions of messages wait, compared with few.
+/// How long a claim takes while millions of messages wait, compared with a small backlog.
 ///
 /// The database generates the messages, without content, which a claim does not read. Nothing is sent.
 pub(super) async fn backlog(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
@@ -67,11 +67,13 @@ async fn claim(schema: &Schema) -> Result<f64, BenchError> {
     Ok(time.as_secs_f64() * 1_000.0)
 }
 
-/// The number of parts that the time is divided into. Rows changed in one part are dead in the next.
+/// The scenario `held` sends in this many consecutive parts, and reports the rate of the last part separately. By then,
+/// the dead row versions of the earlier parts have piled up.
 const PARTS: u32 = 4;
 
 /// Messages per second from the call to SUCCESS_SENT while another transaction that has read every table stays open,
-/// compared with the same without it. Until it ends, the database keeps every row version that was replaced since.
+/// compared with the rate without that transaction. While it is open, Postgres cannot vacuum the row versions that were
+/// replaced after it began.
 pub(super) async fn held(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let time = testbed.scale.held;
     let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
@@ -113,7 +115,8 @@ async fn send_for(service: &TestService, time: Duration) -> Result<(u64, Duratio
 }
 
 /// Messages per second from the call to SUCCESS_SENT after the empty tables were analyzed, compared with tables without
-/// planner statistics. A plan that suits an empty table reads all of a full one.
+/// planner statistics. The risk is that Postgres picks a sequential scan for an empty table, and keeps using it when
+/// the table is full.
 pub(super) async fn planner(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
     let mut after = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
@@ -138,7 +141,7 @@ const REMOVAL_TIMEOUT: Duration = Duration::from_secs(900);
 const YEAR: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 
 /// How long calls take while an expired day is removed and another transaction reads, compared with the same load
-/// before.
+/// before the removal.
 ///
 /// The reader's transaction has read every table and stays open for a while. Statements that wait for it must not block
 /// anything else.
@@ -180,7 +183,8 @@ pub(super) fn answer_times(answers: &[AnsweredCall]) -> Vec<f64> {
     answers.iter().map(|answered| milliseconds(answered.at - answered.called_at)).collect()
 }
 
-/// Removes the day, at first while another transaction is open. Returns how long it takes.
+/// Removes the expired day and returns how long that took. For the first `Scale::retention_phase`, another transaction
+/// that has read every table stays open.
 async fn remove_day(testbed: &Testbed<'_>, schema: &Schema, day: &ExpiredDay) -> Result<Duration, BenchError> {
     let mut reader = Some(schema.read_everything().await?);
     let started_at = Instant::now();

@@ -19,17 +19,17 @@ use crate::{
     sandbox::events::{EventEndpoint, random_secret},
 };
 
-/// The goal at half load: with events, at least this share of the rate without them.
+/// The goal at half load: the email rate with events must be at least this fraction of the rate without them.
 const HALF_LOAD_GOAL: f64 = 0.9;
 
 /// The goal at full load. The default event rate takes half a core, which leaves 75 % of two cores for emails.
 const FULL_LOAD_GOAL: f64 = 0.7;
 
-/// The goal is missed too if the rate of stored events falls short by more than this share.
+/// The goal is also missed if events are stored more slowly than `Scale::event_rate` by more than this fraction.
 const MAX_SHORTFALL: f64 = 0.05;
 
-/// A service process receives events about many stored messages: alone, at full load, and at half load. Phases with and
-/// without events alternate.
+/// Posts delivery events about many stored messages to a service process: first while it sends no emails, then at its
+/// maximum email rate (full load), then at half of that rate. Measurements with and without events alternate.
 pub(super) async fn events(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let mut service = testbed.service(Protocol::Smtp, LISTED).await?;
     let messages = StoredMessages::generate(testbed, &service.schema).await?;
@@ -97,7 +97,8 @@ async fn at_full_load(
     Ok(cases.map(|(case, rates)| compare(testbed, case, rates).at_least(FULL_LOAD_GOAL)))
 }
 
-/// The rate and the times of messages, from the call to the provider, at half of the maximum rate without events.
+/// Measures the rate of messages and their latency from the call to the provider. The load is half of the maximum rate
+/// that the service reaches without events.
 async fn at_half_load(
     testbed: &Testbed<'_>,
     service: &TestService,
@@ -146,6 +147,7 @@ fn median_times(service: &TestService, answers: &[AnsweredCall]) -> Result<[f64;
     Ok([percentile(&answer_times(answers), 50.0)?, percentile(&arrivals, 50.0)?])
 }
 
+/// Builds a row from three rates: emails with events, emails without events, and stored events.
 fn compare(testbed: &Testbed<'_>, case: &str, [with, without, events]: [f64; 3]) -> ReportRow {
     let offered = testbed.scale.event_rate;
     let measured = [

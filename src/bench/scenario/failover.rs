@@ -27,7 +27,7 @@ use crate::{
 const PRIMARY: &str = "primary";
 const BACKUP: &str = "backup";
 
-/// What the goal allows for the sending itself, beyond one timeout.
+/// The time that the goal allows for sending through the backup, in addition to the timeout and the retry delay.
 const ALLOWANCE: Duration = Duration::from_millis(250);
 
 /// The longest wait for the circuit to open.
@@ -61,7 +61,7 @@ async fn measure(testbed: &Testbed<'_>, protocol: Protocol) -> Result<ReportRow,
     service.wait_until_sent().await?;
     service.stop().await?;
 
-    // The same load without the failed provider: the latency of the second provider alone.
+    // The same load without the failed provider: the latency of the backup alone.
     service.settings = only_backup;
     service.start(scale.callers).await?;
     let (alone, ()) = service.callers.send_during(scale.failover_rate, sleep(scale.failover_phase)).await?;
@@ -69,7 +69,7 @@ async fn measure(testbed: &Testbed<'_>, protocol: Protocol) -> Result<ReportRow,
     service.finish().await?;
 
     let outage = service.deliveries(&outage);
-    // Of the messages accepted before the circuit opened, find when the last one arrived.
+    // Find the last arrival among the messages that were accepted before the circuit opened.
     let waited = outage.iter().filter(|delivery| delivery.answered_at <= times.opened);
     let last = waited.map(|delivery| delivery.arrived_at).max().unwrap_or(times.opened);
     let extra = median_delay(&outage, last)? - median_delay(&service.deliveries(&alone), last)?;
@@ -119,8 +119,8 @@ struct Times {
     opened: OffsetDateTime,
 }
 
-/// Makes the first provider stop answering after a while. Ends some time after the circuit is open and everything that
-/// waited is sent.
+/// Makes the primary provider stop answering after one `Scale::failover_phase`. Returns one more such phase after the
+/// circuit has opened and the delayed messages have arrived.
 async fn stop_primary(scale: &Scale, service: &TestService) -> Result<Times, BenchError> {
     sleep(scale.failover_phase).await;
     service.providers[0].1.stop_answering()?;
@@ -134,7 +134,8 @@ async fn stop_primary(scale: &Scale, service: &TestService) -> Result<Times, Ben
     }
     let opened = OffsetDateTime::now_utc();
     sleep(scale.silence + scale.retry_delay).await;
-    // By now the messages that waited for the silent provider are due again. They are sent before those accepted later.
+    // By now the messages that waited for the silent provider are due again. They are sent before the messages that
+    // were accepted later.
     let accepted = service.inbox.count() + service.schema.count_pending().await?;
     service.wait_for_arrivals(accepted).await?;
     sleep(scale.failover_phase).await;

@@ -18,14 +18,14 @@ use crate::{
     sandbox::inbox::InboxLimits,
 };
 
-/// The number of processes in the case with several.
+/// The number of service processes in the multi-process case.
 const PROCESSES: usize = 4;
 
 /// Inbox limits that keep the subject and arrival time of each email, but no content.
 pub(super) const LISTED: InboxLimits = InboxLimits { mails: 1_000_000, bytes: 0, listed: true };
 
-/// The time from the answer to SendEmail to the arrival at the provider, at half of the maximum rate, with the service
-/// in this process and with four service processes.
+/// Measures the time from the `SendEmail` response until the email arrives at the provider, at half of the maximum
+/// rate. The service runs first in this process, then as four separate processes.
 pub(super) async fn latency(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
     let mut rows = Vec::new();
@@ -59,7 +59,7 @@ pub(super) async fn latency(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Ben
     Ok(rows)
 }
 
-/// The interval between single messages.
+/// The interval between single messages: the occasional messages of a second client, whose latency `fairness` measures.
 const INTERVAL: Duration = Duration::from_millis(50);
 
 const WARM_UP_MESSAGES: u64 = 1000;
@@ -72,7 +72,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// How long a client's single message takes while another client has many waiting in the same priority, compared with
-/// the same without the other client.
+/// the time that it takes without the other client.
 ///
 /// The backlog belongs to a named client, and the callers give no client name. With a fast provider the CPU is the
 /// bottleneck; with a slow one, the provider is. Fair scheduling cannot help against a busy CPU. So the goal is at most
@@ -117,6 +117,7 @@ pub(super) async fn fairness(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Be
             Figure::milliseconds("p99_alone", percentile(&alone.times, 99.0)?),
             Figure::milliseconds("beside_busy_service", percentile(&beside.times, 50.0)?),
         ];
+        // The slowdown that a busy CPU alone causes: `beside_busy_service` divided by `alone`.
         let slowdown = (against[2].value / against[0].value).max(1.0);
         rows.push(ReportRow::compare(case, measured, against).at_most((2.0 * slowdown * 100.0).round() / 100.0));
         testbed.remove_schemas().await?;
@@ -141,6 +142,7 @@ struct SingleMessageResults {
 
 /// Sends this many messages, one by one, and waits until they have arrived.
 async fn send_singles(service: &TestService, messages: u64) -> Result<SingleMessageResults, BenchError> {
+    // The first call is at time zero, so stop half an interval after the last one.
     let time = INTERVAL.mul_f64(messages as f64 - 0.5);
     let (answers, ()) = service.callers.send_during(1.0 / INTERVAL.as_secs_f64(), sleep(time)).await?;
     let others_left = service.schema.count_pending_of(mail::CLIENT).await?;

@@ -18,7 +18,7 @@ use super::testbed::{Measurement, Testbed};
 pub struct Scenario {
     /// Its name on the command line and in results.
     pub name: &'static str,
-    /// What is measured.
+    /// A short description of what the scenario measures.
     pub about: &'static str,
     pub(super) run: for<'a> fn(&'a Testbed<'a>) -> Measurement<'a>,
 }

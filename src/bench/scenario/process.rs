@@ -12,8 +12,8 @@ use crate::{
     sandbox::inbox::InboxLimits,
 };
 
-/// Concurrent callers with large messages. Each call in progress keeps its message in memory, whatever the service
-/// does.
+/// The number of concurrent callers in the scenario `large`. It is small because the service cannot avoid keeping the
+/// message of each call in progress in memory.
 const CALLERS: usize = 8;
 
 /// The peak memory of a service that sends messages with attachments of 5 MB. The callers are faster than the provider,
@@ -56,8 +56,8 @@ pub(super) async fn idle(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchE
 /// Each message has at least three spans: the call, the round and the attempt.
 const SPANS_PER_MESSAGE: u64 = 3;
 
-/// Messages per second from the call to SUCCESS_SENT by a service that exports every span, and by one whose collector
-/// does not answer, compared with one that exports nothing.
+/// Measures messages per second from the call to SUCCESS_SENT for three services. The first exports no spans, and is
+/// the baseline. The second exports every span. The third exports to a collector that never answers.
 pub(super) async fn telemetry(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
     let collector = TestCollector::start().await?;

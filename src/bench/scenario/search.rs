@@ -1,4 +1,4 @@
-//! How long the first page of a search takes among many stored messages.
+//! Measures how long the first page of a search takes when many messages are stored.
 
 use std::cell::Cell;
 
@@ -19,12 +19,12 @@ const PER_ADDRESS: u64 = 5;
 /// How many different texts of each kind are searched for, so that none is answered from a cache.
 const SEARCHES: u64 = 9;
 
-/// A kind of search: its name, the goal in milliseconds for the first page, and a function that builds the search text
-/// for an index.
+/// A kind of search: its name, the goal in milliseconds for the first page, and a function that builds the text of the
+/// n-th search.
 type Case<'a> = (&'a str, f64, &'a dyn Fn(u64) -> String);
 
-/// Times the first page of each kind of search. Indexed searches look for messages of the oldest days. The subject
-/// search, which scans, looks for recent ones.
+/// Times the first page of each kind of search. Searches that use a database index look for old messages. The subject
+/// search has to scan, and looks for recent messages.
 pub(super) async fn search(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let count = testbed.scale.stored;
     let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
@@ -43,7 +43,8 @@ pub(super) async fn search(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
     let client = OperatorServiceClient::connect(format!("http://{}", service.processes[0].address)).await;
     let mut client = client.map_err(failed("no connection to gRPC"))?;
 
-    // Pick message numbers that are multiples of ten, because those messages have a second recipient.
+    // Spread the searches over the oldest fifth of the messages. Pick message numbers that are multiples of ten,
+    // because those messages have a second recipient.
     let old_number = |index: u64| index * (count / PER_ADDRESS / SEARCHES / 10) * 10;
     let cases: [Case<'_>; 7] = [
         ("address", 1_000.0, &|index| format!("Customer.{}@mail.example", old_number(index))),

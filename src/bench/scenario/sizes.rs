@@ -26,7 +26,8 @@ const SIZES: [Size; 3] = [
     Size { name: "1 MB PDF", request: mail::pdf_request, divisor: 40, goal: None },
 ];
 
-/// The service's memory budget for requests in progress fits this many of the largest size, so no call is retried.
+/// The service's memory budget for requests fits this many concurrent requests of the largest size, so no call is
+/// refused and retried.
 const MAX_CALLERS: usize = 32;
 
 /// Messages per second and CPU per message of a service process: while it accepts emails with its provider switched
@@ -71,7 +72,8 @@ async fn measure<T>(
     Ok([rate(messages, time), service_cpu, postgres_cpu])
 }
 
-/// The figures of a rate and the two CPU times, without those that are unknown.
+/// Turns a rate, the service's CPU time and Postgres's CPU time into figures. Leaves out values that could not be
+/// measured (NaN). `goal` is the limit for the service's CPU time.
 pub(super) fn figures(measured: &[f64], goal: Option<f64>) -> Vec<Figure> {
     let figures = [
         Figure::per_second("rate", measured[0]),

@@ -1,4 +1,6 @@
 //! Measures SQL intake: the throughput of each reader, the cost to the caller's transaction, and the latency.
+//!
+//! A *reader* takes requests from the caller's database, either from a table or from the write-ahead log.
 
 use std::time::Duration;
 
@@ -64,8 +66,9 @@ pub(super) async fn readers(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Ben
     Ok(rows)
 }
 
-/// Returns two rates, in requests per second until all are SUCCESS_SENT. The first is timed from a single commit of all
-/// requests. The second is timed from the first call of concurrent sessions that commit one request at a time.
+/// Returns two rates, in requests per second until all are SUCCESS_SENT. For the first rate, one transaction commits
+/// all requests, and the timing starts at that commit. For the second, concurrent sessions commit one request at a
+/// time, and the timing starts at their first call.
 async fn rates(service: &TestService, caller: &SqlCaller, messages: u64) -> Result<[f64; 2], BenchError> {
     caller.send_together(service.callers.reserve_numbers(messages)).await?;
     let committed = Instant::now();
@@ -83,8 +86,8 @@ async fn rates(service: &TestService, caller: &SqlCaller, messages: u64) -> Resu
     Ok([backlog, rate(messages, started_at.elapsed())])
 }
 
-/// Alternates `send_email` calls with plain inserts. Returns the answers to the sends, and the median milliseconds of a
-/// send and of an insert.
+/// Commits one request at a time, alternating `send_email` calls with plain inserts. Returns the answers to the sends,
+/// and the median milliseconds of a send and of an insert.
 async fn send_singles(
     service: &TestService,
     caller: &SqlCaller,

@@ -1,4 +1,4 @@
-//! The cost of status events.
+//! Measures the cost of status events, which tell clients that the status of a message has changed.
 
 use std::future::ready;
 
@@ -26,8 +26,8 @@ use crate::{
 /// How many events a client has received.
 type Received = watch::Sender<u64>;
 
-/// Messages per second from the call to SUCCESS_SENT, and CPU per message until its event has arrived: by a stream, by
-/// a webhook, and without status events.
+/// Measures messages per second from the call to SUCCESS_SENT, and CPU per message until its event has arrived.
+/// Compares three services: one without status events, one that streams them, and one that posts them to a webhook.
 pub(super) async fn status_events(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
     let streamed = Received::default();
@@ -42,6 +42,7 @@ pub(super) async fn status_events(testbed: &Testbed<'_>) -> Result<Vec<ReportRow
     }
     start_stream(&services[1], streamed.clone(), &mut clients).await?;
     let send = async |n| {
+        // The three values of `measure` for each of the three services.
         let mut measured = [0.0; 9];
         for (index, received) in [None, Some(&streamed), Some(&posted)].into_iter().enumerate() {
             measured[3 * index..][..3].copy_from_slice(&measure(&services[index], n, received).await?);
@@ -75,7 +76,8 @@ async fn measure(service: &TestService, messages: u64, received: Option<&Receive
     Ok([rate(messages, time), service_cpu, postgres_cpu])
 }
 
-/// Starts an endpoint that accepts every request, and returns the settings of its webhook.
+/// Starts an endpoint that accepts every request, and returns the environment variables that configure it as the
+/// service's webhook.
 async fn start_endpoint(posted: Received, tasks: &mut JoinSet<()>) -> Result<[(&'static str, String); 4], BenchError> {
     let listener = TcpListener::bind("127.0.0.1:0").await.map_err(failed("no port for a webhook"))?;
     let address = listener.local_addr().map_err(failed("no port for a webhook"))?;

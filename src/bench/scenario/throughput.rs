@@ -1,4 +1,5 @@
-//! Throughput scenarios, each compared with what the machine does without Postrider.
+//! Throughput scenarios. Each is compared with a baseline, which does the same work without Postrider. The report calls
+//! the rate of a baseline its *floor*, because that work is the least that any service must do.
 
 use std::sync::Arc;
 
@@ -20,18 +21,19 @@ use crate::{
     sandbox::{Inbox, inbox::InboxLimits},
 };
 
-/// Connections that a Postgres with default settings can spare.
+/// The most connections that the baseline opens. A Postgres with default settings can spare this many.
 const MAX_CONNECTIONS: usize = 48;
 
-/// Caps the goal for accepting at this share of the combined rate of a bare call and a bare insert. The share is a
-/// little below what the service reaches on two cores.
+/// The goal of the scenario `accept` is at most this fraction of the best possible rate, which is that of a bare gRPC
+/// call plus a bare insert. The fraction is a little below what the service reaches on two cores.
 const SHARE_OF_BEST: f64 = 0.62;
 
-/// The goal for a backlog, as a share of the baseline. It is a little below what the service reaches on two cores.
+/// The goal for sending a backlog, as a fraction of the baseline. It is a little below what the service reaches on two
+/// cores.
 const DRAIN_GOAL: f64 = 0.55;
 
-/// Measures the maximum write rates of the database on this machine, with any client. There is no goal: other goals are
-/// relative to these figures.
+/// Measures the maximum write rates of the database on this machine. There is no goal: other goals are relative to
+/// these figures.
 pub(super) async fn floors(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
     let schema = testbed.schema(&Inbox::new(InboxLimits::COUNTS)).await?;
@@ -58,8 +60,8 @@ pub(super) async fn floors(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
 }
 
 /// SendEmail calls answered per second, compared with a handler that commits one plain insert per call. That handler
-/// has as many database connections as the service; its rate with more is reported too. The service has no provider, so
-/// it sends nothing.
+/// has as many database connections as the service; its rate with more connections is reported too. The service has no
+/// provider, so it sends nothing.
 pub(super) async fn accept(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
     let inbox = Inbox::new(InboxLimits::COUNTS);
@@ -67,7 +69,7 @@ pub(super) async fn accept(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
     let few = service.settings.database.max_connections;
     let many = few.max(scale.callers.min(MAX_CONNECTIONS) as u32);
     let mut rows = Vec::new();
-    // Calls of many callers can share a commit, those of one caller cannot.
+    // Concurrent calls can share a commit. The calls of a single caller cannot, so its goal is lower.
     for (callers, messages, min_ratio) in
         [(scale.callers, scale.messages, 3.0), (1, (scale.messages / 10).max(10), 0.8)]
     {
@@ -94,6 +96,7 @@ pub(super) async fn accept(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
     Ok(rows)
 }
 
+/// Turns a rate, the write-ahead log bytes per message and the commits per message into figures.
 fn with_cost([rate, wal, commits]: [f64; 3]) -> Vec<Figure> {
     vec![
         Figure::per_second("rate", rate),
@@ -102,7 +105,8 @@ fn with_cost([rate, wal, commits]: [f64; 3]) -> Vec<Figure> {
     ]
 }
 
-/// Compares a rate with that of these steps together. They share the same cores, so their times are added.
+/// Compares a rate with the combined rate of the baseline steps. The steps share the same cores, so their times are
+/// added.
 fn compare_with_steps(case: &str, measured: Vec<Figure>, steps: &[Figure]) -> ReportRow {
     ReportRow::compare(case, measured, [&[Figure::from_steps("floor", steps)], steps].concat())
 }
@@ -160,6 +164,7 @@ pub(super) async fn drain(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Bench
     service.wait_until_sent().await?;
     let drained = rate(backlog - counted_from, started_at.elapsed());
     service.finish().await?;
+    // Leave out the first two steps, the gRPC call and the insert, because the backlog is already stored.
     let [_, _, steps @ ..] = baseline::steps(testbed, Protocol::Smtp).await?;
     Ok(vec![compare_with_steps("smtp", vec![Figure::per_second("rate", drained)], &steps).at_least(DRAIN_GOAL)])
 }
