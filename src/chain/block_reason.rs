@@ -15,23 +15,24 @@ use crate::{
     provider_health::UnavailableReason,
 };
 
-/// How many of the messages with one block reason a chain currently takes.
+/// How many of the messages that wait for the same block reason may be claimed at the moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BlockState {
-    /// The chain takes none of them.
+    /// The block reason still applies, so no message may be claimed.
     Blocked,
-    /// The chain takes this many, to probe whether the block reason has cleared.
+    /// This many messages may be claimed as probes, which test whether the provider works again.
     Probe(usize),
-    /// The chain takes this many, and more as soon as they are sent.
+    /// The block reason has cleared. This many messages may be claimed, and more as soon as they are sent.
     Clear(usize),
 }
 
 impl Chain {
-    /// How many of the messages with this block reason the chain currently takes.
+    /// Checks whether the block reason still applies, and how many of its messages may be claimed.
     pub(crate) fn check_block(&self, block_reason: &BlockReason) -> BlockState {
         let bound_to = block_reason.bound_to.as_ref();
         if bound_to.is_some_and(|name| self.providers().all(|provider| provider.name() != name)) {
-            // The provider has left the chain. The next round of each message reports that.
+            // The only provider that these messages may use was removed from the chain. The next round of each message
+            // reports that.
             return BlockState::Clear(usize::MAX);
         }
 
@@ -76,9 +77,9 @@ impl Chain {
 }
 
 impl FailoverRound {
-    /// Sets the block reason of the round if the providers that can send the message are unavailable. This includes
-    /// what the attempts of this round showed: a cooldown, a provider that fails for every message, or one that
-    /// declined this message. While the message waits, it is not offered again to a provider that declined it.
+    /// Sets the block reason of the round if the providers that can send the message are unavailable. The attempts of
+    /// this round count too: they may have started a cooldown, shown that a provider fails for every message, or been
+    /// declined. While the message waits, it is not offered again to a provider that declined it.
     pub(super) fn find_block_reason(&mut self) {
         let (declined, failed): (Vec<_>, Vec<_>) = self.round.attempts.iter().partition(|attempt| is_declined(attempt));
         if self.offered.is_empty() || !failed.iter().all(|attempt| self.is_provider_fault(attempt)) {
@@ -98,8 +99,9 @@ impl FailoverRound {
         incapable.sort();
         let domain = self.offer.message.email.from.address.domain();
         let is_about_domain = capable.iter().any(|provider| provider.health.is_misconfigured_for(domain));
-        // Messages are still claimed for a chain with an excluded sandbox. So their block reason must be narrower than
-        // the whole chain, and it must also clear when the account stops being a sandbox.
+        // A sandbox account that would discard emails is excluded from sending, but messages are still claimed for its
+        // chain (see `sandboxes.rs`). Naming the sender domain keeps the block reason from covering the whole chain.
+        // This way it also clears when the account stops being a sandbox.
         let has_sandbox = capable.iter().any(|provider| self.chain.excludes(provider));
         self.round.block_reason = Some(BlockReason {
             chain: self.chain.name().to_owned(),
@@ -129,7 +131,7 @@ impl FailoverRound {
     }
 
     /// Whether an attempt failed only because of the provider: it is in a cooldown, our account is misconfigured, or it
-    /// fails for every message. Such a message waits like those that were not offered.
+    /// fails for every message. The message then waits as if the provider had been skipped.
     fn is_provider_fault(&self, attempt: &Attempt) -> bool {
         attempt.outcome.verdicts.iter().all(|(_, verdict)| {
             !verdict.counts_as_round() || (verdict.class == OutcomeClass::Unavailable && self.is_provider_down(attempt))
@@ -141,8 +143,8 @@ impl FailoverRound {
         provider.is_some_and(|provider| provider.health.is_down())
     }
 
-    /// Records again why these providers are unavailable. Skips from before the last attempt belong to that attempt,
-    /// but the providers that the message waits for must be named after it.
+    /// Records again why these providers are unavailable. The history attaches each earlier skip to the attempt that
+    /// followed it, so the providers that the message waits for must be listed again after the last attempt.
     fn record_skips_again(&mut self, waited_for: &[Arc<ManagedProvider>]) {
         for provider in waited_for {
             if self.chain.excludes(provider) {
@@ -232,7 +234,7 @@ mod tests {
         let block_reason = test.send(bound).await.block_reason.unwrap();
         assert_eq!((block_reason.bound_to.clone(), block_reason.sender_domain.clone()), (Some(name("a")), None));
         assert_eq!(test.chain.check_block(&block_reason), BlockState::Blocked);
-        // A draining provider still gets a message that it may have.
+        // A draining provider still gets a message that it may already have received.
         for (version, mode) in [(2, ProviderMode::Drain), (3, ProviderMode::On)] {
             test.set_mode("a", mode, version);
             assert!(matches!(test.chain.check_block(&block_reason), BlockState::Clear(2..)), "{mode:?}");

@@ -1,4 +1,7 @@
 //! Calculates how many messages may currently be claimed for a chain.
+//!
+//! A *position* is one step of a chain: a provider, or several that split the traffic by weight. A *probe* is a message
+//! that tests whether an unavailable provider works again.
 
 use tokio::time::Instant;
 
@@ -25,7 +28,7 @@ pub enum ChainCapacity {
 /// How many messages an available chain takes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReadyChain {
-    /// The first available provider; of several at one position, the one with the highest weight.
+    /// The first available provider; if several share a position, the one with the highest weight.
     pub provider: ProviderName,
     /// How many more messages the chain currently takes.
     pub free: usize,
@@ -38,10 +41,10 @@ pub struct ReadyChain {
 impl Chain {
     /// Whether the chain takes messages now, and how many. A cooldown whose time has passed counts as over.
     ///
-    /// The first available provider takes twice its concurrency: half of the messages wait, so that it is never idle
-    /// between two claims. A fast one takes more: see [`Chain::prefetch`]. A provider that is being probed takes only
-    /// its probes, and one with `when_busy = "next"` only its concurrency. In both cases the next provider's capacity
-    /// is added. Messages claimed beyond this number would only wait.
+    /// The capacity of the first available provider is twice its concurrency: half of the messages wait, so that the
+    /// provider is never idle between two claims. A fast provider takes more: see [`Chain::prefetch`]. A provider that
+    /// is being probed takes only its probes, and one with `when_busy = "next"` only its concurrency. In both cases the
+    /// next provider's capacity is added. Messages claimed beyond this number would only wait.
     pub fn readiness(&self) -> ChainCapacity {
         let mut first = None;
         let mut free = 0;
@@ -77,8 +80,8 @@ impl Chain {
         first.is_some_and(|provider| !provider.overflows())
     }
 
-    /// Lets providers that answer fast take extra messages, up to `limit` claimed ones. Providers at the same position
-    /// share that limit.
+    /// Allows claiming extra messages for providers that answer fast, up to `limit` claimed messages in total.
+    /// Providers at the same position share that limit.
     pub(crate) fn allow_prefetch(&self, limit: usize) {
         for position in self.positions.iter() {
             for (provider, _) in position.0.iter().filter(|(provider, _)| provider.when_busy() == WhenBusy::Wait) {
@@ -126,8 +129,11 @@ struct PositionCapacity<'a> {
 }
 
 impl<'a> PositionCapacity<'a> {
-    /// Adds up the available providers of a position. If messages wait for them, the sum is capped where the first of
-    /// them is full, given the weights. Otherwise messages would queue for that one while another has free slots.
+    /// Adds up the capacity of the available providers at a position.
+    ///
+    /// Messages are split among the providers by weight. If messages wait for a busy provider, the sum is therefore
+    /// capped at the number that fills the first of them. Otherwise messages would queue for that provider while
+    /// another has free slots.
     fn new(chain: &Chain, position: &'a ChainPosition) -> Self {
         let mut ready: Vec<(&'a ManagedProvider, usize)> = Vec::new();
         let mut total_weight = 0;
@@ -152,6 +158,7 @@ impl<'a> PositionCapacity<'a> {
             if !provider.overflows() {
                 position.overflows = false;
                 if provider.admission.has_slots() {
+                    // This provider gets `weight / total_weight` of the messages, so this many would fill it.
                     limit = limit.min(free.saturating_mul(total_weight) / weight.max(1));
                 }
             }
@@ -167,7 +174,7 @@ impl ManagedProvider {
         let capacity = self.admission.capacity();
         match self.health.calls_left() {
             Some(calls) => calls.min(capacity),
-            // Messages do not wait for this provider.
+            // No messages queue for this provider, so leave out the half of the capacity that would wait.
             None if self.when_busy() == WhenBusy::Next => capacity.div_ceil(2),
             None => capacity,
         }

@@ -5,7 +5,7 @@ use tokio::time::Instant;
 
 use crate::message::Clock;
 
-/// The same instant on both clocks.
+/// One moment, as read from the monotonic clock and from the database's clock.
 pub(super) struct ClockPair {
     pub(super) instant: Instant,
     time: OffsetDateTime,
@@ -24,7 +24,7 @@ impl ClockPair {
     }
 
     /// Converts a database time. If an [`Instant`] cannot represent it, as with a time before this machine booted, the
-    /// result is the present.
+    /// result is the moment at which this pair was read.
     pub(super) fn to_instant(&self, time: OffsetDateTime) -> Instant {
         let offset = time - self.time;
         let instant = if offset.is_negative() {

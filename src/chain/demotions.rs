@@ -1,7 +1,7 @@
 //! Applies demotions to a round: reorders the providers, runs trials, and explains both in the history.
 //!
-//! A demoted provider is tried after the others and is never left out. So a chain whose other providers are down or
-//! demoted too works as it does without demotions.
+//! A demoted provider is tried after the others and is never left out. So if all other providers are down or demoted
+//! too, the chain works as if there were no demotions.
 
 use tokio::time::Instant;
 
@@ -28,7 +28,7 @@ impl Chain {
 }
 
 impl FailoverRound {
-    /// Whether the provider is demoted for this message, and another is not.
+    /// Whether the provider is demoted for this message, while at least one other provider of the chain is not.
     pub(super) fn is_last_resort(&self, provider: &ProviderName) -> bool {
         self.demoted.get(provider).is_some() && self.demoted.0.len() < self.chain.providers().count()
     }
@@ -39,13 +39,14 @@ impl FailoverRound {
         !self.is_last_resort(provider) && next.is_some_and(|next| self.is_last_resort(next.name()))
     }
 
-    /// Makes the message the trial of a demoted provider, if one is due and the message suits it.
+    /// Makes the message the trial of a demoted provider, if a trial is due and the message is suitable for it.
     pub(super) async fn start_trial(&mut self) {
         if self.offer.try_first.is_some() || self.offer.try_last.is_some() {
             return;
         }
         for (provider, demotion) in self.demoted.clone().0 {
             let first = self.provider_order.iter().find(|first| first.is_ready() && !self.chain.excludes(first));
+            // The provider that would get the message without the trial, unless that is the demoted provider itself.
             let displaced = first.map(|first| first.name().clone()).filter(|first| first != provider.name());
             let diverted_emails = provider.health.count_demoted_email(&demotion.scope);
             // A message that goes to this provider anyway risks nothing.
@@ -66,7 +67,8 @@ impl FailoverRound {
         }
     }
 
-    /// Claims a due trial, unless the provider would not get the message.
+    /// Tries to reserve a due trial for this message, and returns whether it succeeded. It does not try if the provider
+    /// cannot send the message or is unavailable.
     async fn claim_trial(&self, provider: &ManagedProvider, demotion: &Demotion) -> bool {
         if !demotion.is_trial_due(provider.database_time(Instant::now())) {
             return false;
@@ -82,8 +84,8 @@ impl FailoverRound {
 
     /// Records the demoted providers that would have been tried before this one.
     ///
-    /// These entries only explain the order, so they use `SkipEnd::Never`. Any other end would make the message wait
-    /// for a provider that may yet decline it in this round.
+    /// These entries only explain the order, so they use `SkipEnd::Never`. Any other `SkipEnd` would make the message
+    /// wait for a provider that may still decline it in this round.
     pub(super) fn record_demotions_before(&mut self, next: &ProviderName) {
         if self.demoted.is_empty() {
             return;
@@ -100,8 +102,8 @@ impl FailoverRound {
     }
 }
 
-/// Whether a trial may risk delaying or losing this message. A copy that avoids a provider is not risked, because its
-/// email has been affected once already.
+/// Whether a trial may risk delaying or losing this message. A copy that avoids a provider is never used, because its
+/// email has already had a delivery problem.
 fn tolerates_trial(offer: &Offer) -> bool {
     let message = &offer.message;
     message.priority != Priority::High && !message.sensitive && !offer.expires && message.not_through.is_none()

@@ -1,5 +1,8 @@
 //! Failover: one round of a message through the providers of a chain, as a tower service. [`crate::delivery::next`]
 //! decides what happens after the round.
+//!
+//! A provider is *busy* when it is at the concurrency limit or rate limit that Postrider applies to it ("our own
+//! limits"). A provider *may have* a message when an attempt there ended with an unknown outcome.
 
 use std::{
     borrow::Cow,
@@ -27,7 +30,7 @@ use crate::{
 };
 
 /// The maximum number of attempts at one provider in a round while it refuses the message because of too many
-/// connections. Such a provider is not down: it still takes messages over the connections that are open.
+/// connections. The provider is not down in that case: it still takes messages over the connections that are open.
 const MAX_ATTEMPTS_AT_CONNECTION_LIMIT: usize = 3;
 
 impl Service<Offer> for Chain {
@@ -52,7 +55,7 @@ pub(super) struct FailoverRound {
     pub(super) offer: Offer,
     pub(super) provider_order: Vec<Arc<ManagedProvider>>,
     pub(super) demoted: DemotedProviders,
-    /// The demoted provider whose trial this message is.
+    /// If this message is a trial, the demoted provider that it tests.
     pub(super) trial_of: Option<ProviderName>,
     /// The recipients to offer to the next provider.
     pub(super) offered: Vec<RecipientIndex>,
@@ -109,7 +112,7 @@ impl FailoverRound {
 
     async fn try_in_order(&mut self) -> NextStep {
         for provider in self.provider_order.clone() {
-            // Our own limits are no reason to use a demoted provider.
+            // Before using a demoted provider, wait for the providers that were only busy.
             if self.is_last_resort(provider.name())
                 && let NextStep::EndRound = self.wait_for_busy_providers().await
             {
@@ -143,7 +146,7 @@ impl FailoverRound {
 
         let skips_if_busy = self.skips_when_busy(provider);
         if skips_if_busy && !provider.admission.has_slots() {
-            // Other processes have all its slots.
+            // The provider's whole concurrency limit is assigned to other processes.
             self.busy.push(provider.clone());
             self.skip(provider.name(), UnavailableReason::ConcurrencyLimit, SkipEnd::Unknown);
             return NextStep::NextProvider;
@@ -162,9 +165,9 @@ impl FailoverRound {
         }
     }
 
-    /// Whether the message goes to the next provider while this one is busy. It waits instead if this provider deferred
-    /// the message or may have it, because our own limit is no reason to offer it to another. It also waits if it is
-    /// this provider's trial, or if the next provider is demoted.
+    /// Whether the message goes to the next provider while this one is busy. The message waits instead if this provider
+    /// deferred it or may have it, because our own limit does not justify switching providers then. The message also
+    /// waits if it is this provider's trial, or if the next provider is demoted.
     fn skips_when_busy(&self, provider: &ManagedProvider) -> bool {
         let name = provider.name();
         let is_preferred = self.offer.try_first.as_ref() == Some(name) || self.trial_of.as_ref() == Some(name);
@@ -230,7 +233,8 @@ impl FailoverRound {
     fn add_attempt(&mut self, attempt: Attempt) -> NextStep {
         let verdicts = &attempt.outcome.verdicts;
         // After an unknown outcome no other provider is tried, not even for the other recipients: the row in the
-        // database can name only one provider that may have the message.
+        // database can name only one provider that may have the message. The round also ends when a second provider
+        // declines the content.
         let ends_round = attempt.has_class(OutcomeClass::MessageRejected)
             || attempt.has_class(OutcomeClass::OutcomeUnknown)
             || (attempt.declines_content() && self.round.attempts.iter().any(Attempt::declines_content));
@@ -240,7 +244,7 @@ impl FailoverRound {
             let failing_over = verdicts.iter().filter(|(_, verdict)| verdict.class.fails_over());
             failing_over.map(|(recipient, _)| *recipient).collect()
         };
-        // This cannot loop forever: each such attempt closes at least one recipient.
+        // This cannot loop forever: each retry follows the final rejection of at least one recipient.
         let retries_same_provider = attempt.has_class(OutcomeClass::RecipientRejected)
             && verdicts.iter().any(|(_, verdict)| verdict.refused_with_another());
 
@@ -261,7 +265,8 @@ impl FailoverRound {
         }
     }
 
-    /// What happened to the recipients that are not offered.
+    /// Whether any recipient outside `offered` was accepted or is still open (`Reached`), or none is (`Refused`). Some
+    /// providers cannot send to a subset of the recipients in the first case.
     pub(super) fn others(&self, offered: &[RecipientIndex]) -> OtherRecipients {
         let accepted = self.offer.accepted_before || self.round.has_class(OutcomeClass::Accepted);
         let is_left_open = self.round.still_open(&self.offer.open).iter().any(|open| !offered.contains(open));
@@ -291,7 +296,7 @@ impl FailoverRound {
         earliest
     }
 
-    /// What the provider's admission needs to know of this message.
+    /// What the provider's admission needs to know about this message.
     pub(super) fn call_context(&self, provider: &ManagedProvider) -> CallContext<'_> {
         let is_retry = self.offer.try_first.as_ref() == Some(provider.name());
         CallContext { is_retry, ..CallContext::for_message(&self.offer.message) }
@@ -301,6 +306,7 @@ impl FailoverRound {
         self.round.skipped.push(Skip { provider: provider.clone(), reason: reason.to_string(), until, cause: None });
     }
 
+    /// Records that the provider was skipped because its account is a sandbox, which would discard the email.
     pub(super) fn skip_sandbox(&mut self, provider: &ManagedProvider) {
         self.round.skipped.push(Skip {
             provider: provider.name().clone(),
@@ -338,7 +344,8 @@ impl FailoverRound {
         NextStep::NextProvider
     }
 
-    /// Waits for all busy providers concurrently. Those that become unavailable are skipped.
+    /// Waits for all busy providers concurrently. Returns the first that admits the call. Providers that become
+    /// unavailable meanwhile are skipped.
     async fn first_available(&mut self) -> Option<(Arc<ManagedProvider>, Permits)> {
         let message = self.offer.message.clone();
         let deadline = self.offer.deadline;
@@ -365,9 +372,9 @@ impl FailoverRound {
         None
     }
 
-    /// Counts messages that were sent without the chain's first provider, and logs the first one of each outage:
-    /// working failover must not hide a broken provider. A provider that an operator turned off is not broken; the next
-    /// one then counts as the first.
+    /// Counts messages that were sent without the chain's first provider, and logs the first such message of each
+    /// outage: working failover must not hide a broken provider. A provider that an operator turned off is not broken;
+    /// the next provider then counts as the first.
     fn log_failover(&self, accepted_by: &ProviderName) {
         let order = self.usual_order();
         let first = order.iter().find(|provider| provider.name() == accepted_by || provider.health.is_on());

@@ -1,4 +1,4 @@
-//! Shares provider health with other processes.
+//! Shares provider health with other processes, and checks whether misconfigured accounts work again.
 
 use std::{
     collections::BTreeMap,
@@ -22,7 +22,8 @@ use crate::{
 };
 
 impl ManagedProviders {
-    /// Applies these shares of the account limits. An account that is not listed belongs to this process alone.
+    /// Sets this process's share of each provider's concurrency and rate limits. For a provider that is not listed,
+    /// this process may use the whole limits.
     pub(crate) fn set_shares(&self, shares: &BTreeMap<ProviderName, LimitShare>) {
         for (name, provider) in self.providers.get().iter() {
             provider.admission.set_share(shares.get(name).copied().unwrap_or_default());
@@ -62,7 +63,8 @@ impl ManagedProviders {
         }
     }
 
-    /// Merges the shared status of all providers. A process without providers publishes it unchanged.
+    /// Merges the shared status of all providers. A process without providers has nothing to merge into, so it copies
+    /// the statuses to its registry unchanged.
     pub(crate) fn merge_all(&self, statuses: Vec<ProviderStatus>) {
         if self.providers.get().is_empty() {
             self.context.registry.publish_shared(&statuses);
@@ -81,7 +83,7 @@ impl ManagedProviders {
         }
     }
 
-    /// Applies the result of a check that was made elsewhere, which shows whether the account is a sandbox. The check
+    /// Applies the result of a check that was made outside this module. It shows whether the account is a sandbox. It
     /// can also end any other misconfiguration or correct its cause, but it never starts or extends one.
     pub(crate) fn record_check(&self, adapter: &Arc<dyn Provider>, check: &Check) {
         let Some(provider) = self.with_adapter(adapter) else { return };
@@ -102,7 +104,8 @@ impl ManagedProviders {
     }
 }
 
-/// How many account checks are made before a message probes a misconfigured account.
+/// A misconfigured account is checked this many times during its cooldown (`account_rest`). If the cooldown ends, a
+/// real message tests the account.
 const CHECKS_PER_PROBE: u32 = 5;
 
 /// The shortest time between two account checks.

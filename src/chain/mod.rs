@@ -1,4 +1,8 @@
 //! Sends a message through a chain of providers: provider order, admission, circuit breakers, limits and failover.
+//!
+//! A chain is a list of *positions*, each with one provider or several that split the traffic by weight. *Admission*
+//! decides whether a call to a provider may start. "Our own limits" are the concurrency and rate limits that Postrider
+//! applies to a provider. A provider *may have* a message when an attempt there ended with an unknown outcome.
 
 mod block_reason;
 mod capacity;
@@ -42,13 +46,13 @@ pub type Chains = BTreeMap<String, Chain>;
 
 /// A named, ordered list of providers that messages are offered to. Clones are the same chain.
 ///
-/// Providers that share a position are ordered by weight, separately for each message. Those that are demoted for a
-/// message come behind the others.
+/// Providers that share a position are ordered by weight, separately for each message. Providers that are demoted for a
+/// message come after the others.
 ///
 /// An unavailable provider is skipped. A provider at one of our own limits is waited for until the deadline of the
 /// offer: the limit does not mean that the provider is unhealthy, and operators do not expect it to cause failover.
-/// With `when_busy = "next"` the message goes to the next provider instead; if none takes it, the first busy one with a
-/// free slot does.
+/// With `when_busy = "next"` the message goes to the next provider instead; if no provider takes it, it waits for the
+/// first busy provider that becomes free.
 ///
 /// As a [`tower::Service`] it takes an [`Offer`] and returns a [`crate::delivery::Round`]. It has no error and is
 /// always ready. Dropping the future during an attempt cancels the attempt, and its outcome is unknown.
@@ -104,7 +108,7 @@ impl Chain {
 
     /// The hash that identifies the account of a provider of this chain. It may be stored.
     pub fn account(&self, provider: &ProviderName) -> Option<&[u8]> {
-        Some(&self.provider(provider)?.account)
+        Some(&self.provider(provider)?.account_hash)
     }
 
     /// The providers that recognize a message by an idempotency key.
@@ -113,7 +117,8 @@ impl Chain {
         idempotent.map(|provider| provider.name().clone()).collect()
     }
 
-    /// What each provider lacks to send an email to all of its recipients. Empty if any of them can.
+    /// Lists the capability that each provider lacks to send the email to all of its recipients. The list is empty if
+    /// any provider can send it.
     pub(crate) fn missing_capabilities(&self, email: &Email) -> Vec<(ProviderName, MissingCapability)> {
         let missing = missing_for_all_providers(email, self.providers().map(|provider| provider.capabilities()));
         let named = missing.into_iter().flatten().zip(self.providers());
@@ -224,12 +229,14 @@ impl ChainPosition {
     }
 }
 
-/// The provider with the lowest value comes first. The values are exponentially distributed with the weight as rate, so
-/// the probability of the lowest value is proportional to the weight.
+/// Calculates a provider's sort key for one message. The provider with the lowest value comes first. The values are
+/// exponentially distributed with the weight as rate, so the probability of the lowest value is proportional to the
+/// weight.
 fn weighted_hash(id: MessageId, provider: &ProviderName, weight: u32) -> f64 {
     let digest = sha256::hash_parts([id.as_uuid().as_bytes().as_slice(), provider.as_str().as_bytes()]);
     let bits = digest.iter().take(8).fold(0_u64, |bits, byte| bits << 8 | u64::from(*byte));
-    // The middle of one of 2^53 steps, so never 0 or 1.
+    // Map the top 53 bits, the precision of an `f64`, to a number between 0 and 1. Adding 0.5 avoids the logarithm of
+    // zero.
     let uniform = ((bits >> 11) as f64 + 0.5) / (1_u64 << 53) as f64;
     -uniform.ln() / f64::from(weight)
 }

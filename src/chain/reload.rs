@@ -1,4 +1,4 @@
-//! Replaces the providers and chains of a process.
+//! Replaces the providers and chains of a process when its settings are reloaded.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -11,7 +11,7 @@ use crate::{
     telemetry,
 };
 
-/// A provider of the settings.
+/// A provider as the reloaded settings define it.
 pub struct ConfiguredProvider {
     /// The adapter to use. If it is the one already in use, the provider is left unchanged.
     pub adapter: Arc<dyn Provider>,
@@ -25,8 +25,8 @@ impl ManagedProviders {
     /// Replaces all providers, and returns the chains built from them. After an error nothing has changed.
     ///
     /// A provider whose adapter is replaced is probed immediately if its circuit is open or it is misconfigured, and
-    /// shares its limits with the sends of the previous adapter. Rounds under way finish with the providers that they
-    /// began with.
+    /// its limits also count the sends that the previous adapter still has in progress. Rounds under way finish with
+    /// the providers that they began with.
     pub fn replace(
         &self,
         providers: Vec<ConfiguredProvider>,

@@ -7,7 +7,7 @@ use std::sync::{
 
 use crate::message::Priority;
 
-/// A number of messages. Clones share the counter.
+/// A counter of messages. Clones share it.
 #[derive(Clone, Default)]
 pub(super) struct Counter(Arc<AtomicUsize>);
 
@@ -52,7 +52,7 @@ impl Reservations {
         self.high.get() + self.below(Priority::High)
     }
 
-    /// How many have a lower priority.
+    /// The number of reserved messages with a priority below `priority`.
     pub(super) fn below(&self, priority: Priority) -> usize {
         match priority {
             Priority::High => self.normal.get() + self.bulk.get(),

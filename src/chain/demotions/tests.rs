@@ -21,7 +21,8 @@ use crate::{
 const DEMOTED: &str = "demoted for all emails since 2020-01-01T10:00:00Z: \
     3 of the last 6 addresses were blocked or deferred because of its IP address";
 
-/// Demotes a provider for each pair of sender domain and recipient domain. A trial is due.
+/// Demotes a provider for each pair of sender domain and recipient domain. A trial is due immediately for each
+/// demotion.
 fn demote(test: &TestChain, provider: &str, scopes: &[(Option<&str>, Option<&str>)], version: i64) {
     let demotion = |&(sender, recipient): &(Option<&str>, Option<&str>)| {
         let scope =
@@ -43,7 +44,7 @@ fn demoted_for_all<const N: usize>(names: [&str; N], demoted: &[&str]) -> TestCh
     test
 }
 
-/// The providers that were tried, in order.
+/// The one-letter names of the providers that were tried, joined in order, such as "ba".
 fn tried(round: &Round) -> String {
     round.attempts.iter().map(|attempt| attempt.provider.as_ref().unwrap().as_str()).collect()
 }
@@ -53,10 +54,12 @@ fn granting_trials(offer: Offer) -> Offer {
     Offer { attempt_log: Arc::new(MockAttemptLog::granting_trials()), ..offer }
 }
 
+/// An offer of a copy that must not go through this provider.
 fn avoiding(provider: &str) -> Offer {
     offer_of(Message { not_through: Some(provider.to_owned()), ..message(1) })
 }
 
+/// Decides what happens to the message after this round, with the default retry policy.
 fn next(round: &Round) -> Next {
     let now = OffsetDateTime::now_utc();
     let state = DeliveryState::new(None, now + time::Duration::DAY, UnknownOutcome::Resend);

@@ -22,7 +22,8 @@ use crate::{
 
 const HEALTHY: ProviderSignal = ProviderSignal::Healthy;
 
-/// Rounded up, since database time goes on while Tokio's clock is paused.
+/// The seconds until `time`. They are rounded up, because the database clock keeps running while Tokio's clock is
+/// paused.
 fn seconds_until(time: Option<OffsetDateTime>) -> i64 {
     (time.expect("a time is known") - OffsetDateTime::now_utc()).as_seconds_f64().ceil() as i64
 }
@@ -126,7 +127,7 @@ async fn an_incapable_provider_is_skipped_without_a_time() {
     assert_eq!(seconds_until(test.send(offer_of(inline())).await.ready_at), 7, "only providers that can send it count");
 }
 
-/// The answer of an all-or-nothing provider that refuses the recipient `bad`.
+/// The answer of a provider that rejects the recipient `bad`, and therefore declines all other recipients too.
 fn refuses(bad: u16, recipients: &[u16]) -> MockAnswer {
     let class = |recipient| if recipient == bad { RecipientRejected } else { Declined };
     let verdict =
@@ -267,6 +268,7 @@ async fn the_order_starts_behind_the_provider_to_try_last() {
     }
 }
 
+/// Builds another chain from the test's providers, with these weighted positions.
 fn sharing(test: &TestChain, positions: Vec<config::Position>) -> Chain {
     Chain::new("shared", &config::Chain::new(positions), &test.providers).unwrap()
 }
@@ -299,7 +301,7 @@ async fn a_shared_position_takes_no_more_than_its_weights_allow() {
         ChainCapacity::Ready(ready) => (ready.free, ready.capacity),
         ChainCapacity::UnavailableUntil(_) => panic!("no provider is available"),
     };
-    // `a` takes four messages, and its weight makes them three quarters of the position's total.
+    // `a` has room for four messages and gets three quarters of the traffic, so the position has room for five.
     let shared = sharing(&test, vec![config::Position::new([("a", 3), ("b", 1)])]);
     assert_eq!(capacity_of(&shared), (5, 68));
     let _one = shared.reserve(&ProviderName::new("a"), crate::message::Priority::Normal).unwrap();
@@ -330,6 +332,7 @@ async fn each_attempt_is_recorded_before_and_after() {
     test.mock("a").will([MockAnswer::Each(vec![Accepted, Deferred, Unavailable])]);
     test.mock("b").will([answer(Declined, HEALTHY)]);
     test.send(Offer { attempt_log: attempt_log.clone(), ..offer(3) }).await;
+    // Before each attempt the mock records: the providers tried so far / the open recipients / the next provider.
     let expected = [" / 0,1,2 / a", "a answered", "a / 1,2 / b", "b answered", "a,b / 1,2 / c", "c answered"];
     assert_eq!(attempt_log.steps(), expected);
     assert_eq!(test.mock("c").offered(), [[2]]);
@@ -579,7 +582,7 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
     advance(Duration::from_secs(10)).await;
     assert_eq!(test.chain.check_block(&block_reason), BlockState::Probe(2));
 
-    // The result is the same if the round itself discovers it.
+    // The result is the same if the provider becomes unavailable during this round.
     let test = TestChain::with_names(["a", "b"]);
     test.mock("a").will([answer(QuotaUsedUp, ProviderSignal::Cooldown { retry_after: None })]);
     test.mock("b").will([answer(Declined, HEALTHY)]);
@@ -615,7 +618,7 @@ async fn a_failed_probe_of_a_provider_that_is_down_does_not_count_as_a_round() {
     }
     assert_eq!(counted, [true, true, true, false, false, false], "the fourth failure opens the circuit");
 
-    // Once other messages succeed, a failure counts for the message.
+    // Once other messages succeed, a failure uses up one of the message's rounds.
     test.mock("a").will([accept()]);
     let (failed, sent) = (test.send(offer(1)).await, test.send(offer(1)).await);
     assert_eq!((failed.counts(), summary(&sent).as_str()), (false, "a(circuit is open)"));

@@ -1,7 +1,10 @@
 //! Admission to one provider: gives the permits for one call, or says why and until when the provider is unavailable.
 //!
-//! An unavailable provider is not waited for: the message goes to the next. Our own limits are waited for until a
-//! deadline, since they do not mean that the provider is unhealthy, and operators do not expect them to cause failover.
+//! A *slot* is the right to make one concurrent call. The provider's slots are divided among the processes.
+//!
+//! If the provider is unavailable, the message goes to the next provider without waiting. At our own concurrency and
+//! rate limits, the message waits until a deadline, because these limits do not mean that the provider is unhealthy,
+//! and operators do not expect them to cause failover.
 
 use std::{collections::HashMap, pin::pin, sync::Arc, time::Duration};
 
@@ -27,7 +30,8 @@ use crate::{
     provider_health::{LimitShare, UnavailableReason},
 };
 
-/// With a rate limit, messages are claimed only for this much time ahead. Other processes may send the rest.
+/// With a rate limit, this process claims only as many messages as it can send in this time. Other processes may send
+/// the rest.
 const CLAIM_AHEAD: Duration = Duration::from_secs(2);
 
 /// The permits for one call. Dropping them unused does not affect the provider's health.
@@ -51,7 +55,7 @@ pub(in crate::chain) struct Admission {
     prefetch: Mutex<Prefetch>,
 }
 
-/// A semaphore with one permit for each client and priority. Only its holder may wait for a slot.
+/// One single-permit semaphore for each client and priority. Only the call that holds the permit may wait for a slot.
 type LaneQueues = HashMap<(Option<ClientId>, Priority), Arc<Semaphore>>;
 
 impl Admission {
@@ -91,7 +95,7 @@ impl Admission {
     }
 
     /// Applies this process's share of the account limits. Without a slot of its own the process claims nothing more
-    /// for this provider, and sends what it has claimed one at a time.
+    /// for this provider, and sends the messages that it has already claimed one at a time.
     pub(in crate::chain) fn set_share(&self, share: LimitShare) {
         self.concurrency.set_share(share);
         if let Some(rate) = self.account_rate {
@@ -153,7 +157,7 @@ impl Admission {
     }
 
     /// Waits for a slot. Only one call of each lane is in the queue for slots, so lanes take turns: a single message
-    /// does not wait behind all that was claimed from another client's backlog.
+    /// does not wait behind all the messages that were claimed from another client's backlog.
     async fn acquire_slot(&self, call: CallContext<'_>) -> ConcurrencyPermit {
         if let Some(slot) = self.concurrency.acquire().now_or_never() {
             return slot;
@@ -165,7 +169,7 @@ impl Admission {
 
     fn lane_queue(&self, call: CallContext<'_>) -> Arc<Semaphore> {
         let mut queues = self.lane_queues.lock();
-        // Forgets the queues in which no call waits.
+        // Remove the queues in which no call waits: only the map still refers to them.
         queues.retain(|_, queue| Arc::strong_count(queue) > 1);
         let lane = (call.client.cloned(), call.priority);
         queues.entry(lane).or_insert_with(|| Arc::new(Semaphore::new(1))).clone()

@@ -1,4 +1,5 @@
-//! Circuit breaker of one provider. Has no lock and no clock: callers pass the time, and report how each call ended.
+//! The circuit breaker of one provider. It has no lock and no clock: callers pass the time, and report how each call
+//! ended.
 //!
 //! ```text
 //!         failure ratio of the window reached,
@@ -10,7 +11,8 @@
 //!      └────────────────────────────────────── half-open ────┘
 //! ```
 //!
-//! Which responses are failures is decided in `provider/http_api/classify.rs` and `provider/smtp/classify.rs`.
+//! A *probe* is one of the few calls that a half-open circuit admits, to test the provider. Which responses are
+//! failures is decided in `provider/http_api/classify.rs` and `provider/smtp/classify.rs`.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -62,8 +64,8 @@ enum State {
     },
 }
 
-/// The state in which a call was admitted. Its result counts only while that state lasts: a success from before the
-/// circuit opened must not close it.
+/// A counter that grows with each change of state. The result of a call counts only if the generation has not changed
+/// since the call was admitted: a success from before the circuit opened must not close it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Generation(u64);
 
@@ -82,7 +84,7 @@ pub(super) enum CallResult {
         /// How long the provider asked us to wait.
         retry_after: Option<Duration>,
     },
-    /// The provider deferred several messages in a row. Opens the circuit, however earlier calls ended.
+    /// The provider deferred several messages in a row. Opens the circuit, regardless of how earlier calls ended.
     Outage,
     /// Does not affect the circuit: the call was canceled, or ended for a reason unrelated to the provider's health.
     Neutral,
@@ -229,7 +231,7 @@ impl CircuitBreaker {
         }
     }
 
-    /// What to share with other processes; `None` if the circuit is closed.
+    /// The state of the circuit to share with other processes; `None` if the circuit is closed.
     pub(super) fn snapshot(&self) -> Option<OpenCircuit<Instant>> {
         match self.state {
             State::Closed { .. } => None,
@@ -239,12 +241,15 @@ impl CircuitBreaker {
         }
     }
 
-    /// Merges what another process found, unless our own calls show otherwise: the problem may be that process's
-    /// network.
+    /// Merges the circuit state that another process shared (`None` if its circuit is closed), unless our own calls
+    /// contradict it: the problem may be that process's network.
     pub(super) fn merge(&mut self, remote: Option<OpenCircuit<Instant>>, now: Instant) {
         match (&mut self.state, remote) {
+            // Our own recent calls succeed, so the circuit stays closed.
             (State::Closed { window, consecutive_failures: 0, .. }, Some(_)) if has_successes(window.totals(now)) => {}
+            // One of our probes has succeeded, so the probing continues.
             (State::HalfOpen { succeeded: 1.., .. }, _) => {}
+            // The other process's open time is over too.
             (State::HalfOpen { .. }, Some(remote)) if remote.until <= now => {}
             (State::Closed { .. } | State::HalfOpen { .. }, Some(remote)) => {
                 self.reopened = remote.reopened;
@@ -261,8 +266,8 @@ impl CircuitBreaker {
         }
     }
 
-    /// Opens the circuit. The provider's Retry-After replaces the backoff, even if it is shorter. Adding both would
-    /// turn minutes into hours.
+    /// Opens the circuit. The provider's Retry-After replaces the backoff, even if it is shorter. Combining the two
+    /// could keep the circuit open far longer than the provider asked for.
     fn open(&mut self, retry_after: Option<Duration>, now: Instant) {
         let delay = retry_after.unwrap_or_else(|| self.backoff());
         self.record_opening(now);
@@ -339,7 +344,8 @@ fn exceeds_failure_ratio((calls, failures): (u32, u32), settings: &config::Break
     calls >= settings.min_calls && f64::from(failures) >= settings.failure_ratio * f64::from(calls)
 }
 
-/// The window moves by whole slices, so that its size in memory does not depend on the number of calls.
+/// The number of equal time slices in the window. Calls are counted per slice, so that memory use does not depend on
+/// the number of calls.
 const SLICES: u64 = 10;
 
 /// Counts calls and failures in a sliding window.

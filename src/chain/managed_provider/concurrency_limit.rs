@@ -3,6 +3,9 @@
 //!
 //! Then the limit falls to the number of calls that the provider accepted. Later it grows by one, two, four and so on,
 //! as long as all slots are in use and the provider accepts the calls.
+//!
+//! A *slot* is the right to make one concurrent call. The limit applies to the whole account, and each process gets a
+//! share of its slots.
 
 use std::{sync::Arc, time::Duration};
 
@@ -20,14 +23,16 @@ const GROW_INTERVAL: Duration = Duration::from_secs(30);
 /// How many concurrent calls a provider takes from all processes together.
 #[derive(Debug)]
 struct AccountLimit {
+    /// The configured limit.
     allowed: usize,
     lowered: Option<LoweredLimit>,
 }
 
-/// A lower limit, found by refused calls.
+/// A limit below the configured one, learned from calls that the provider refused.
 #[derive(Clone, Copy, Debug)]
 struct LoweredLimit {
     max: usize,
+    /// The number of slots that the next increase adds. It doubles with each increase.
     step: usize,
     /// When the limit last grew, or a call was last refused.
     changed_at: Instant,
@@ -96,13 +101,14 @@ struct LimitState {
     size: Mutex<Size>,
 }
 
+/// The numbers that determine how many permits the semaphore has.
 struct Size {
-    /// For all processes together.
+    /// The limit for all processes together.
     limit: AccountLimit,
     share: LimitShare,
     /// The number of slots in this process.
     slots: usize,
-    /// How many slots are removed instead of returned when their calls end.
+    /// The number of slots that are still in use although the limit has fallen. They are removed when their calls end.
     excess: usize,
 }
 
@@ -184,7 +190,7 @@ impl ConcurrencyLimit {
     fn resize(&self, size: &mut Size) {
         let target = clamp_slots(size.local_slots());
         if target > size.slots {
-            // Slots that were to be removed are kept first.
+            // Cancel pending removals before adding permits.
             let added = target - size.slots;
             let from_excess = added.min(size.excess);
             size.excess -= from_excess;

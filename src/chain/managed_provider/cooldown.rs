@@ -1,7 +1,12 @@
-//! Cooldowns of one provider: it throttled us, the quota is used up, or the account or a sender domain is
-//! misconfigured. Failures belong to the circuit breaker, and neither affects the other.
+//! The cooldowns of one provider. A cooldown starts when the provider throttles us, the quota is used up, or the
+//! account or a sender domain is misconfigured. Failures are handled by the circuit breaker, which is independent of
+//! the cooldowns.
 //!
-//! Has no lock, clock or random numbers: callers pass them. Verdicts on recipients never cause a cooldown.
+//! After a misconfiguration, one call at a time is admitted as a *probe*, until one succeeds. After other cooldowns,
+//! *slow start* raises the number of concurrent calls step by step.
+//!
+//! This module has no lock, clock or random numbers: callers pass the time and the random value. Verdicts on recipients
+//! never cause a cooldown.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -49,8 +54,8 @@ pub(super) struct Cooldowns {
     /// ignored until a message succeeds.
     account_check_is_wrong: bool,
     domains: HashMap<String, Misconfiguration>,
-    /// Grows with each change. A call from an earlier generation cannot report a misconfiguration, which may have been
-    /// fixed since.
+    /// Grows when a misconfiguration is found or ends, and when an operator re-enables the provider. Unless it is a
+    /// probe, a call from an earlier generation cannot report a misconfiguration, which may have been fixed since.
     generation: u64,
     /// The generation in which an operator last re-enabled the provider. Earlier calls cannot start a cooldown.
     reenabled_in: u64,
@@ -77,7 +82,7 @@ pub(super) struct CooldownCall {
     slow_start: Option<u64>,
 }
 
-/// What a call showed, as far as cooldowns are concerned.
+/// The result of a call, as far as cooldowns are concerned.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum CallReport {
     /// The account and the sender domain are correctly configured.
@@ -97,8 +102,8 @@ pub(super) enum CallReport {
 }
 
 impl CallReport {
-    /// What an outcome means for the cooldowns. If a failing provider asks us to wait, we do, even if its circuit stays
-    /// closed. `random`, from 0 to 1, determines the jitter.
+    /// Translates an outcome into a report. If a failing provider sends Retry-After, it gets a cooldown even if its
+    /// circuit stays closed. `random`, from 0 to 1, determines the jitter.
     pub(super) fn from_outcome(outcome: &Outcome, settings: &config::Provider, random: f64) -> Self {
         match outcome.signal {
             ProviderSignal::Healthy => Self::Works,
@@ -204,7 +209,8 @@ impl Cooldowns {
         self.domains.contains_key(domain)
     }
 
-    /// Whether an account check is needed, and can be trusted.
+    /// Whether to check the account: it is misconfigured, no probe is in progress, and checks have not proved
+    /// unreliable.
     pub(super) fn wants_account_check(&self) -> bool {
         self.account.as_ref().is_some_and(|account| !account.probing) && !self.account_check_is_wrong
     }
@@ -235,7 +241,7 @@ impl Cooldowns {
         call
     }
 
-    /// Records what a call showed. Returns whether the domain was found misconfigured for the first time.
+    /// Records the result of a call. Returns whether the domain was found misconfigured for the first time.
     pub(super) fn finish_call(&mut self, call: CooldownCall, domain: &str, report: CallReport, now: Instant) -> bool {
         self.finish_probes(call, domain, &report);
         let is_outdated = call.generation != self.generation;
@@ -253,14 +259,17 @@ impl Cooldowns {
             CallReport::AccountMisconfigured if is_outdated && !call.probes_account => {}
             CallReport::AccountMisconfigured => {
                 self.worked_at = None;
+                // End the slow start. If a successful account check began it, that check was wrong.
                 self.account_check_is_wrong |= self.slow_start.take().is_some_and(|start| start.follows_account_check);
                 self.suspend_account(until);
             }
             CallReport::DomainMisconfigured if is_outdated && !call.probes_domain => {}
             CallReport::DomainMisconfigured => {
+                // A refusal of only the domain shows that the account works.
                 self.clear_probed(CooldownCall { probes_domain: false, ..call }, domain);
                 self.record_change();
-                // Forget domains that nobody tried for this long, or the map would grow forever.
+                // Forget domains that no message has probed for a whole `account_cooldown`, or the map would grow
+                // forever.
                 self.domains.retain(|_, entry| entry.probing || entry.until + self.account_cooldown > now);
                 return self.domains.insert(domain.to_owned(), Misconfiguration { until, probing: false }).is_none();
             }
@@ -300,9 +309,9 @@ impl Cooldowns {
         }
     }
 
-    /// Merges what other processes found. The provider itself set the end of a cooldown, so only an operator can end it
-    /// early. An account or domain that others found misconfigured is unavailable here for at most `account_rest`. If
-    /// it may work with our settings, it is probed by one call at a time.
+    /// Merges the cooldowns that other processes shared. The provider itself set the end of a cooldown, so only an
+    /// operator can end it early. An account or domain that others found misconfigured is unavailable here for at most
+    /// `account_rest`. If it may work with our settings, it is probed by one call at a time.
     pub(super) fn merge(&mut self, remote: ProviderHealth<Instant>, jitter: Duration, now: Instant) {
         let revision_before = self.revision;
         match remote.cooldown {
@@ -322,7 +331,7 @@ impl Cooldowns {
             self.domains.extend(local.map(|local| (domain, local)));
         }
 
-        // Other processes know this already.
+        // These changes came from other processes, so they must not be shared again.
         self.revision = revision_before;
     }
 
@@ -333,9 +342,10 @@ impl Cooldowns {
         self.reenabled_in = self.generation;
     }
 
-    /// Until when to trust another process's finding of a misconfiguration. Returns `now` if the provider may work with
-    /// our settings, because they are newer than the finding or worked a short while ago.
+    /// Returns the time until which a misconfiguration that another process found applies here. That is `now` if the
+    /// provider may work with our settings, because they are newer than the finding or worked a short while ago.
     fn trusted_until(&self, until: Instant, now: Instant) -> Instant {
+        // `until` is one `account_cooldown` after the finding, so this compares the finding with `started_at`.
         let predates_settings = until <= self.started_at + self.account_cooldown;
         let works_here = self.worked_at.is_some_and(|at| now < at + self.account_cooldown);
         if predates_settings || works_here { now } else { until.min(now + self.account_cooldown) }
@@ -357,7 +367,9 @@ impl Cooldowns {
         {
             slow_start.finish_call(id, matches!(report, CallReport::Works | CallReport::DomainMisconfigured));
         }
-        self.slow_start.take_if(|slow_start| slow_start.is_complete());
+        if self.slow_start.as_ref().is_some_and(|slow_start| slow_start.is_complete()) {
+            self.slow_start = None;
+        }
     }
 
     /// Ends the misconfigurations that this successful call probed. Only a probe can end one, because earlier calls say
@@ -427,12 +439,14 @@ fn merge_misconfiguration(local: &mut Option<Misconfiguration>, remote: Option<I
     }
 }
 
+/// Why a provider does not admit a call, and until when.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::chain) struct Unavailable {
     pub(in crate::chain) reason: UnavailableReason,
     /// When to check again.
     pub(in crate::chain) until: Instant,
-    /// Whether the provider is expected to be available then. If not, `until` is for the dispatcher only.
+    /// Whether the provider is expected to be available then. If not, `until` only tells the dispatcher when to look
+    /// again, and the message's history does not show it.
     pub(in crate::chain) has_known_end: bool,
 }
 
@@ -452,7 +466,7 @@ impl Unavailable {
     }
 }
 
-/// The reason that lasts longest, of those that have not ended.
+/// Returns the reason that ends last, ignoring reasons that have already ended.
 fn longest<const N: usize>(reasons: [Option<Unavailable>; N], now: Instant) -> Option<Unavailable> {
     reasons.into_iter().flatten().filter(|reason| reason.until > now).max_by_key(|reason| reason.until)
 }

@@ -22,7 +22,8 @@ pub(super) struct LoggedHealth {
     pub(super) mode: ProviderMode,
     /// Why the account is misconfigured, if it is.
     pub(super) account_cause: Option<HealthCause>,
-    /// Whether the misconfiguration was found before the start or a reload, and has not been confirmed since.
+    /// Whether the misconfiguration was found before this process started or reloaded its settings, and no call or
+    /// check has confirmed it since.
     pub(super) is_unconfirmed: bool,
     /// Why the circuit is not closed, if it is not.
     pub(super) circuit_cause: Option<HealthCause>,
@@ -52,8 +53,9 @@ impl LoggedHealth {
     }
 }
 
-/// Logs what has changed. A misconfigured account is an error, since only a person can fix it; while it lasts, it is
-/// logged again only if its cause changes or it is confirmed after a start or reload.
+/// Logs the differences between `before` and `after`. A misconfigured account is logged as an error, because only a
+/// person can fix it. While the misconfiguration lasts, it is logged again only if its cause changes or it is confirmed
+/// after a start or reload.
 pub(super) fn log_changes(
     name: &ProviderName,
     before: &LoggedHealth,
@@ -106,7 +108,8 @@ fn remaining_ms(unavailable: &Unavailable, now: Instant) -> Option<u64> {
 fn log_account(provider: &str, before: &LoggedHealth, after: &LoggedHealth, for_ms: Option<u64>) {
     let has_another_cause = after.account_cause.is_some() && after.account_cause != before.account_cause;
     let is_confirmed = before.is_unconfirmed && !after.is_unconfirmed;
-    if !after.is_misconfigured || (before.is_misconfigured && !has_another_cause && !is_confirmed) {
+    let is_already_logged = before.is_misconfigured && !has_another_cause && !is_confirmed;
+    if !after.is_misconfigured || is_already_logged {
         return;
     }
 

@@ -1,5 +1,8 @@
-//! Health of one provider: its circuit breaker, cooldowns, demotions and mode under one lock. Publishes, logs and
-//! shares changes. Our own rate and concurrency limits are not part of it.
+//! Tracks the health of one provider: its circuit breaker, cooldowns, demotions and mode (on, draining or off), under
+//! one lock. Our own rate and concurrency limits are not part of it.
+//!
+//! Each change is logged, *published* to the `ProviderRegistry` for readers in this process, and *shared* with other
+//! processes through the database.
 
 mod demotions;
 mod permit;
@@ -27,7 +30,7 @@ use crate::{
     },
 };
 
-/// What admission needs to know of a message.
+/// The facts about a message that decide whether a provider admits a call for it.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::chain) struct CallContext<'a> {
     /// The sender domain; `None` stands for one that is correctly configured.
@@ -35,16 +38,17 @@ pub(in crate::chain) struct CallContext<'a> {
     /// The client of the message; `None` if only availability is checked.
     pub(in crate::chain) client: Option<&'a ClientId>,
     pub(in crate::chain) priority: Priority,
-    /// Whether this provider is to be tried again before any other: it deferred the message or may have it.
+    /// Whether this provider is to be tried again before any other: it deferred the message or may already have
+    /// received it.
     pub(in crate::chain) is_retry: bool,
 }
 
 impl<'a> CallContext<'a> {
-    /// The first call for a message from a correctly configured sender domain.
+    /// The context of a first call for any message from a correctly configured sender domain.
     pub(in crate::chain) const NEW: Self =
         Self { domain: None, client: None, priority: Priority::Normal, is_retry: false };
 
-    /// The first call for a message.
+    /// The context of the first call for this message.
     pub(in crate::chain) fn for_message(message: &'a Message) -> Self {
         Self {
             domain: Some(message.email.from.address.domain()),
@@ -61,7 +65,7 @@ pub(in crate::chain) struct HealthTracker {
     shared: Arc<TrackerInner>,
 }
 
-/// What all trackers of a process share.
+/// The handles and values that all trackers of a process share.
 #[derive(Clone)]
 pub(in crate::chain) struct TrackerContext {
     pub(in crate::chain) registry: ProviderRegistry,
@@ -69,7 +73,7 @@ pub(in crate::chain) struct TrackerContext {
     pub(in crate::chain) clock: Clock,
     /// Notified when there are health changes to share.
     pub(in crate::chain) changed: Arc<Notify>,
-    /// Determines the jitter of this process for cooldowns, from 0 to 1.
+    /// A random number from 0 to 1, chosen at startup. It determines the jitter that this process adds to cooldowns.
     pub(in crate::chain) random: f64,
 }
 
@@ -96,6 +100,7 @@ impl HealthTracker {
         self.shared.change(Instant::now(), |state| state.mode = mode);
     }
 
+    /// Stops publishing and logging changes, because a reload has removed or replaced the provider.
     pub(super) fn retire(&self) {
         self.shared.state.lock().is_retired = true;
     }
@@ -108,6 +113,7 @@ impl HealthTracker {
         let before = state.lock();
 
         let mut health = before.health();
+        // End the waits of the circuit, the account and the domains, so that the next call probes them.
         let circuit = health.circuit.iter_mut().map(|circuit| &mut circuit.until);
         for until in circuit.chain(&mut health.misconfigured_until).chain(health.domains.values_mut()) {
             *until = now.min(*until);
@@ -154,7 +160,8 @@ impl HealthTracker {
     }
 
     /// Admits a call. `less_urgent` is the number of messages of lower priority that are about to be offered. If they
-    /// are enough for all probes, this call is refused, so that they take the risk.
+    /// are enough for all probes, this call is refused, so that the less urgent messages take the risk of a failed
+    /// probe.
     pub(super) fn start_call(&self, call: CallContext<'_>, less_urgent: usize) -> Result<HealthPermit, Unavailable> {
         let now = Instant::now();
         let domain = call.domain.unwrap_or_default();
@@ -198,7 +205,8 @@ impl HealthTracker {
         self.shared.state.lock().last_failover_at.replace(Instant::now()).is_none()
     }
 
-    /// Whether an account check is needed, and can be trusted.
+    /// Whether to check the account: it is misconfigured, no probe is in progress, and checks have not proved
+    /// unreliable.
     pub(in crate::chain) fn wants_account_check(&self) -> bool {
         self.shared.state.lock().cooldowns.wants_account_check()
     }
@@ -249,8 +257,8 @@ impl HealthTracker {
         state.unshared = changes;
     }
 
-    /// Merges what other processes know and the mode set by an operator, unless this version is outdated. If an
-    /// operator re-enabled the provider since the last version, earlier findings of this process are dropped.
+    /// Merges the health that other processes shared and the mode set by an operator, unless this version is outdated.
+    /// If an operator re-enabled the provider since the last version, earlier findings of this process are dropped.
     pub(in crate::chain) fn merge(
         &self,
         mut remote: ProviderHealth<Instant>,
@@ -271,7 +279,7 @@ impl HealthTracker {
             state.unclear_refusals.reset();
         }
 
-        // Others do not know these changes yet.
+        // The shared health lacks our unshared changes, so apply them on top of it.
         remote.apply(&state.unshared);
         state.is_unconfirmed = state.is_unconfirmed_after(&remote);
         state.version = version;
@@ -301,7 +309,7 @@ impl TrackerInner {
 
     /// Publishes and logs changes. Publishes under the lock, so that the registry gets changes in order.
     fn publish(&self, mut state: MutexGuard<'_, TrackerState>, now: Instant) {
-        let current = state.to_log(now);
+        let current = state.health_for_log(now);
         if current == state.logged {
             return;
         }
@@ -321,6 +329,7 @@ impl TrackerInner {
         }
     }
 
+    /// Writes the current health to the registry.
     fn register(&self, state: &TrackerState) {
         let mut health = state.health();
         // Publish when this process will call again. Because of jitter, that is a little later than the provider asked

@@ -1,7 +1,8 @@
-//! The tower layers around the adapter of a provider. The permits of a call come from admission.
+//! The tower layers around the adapter of a provider. Before a call enters them, it must get its permits from
+//! `admission.rs`.
 //!
-//! No layer may cancel a call: if a future is dropped while it sends, the outcome is unknown. So adapters enforce the
-//! deadlines.
+//! No layer may cancel a call: if a future is dropped while it sends, the outcome is unknown. That is why there is no
+//! timeout layer, and the adapters enforce the deadlines themselves.
 
 use std::{
     collections::BTreeMap,
@@ -31,7 +32,7 @@ const NO_SLOT_DELAY: Duration = Duration::from_secs(2);
 pub(super) struct Call {
     pub(super) permits: Permits,
     pub(super) request: SendRequest,
-    /// The providers skipped before it, for the trace.
+    /// The providers that were skipped since the previous attempt. They are recorded in the trace.
     pub(super) skipped: Vec<Skip>,
 }
 
@@ -88,8 +89,8 @@ where
     }
 }
 
-/// Reports the outcome of a call to the health tracker, or earlier that the call is slow. A slow call still runs to its
-/// end. A call that is dropped reports nothing.
+/// Reports the outcome of a call to the health tracker. If the call is slow, that is reported while it is still
+/// running, and the call continues. A call that is dropped reports nothing.
 #[derive(Clone)]
 struct CircuitBreakerService<S> {
     inner: S,
@@ -132,6 +133,8 @@ where
 }
 
 /// Returns the slot of a finished call. If the provider refused the call for too many connections, lowers the limit.
+/// Returns the signal to report: a short cooldown if this process has no other connection to the provider, otherwise
+/// `signal`.
 fn return_slot(slot: ConcurrencyPermit, signal: ProviderSignal) -> ProviderSignal {
     if let ProviderSignal::ConnectionLimit { others } = signal
         && !slot.report_refusal(others)
@@ -144,7 +147,7 @@ fn return_slot(slot: ConcurrencyPermit, signal: ProviderSignal) -> ProviderSigna
 /// Always returns an outcome with one verdict for each recipient.
 async fn call_adapter(provider: Arc<dyn Provider>, request: SendRequest) -> Outcome {
     let recipients = request.recipients.clone();
-    // Unwind safe: the adapter owns all that it gets, and that is gone after a panic.
+    // This is unwind safe, because the adapter owns the request, which is dropped if it panics.
     match AssertUnwindSafe(async { provider.send(request).await }).catch_unwind().await {
         Ok(outcome) => with_every_recipient(outcome, &recipients),
         Err(_) => {

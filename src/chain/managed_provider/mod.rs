@@ -1,4 +1,5 @@
-//! A provider with its admission and layers. All chains that name it share it.
+//! A managed provider: an adapter together with its admission, which decides whether a call may start, and the tower
+//! layers around each call. All chains that name the provider share one instance.
 
 pub(super) mod admission;
 mod circuit_breaker;
@@ -92,7 +93,7 @@ impl ManagedProviders {
         self.providers.get().values().map(|provider| provider.adapter.clone()).collect()
     }
 
-    /// The current adapters, each with its settings and since when it is in use.
+    /// The current adapters, each with its settings and the time when this process began to use it.
     pub(crate) fn in_use(&self) -> Vec<ProviderInUse> {
         let mut in_use = Vec::new();
         for provider in self.providers.get().values() {
@@ -121,7 +122,7 @@ pub(super) struct ManagedProvider {
     pub(super) health: HealthTracker,
     pub(super) settings: Arc<config::Provider>,
     /// The hash of the settings that identify its account.
-    pub(super) account: [u8; 32],
+    pub(super) account_hash: [u8; 32],
     created_at: Instant,
     stack: ProviderStack,
     clock: Clock,
@@ -164,7 +165,7 @@ impl ManagedProvider {
             admission,
             health,
             settings: Arc::new(settings.clone()),
-            account: config::AccountFingerprint::from_provider(settings).identity,
+            account_hash: config::AccountFingerprint::from_provider(settings).identity,
             created_at: Instant::now(),
             stack: ProviderStack::new(layers::stack(provider.clone())),
             clock,
@@ -183,13 +184,13 @@ impl ManagedProvider {
         self.adapter.capabilities()
     }
 
-    /// What messages do while this provider is busy. If it takes fewer connections than are configured, they always go
-    /// to the next provider, which is faster for most of them.
+    /// Whether messages wait or go to the next provider while this one is busy. If this provider accepts fewer
+    /// connections than are configured, messages always go to the next one, which is faster for most of them.
     pub(super) fn when_busy(&self) -> WhenBusy {
         if self.admission.concurrency.is_lowered() { WhenBusy::Next } else { self.settings.when_busy }
     }
 
-    /// Whether it is available for a correctly configured sender domain.
+    /// Whether the provider admits a call at the moment, leaving aside misconfigured sender domains.
     pub(super) fn is_ready(&self) -> bool {
         self.health.admits(CallContext::NEW).is_ok()
     }
@@ -220,7 +221,8 @@ impl ManagedProvider {
     }
 }
 
-/// Whether the latest conclusive check has shown that the account is a sandbox.
+/// Whether the latest conclusive check has shown that the account is a sandbox: a test account that does not deliver to
+/// real recipients.
 #[derive(Clone, Copy)]
 pub(super) struct SandboxFinding {
     pub(super) at: OffsetDateTime,

@@ -1,13 +1,13 @@
-//! How many extra messages are claimed for a provider that answers fast.
+//! Calculates the prefetch: the number of extra messages to claim for a provider that answers fast.
 //!
-//! Usually twice its concurrency is claimed. A relay on the same network sends that many in less time than a claim
-//! takes, so it would be idle between claims, and each claim would be small.
+//! Usually the number of claimed messages is twice the provider's concurrency. A relay on the same network sends that
+//! many in less time than a claim takes, so it would be idle between claims, and each claim would be small.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The messages that wait for a provider should keep it busy for this long.
+/// Calls are counted in windows of this length. Enough messages are claimed to keep the provider busy for one window.
 const WINDOW: Duration = Duration::from_millis(50);
 
 pub(super) struct Prefetch {
@@ -37,11 +37,13 @@ impl Prefetch {
     /// How many messages to claim beyond twice the concurrency. The total is at most four times the concurrency.
     pub(super) fn extra(&mut self, concurrency: usize) -> usize {
         self.advance();
+        // One message for each concurrent call, plus as many as the provider recently took in one window.
         let wanted = concurrency + self.calls.max(self.calls_before);
         let total = wanted.min(4 * concurrency).min(self.limit.unwrap_or(0));
         total.saturating_sub(2 * concurrency)
     }
 
+    /// Starts the next window if the current one is over.
     fn advance(&mut self) {
         let age = self.window_started_at.elapsed();
         if age >= WINDOW {

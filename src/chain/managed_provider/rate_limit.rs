@@ -17,6 +17,7 @@ use tokio::{
 pub(super) struct RateLimit(Option<Arc<SharedLimiter>>);
 
 struct SharedLimiter {
+    /// The current limiter. Replacing it wakes the waiting call, which then uses the changed rate.
     limiter: watch::Sender<Arc<Limiter>>,
     /// Held by the first waiting call, so that calls start in order.
     head_of_line: Mutex<()>,
@@ -47,8 +48,8 @@ impl RateLimit {
         }
     }
 
-    /// Changes the rate, if there is a limit. Waiting calls use the changed rate immediately. It starts without a
-    /// burst, which would add to the burst of the previous rate.
+    /// Changes the rate, if there is a limit. Waiting calls use the changed rate immediately. The changed rate allows
+    /// no initial burst, because that would come on top of the burst of the previous rate.
     pub(super) fn set_rate(&self, per_second: f64) {
         let Some(shared) = &self.0 else { return };
         shared.limiter.send_if_modified(|limiter| {
@@ -95,6 +96,7 @@ impl Limiter {
         Self { governor: RateLimiter::direct_with_clock(quota, clock.clone()), clock, per_second }
     }
 
+    /// Uses up the initial burst, so that the first call has to wait for its turn.
     fn without_burst(self) -> Self {
         while self.governor.check().is_ok() {}
         self

@@ -33,10 +33,12 @@ impl ProviderRefusalLog {
 
     /// Logs a refusal, unless its code was logged lately.
     pub(super) fn record(&self, provider: &ProviderName, message: &Message, outcome: &Outcome) {
+        // `Refusing` means that the reply may be about our account or about the message. That reply is logged whatever
+        // its verdict says, within the quota.
         let is_unclear = outcome.signal == ProviderSignal::Refusing;
         let mut verdicts = outcome.verdicts.iter().map(|(_, verdict)| verdict);
         let Some(verdict) = verdicts.find(|verdict| is_unclear || refuses_message(verdict)) else { return };
-        if !self.is_due(&verdict.code) {
+        if !self.try_take_log_permit(&verdict.code) {
             return;
         }
         tracing::warn!(
@@ -48,7 +50,8 @@ impl ProviderRefusalLog {
         );
     }
 
-    fn is_due(&self, code: &str) -> bool {
+    /// Returns whether this code may be logged, and if so uses up its quota for the hour.
+    fn try_take_log_permit(&self, code: &str) -> bool {
         if self.0.len() >= MAX_CODES {
             self.0.retain_recent();
         }
@@ -56,8 +59,8 @@ impl ProviderRefusalLog {
     }
 }
 
-/// Whether the provider refused the message itself, not a recipient. A code that does not start with a digit is our
-/// own: the provider did not answer.
+/// Whether the provider refused the message itself, not a recipient. A code that does not start with a digit was set by
+/// Postrider, not by the provider, so it does not count.
 fn refuses_message(verdict: &Verdict) -> bool {
     let is_about_message = match verdict.class {
         OutcomeClass::MessageRejected => true,
@@ -84,9 +87,11 @@ fn mask_content(answer: &str, email: &Email) -> String {
     let answer_words: HashSet<&str> = answer.iter().copied().collect();
     let answer_trigrams: HashSet<_> = trigrams(&answer).collect();
 
+    // Find the words and the runs of three words (trigrams) that may have come from the email.
     let mut private_words: HashSet<&str> = single_line_values(email).flat_map(words).collect();
     let mut private_trigrams = HashSet::new();
     for body in [&email.text, &email.html, &headers].into_iter().flatten() {
+        // The last three words of the body that were read.
         let mut trigram = [""; 3];
         for word in words(body) {
             trigram = [trigram[1], trigram[2], word];
@@ -99,6 +104,7 @@ fn mask_content(answer: &str, email: &Email) -> String {
         }
     }
 
+    // Replace them in the answer, and merge adjacent replacements.
     let mut masked = answer.clone();
     for word in &mut masked {
         if word.contains('@') || word.len() > MAX_WORD_BYTES || private_words.contains(*word) {
@@ -168,8 +174,8 @@ mod tests {
     #[test]
     fn each_code_is_logged_once_and_the_number_of_codes_is_limited() {
         let refusals = ProviderRefusalLog::new();
-        assert_eq!(["400", "400", "422 too_long"].map(|code| refusals.is_due(code)), [true, false, true]);
-        assert!((0..10 * MAX_CODES).filter(|n| refusals.is_due(&n.to_string())).count() < MAX_CODES);
+        assert_eq!(["400", "400", "422 too_long"].map(|code| refusals.try_take_log_permit(code)), [true, false, true]);
+        assert!((0..10 * MAX_CODES).filter(|n| refusals.try_take_log_permit(&n.to_string())).count() < MAX_CODES);
     }
 
     #[test]

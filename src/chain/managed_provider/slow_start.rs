@@ -12,7 +12,7 @@ pub(super) struct SlowStart {
     id: u64,
     allowed: u32,
     in_flight: u32,
-    /// Whether it follows an account check that succeeded, not a cooldown.
+    /// Whether a successful check of a misconfigured account began this slow start, rather than a cooldown.
     pub(super) follows_account_check: bool,
 }
 
@@ -30,13 +30,13 @@ impl SlowStart {
         self.allowed >= FINAL_CONCURRENCY
     }
 
-    /// Returns the ID for [`SlowStart::finish_call`].
+    /// Counts a call as started, and returns the ID to pass to [`SlowStart::finish_call`].
     pub(super) fn start_call(&mut self) -> u64 {
         self.in_flight += 1;
         self.id
     }
 
-    /// After a success twice as many calls are allowed.
+    /// Ends a call. A success doubles the number of concurrent calls that are allowed.
     pub(super) fn finish_call(&mut self, id: u64, succeeded: bool) {
         if id != self.id {
             return;

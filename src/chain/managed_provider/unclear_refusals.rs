@@ -11,7 +11,7 @@ use crate::{
     message::{Email, Message, MessageId},
 };
 
-/// How many different emails refused in a row show that our account is misconfigured.
+/// The account counts as misconfigured once this many different emails are refused in a row.
 const MISCONFIGURED_THRESHOLD: usize = 3;
 
 /// The maximum length of each list in [`UnclearRefusals`].
@@ -20,9 +20,9 @@ const MAX_REMEMBERED: usize = 1000;
 /// The messages that a provider refused without a clear reason.
 #[derive(Debug, Default)]
 pub(super) struct UnclearRefusals {
-    /// Refused since the provider last accepted a message.
+    /// The messages that were refused since the provider last accepted one. The cause is not known yet.
     undecided: VecDeque<MessageId>,
-    /// The distinct emails among them that count against our account.
+    /// The refused emails that count toward [`MISCONFIGURED_THRESHOLD`], one for each [`fingerprint`].
     streak: VecDeque<RefusedEmail>,
     /// Messages that the provider refused before it accepted others, so the cause lies in these messages.
     message_specific: VecDeque<MessageId>,
@@ -60,7 +60,8 @@ impl UnclearRefusals {
             self.undecided.pop_front();
         }
 
-        // A sandbox account would send to other recipients, so its refusal does not count against the account.
+        // A sandbox account refuses only some recipients, and still sends to others. So its refusal does not show that
+        // the account is misconfigured.
         let is_about_recipient = outcome.cause == Some(HealthCause::ACCOUNT_IN_SANDBOX);
         if !is_about_recipient && self.is_about_account(fingerprint(&message.email, &outcome)) {
             return Outcome { signal: ProviderSignal::Misconfigured, ..outcome };
@@ -77,8 +78,8 @@ impl UnclearRefusals {
     /// Adds a refused email. Returns whether the refusals in a row are about our account.
     fn is_about_account(&mut self, fingerprint: u64) -> bool {
         match self.streak.iter_mut().find(|refused| refused.fingerprint == fingerprint) {
-            // After a cooldown, the emails that caused it are tried first. Their first retry does not count, so that
-            // other emails are tried before the next cooldown.
+            // After a cooldown, the emails that caused the cooldown are tried first. Their first retry does not count,
+            // so that other emails are tried before the next cooldown.
             Some(refused) if !refused.was_refused_again => {
                 refused.was_refused_again = true;
                 return false;
@@ -122,6 +123,7 @@ fn fingerprint(email: &Email, outcome: &Outcome) -> u64 {
     hasher.finish()
 }
 
+/// Marks the `Misconfigured` verdicts as being about this message at this provider, not about the account.
 fn scope_to_message(mut outcome: Outcome) -> Outcome {
     for (_, verdict) in &mut outcome.verdicts {
         if verdict.class == OutcomeClass::Misconfigured {

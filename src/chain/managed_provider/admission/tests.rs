@@ -99,8 +99,8 @@ async fn the_longer_of_open_circuit_and_cooldown_is_waited_for_and_named() {
         let health = ProviderSignal::Failing { retry_after: Some(Duration::from_secs(seconds)) };
         MockAnswer::Answer(OutcomeClass::Unavailable, health, Duration::from_secs(1))
     };
-    // Four failures open the circuit for 10 s. The first call ends a second later, too late for the breaker, and asks
-    // for a wait of its own.
+    // Four failures open the circuit for 10 s. The first call ends a second later, too late to count for the breaker,
+    // and its Retry-After starts a cooldown.
     for (seconds, reason) in [(5, "circuit is open"), (9, "circuit is open"), (40, "in cooldown (Retry-After)")] {
         let test = test_chain(|_| ());
         test.mock("a").will([fails_with_retry_after(seconds)]);
@@ -194,7 +194,7 @@ async fn health_found_by_one_process_applies_in_another() {
     assert_eq!(other.mock("a").calls(), 0);
     assert!(other.providers.take_unshared().is_empty(), "it is not shared again");
 
-    // Changes that could not be shared are shared later, and are kept when others report theirs.
+    // Changes that could not be shared are shared later, and survive a merge of the health from other processes.
     advance(Duration::from_secs(10)).await;
     one.mock("a").will([down()]);
     one.send(offer(1)).await;
@@ -212,7 +212,7 @@ async fn findings_from_before_an_operator_reenabled_the_provider_are_ignored() {
     test.mock("a").will(vec![MockAnswer::Answer(OutcomeClass::QuotaUsedUp, cooldown, Duration::from_secs(5)); 2]);
     test.send(offer(1)).await;
     advance(Duration::from_secs(400)).await;
-    // During a call, and while the result of the last one is not shared yet.
+    // The operator re-enables the provider during a call, while the result of the previous call is not shared yet.
     let reenabled = async {
         advance(Duration::from_secs(1)).await;
         test.providers.merge(ProviderStatus { reenabled_at_version: 5, ..shared("a", ProviderHealth::default(), 5) });
@@ -285,7 +285,7 @@ async fn several_deferred_messages_in_a_row_open_the_circuit() {
     let open = "b:ACCEPTED a(circuit is open)";
     assert_eq!(summaries, [waits, waits, "a:ACCEPTED", waits, waits, waits, failed_over, open]);
 
-    // A deferred probe is no success either.
+    // A probe that is deferred counts as failed.
     advance(Duration::from_secs(10)).await;
     test.mock("a").will([deferred()]);
     assert_eq!(summary(&test.send(offer(1)).await), failed_over);
@@ -373,6 +373,7 @@ async fn a_concurrency_of_zero_means_one() {
     assert_eq!(summary(&test.send(offer(1)).await), "a:ACCEPTED");
 }
 
+/// The share of `a`'s limits for a process that has `others` other processes beside it, `before` of them ahead of it.
 fn shares(before: usize, others: usize) -> BTreeMap<ProviderName, LimitShare> {
     [(ProviderName::new("a"), LimitShare::new(before, others))].into()
 }
@@ -506,7 +507,7 @@ async fn a_provider_that_is_not_being_probed_takes_every_priority() {
     let test = test_chain(|_| ());
     let _bulk: Vec<_> = (0..5).map(|_| test.chain.reserve(&ProviderName::new("a"), Priority::Bulk)).collect();
     assert_eq!(summary(&send_with_priority(&test, Priority::High).await), "a:ACCEPTED");
-    // Nor does slow start leave calls to lower priorities.
+    // Slow start does not reserve its calls for lower priorities either.
     test.mock("a").will([answer(OutcomeClass::Throttled, ProviderSignal::Cooldown { retry_after: None })]);
     send_with_priority(&test, Priority::High).await;
     advance(Duration::from_secs(8)).await;

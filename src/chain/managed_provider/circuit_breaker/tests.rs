@@ -30,7 +30,7 @@ impl BreakerTest {
         self.breaker.finish_call(call, result, self.now);
     }
 
-    /// One call for each letter: `S` succeeds, `F` fails, `N` is neutral.
+    /// Makes one call for each letter: `S` succeeds, `F` fails, `N` is neutral.
     fn calls(&mut self, calls: &str) {
         for call in calls.chars() {
             self.call(match call {
@@ -50,7 +50,7 @@ impl BreakerTest {
         assert_eq!(self.circuit(), CircuitState::Open);
     }
 
-    /// For how many seconds it is open.
+    /// The number of seconds for which the circuit stays open.
     fn open_for(&self) -> u64 {
         match self.breaker.check(self.now) {
             Err(Unavailable { reason: UnavailableReason::CircuitOpen, until, .. }) => (until - self.now).as_secs(),
@@ -97,7 +97,7 @@ fn it_opens_after_consecutive_failures_despite_earlier_successes() {
 }
 
 #[test]
-fn a_call_that_failed_late_counts_for_those_that_have_waited_as_long() {
+fn after_a_slow_failure_calls_that_have_waited_as_long_count_as_failed() {
     // How long the first call takes, how much later the others start, and whether its failure opens the circuit.
     for (took_ms, later_ms, opens) in [(2_000, 100, true), (2_000, 501, false), (400, 0, false)] {
         let mut test = BreakerTest::new(config::Breaker { consecutive_failures: 5, ..breaker_settings() });
@@ -268,6 +268,7 @@ fn no_setting_makes_it_stay_open_for_ever_or_panic() {
     assert_eq!(test.circuit(), CircuitState::Closed);
 }
 
+/// The state that another process shares when its circuit stays open for this many seconds.
 fn open_elsewhere(test: &BreakerTest, seconds: u64) -> Option<OpenCircuit<Instant>> {
     Some(OpenCircuit { until: test.now + Duration::from_secs(seconds), reopened: 2 })
 }

@@ -196,7 +196,7 @@ fn findings_of_others_apply_and_are_not_shared_again() {
     assert_eq!(test.cooldowns.revision(), before);
     assert_eq!(test.wait("a.example"), Some((UnavailableReason::QuotaUsedUp, 60)), "the provider's own word");
 
-    // But it may work with our settings.
+    // The account may work with our settings, so it is probed as soon as the cooldown ends.
     test.advance(60);
     let probe = test.begin("a.example");
     assert_eq!(test.wait("c.example"), Some((UnavailableReason::Misconfigured, 1)));
@@ -207,7 +207,7 @@ fn findings_of_others_apply_and_are_not_shared_again() {
     assert_eq!(test.wait("b.example"), None);
 }
 
-/// Another process has just found that the account and a domain are misconfigured.
+/// The shared health after another process has just found that the account and a domain are misconfigured.
 fn misconfigured_at(now: Instant) -> ProviderHealth<Instant> {
     let until = now + ACCOUNT_COOLDOWN;
     ProviderHealth {
@@ -227,7 +227,7 @@ fn a_misconfiguration_found_by_others_applies_here() {
     assert_eq!(test.wait("a.example"), Some((UnavailableReason::Misconfigured, 299)));
     assert_eq!(test.cooldowns.unavailable(test.now).map(|wait| wait.until - test.now), Some(Duration::from_secs(299)));
 
-    // Others have checked the account again without a message.
+    // Another process has checked the account again, and found it still misconfigured.
     test.advance(60);
     test.merge(misconfigured_at(test.now));
     assert_eq!(test.wait("a.example"), Some((UnavailableReason::Misconfigured, 300)));

@@ -1,4 +1,7 @@
 //! The demotions of one provider as this process knows them, and how often it claims a trial.
+//!
+//! The *scope* of a demotion is the set of emails that it applies to: all emails, or those of a sender or recipient
+//! domain. To *claim* a trial is to reserve it in the database, so that only one process sends it.
 
 use std::time::Duration;
 
@@ -13,10 +16,10 @@ use crate::{
 /// The shortest time between two claims of a trial. A process may not know yet that another has claimed it.
 const CLAIM_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What this process has done toward the next trial of one demotion.
+/// Limits how often this process starts a trial for one demotion.
 #[derive(Default)]
 pub(super) struct TrialPacing {
-    /// The emails in its scope since the last trial of this process.
+    /// The number of emails in the demotion's scope since this process last sent a trial.
     emails: u32,
     claimed_at: Option<Instant>,
 }

@@ -15,7 +15,7 @@ use crate::{
     provider_health::UnavailableReason,
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::chain::managed_provider::health_tracker";
 
 /// The right to make one call. Its result is reported once. Dropping it without an outcome, because the call was
@@ -28,12 +28,13 @@ pub(in crate::chain::managed_provider) struct HealthPermit {
 }
 
 impl HealthPermit {
+    /// The duration after which a call counts as slow.
     pub(in crate::chain::managed_provider) fn slow_after(&self) -> Duration {
         self.health.shared.settings.breaker.slow_call
     }
 
-    /// Reports a slow call, which counts as a failure however it ends. Reported during the call, so that other messages
-    /// need not wait until the call to a silent provider times out.
+    /// Reports a slow call, which counts as a failure even if it succeeds later. It is reported during the call, so
+    /// that other messages need not wait until the call to a silent provider times out.
     pub(in crate::chain::managed_provider) fn report_slow(&mut self) {
         self.report(CallResult::Failure { retry_after: None }, None, Some(HealthCause::SLOW));
     }
@@ -55,12 +56,12 @@ impl HealthPermit {
         defers_all
     }
 
-    /// Reports to the breaker and the cooldowns. A slow call reports twice: the breaker takes only the first report,
-    /// and the cooldowns only the one with a [`CallReport`].
+    /// Reports to the breaker and the cooldowns. This runs twice for a slow call: when it becomes slow, and when it
+    /// ends. The breaker uses only the first report. The cooldowns use only the second, which has a [`CallReport`].
     fn report(&mut self, result: CallResult, report: Option<CallReport>, cause: Option<HealthCause>) {
         let now = Instant::now();
         let Self { health, domain, breaker, cooldowns } = self;
-        let logs_domain = health.shared.change(now, |state| {
+        let should_log_domain = health.shared.change(now, |state| {
             if let Some(call) = breaker.take() {
                 state.report_to_breaker(call, result, cause.as_ref(), now);
             }
@@ -69,20 +70,20 @@ impl HealthPermit {
 
             let revision_before = state.cooldowns.revision();
             let reason = report.reason(domain);
-            let mut logs_domain = state.cooldowns.finish_call(call, domain, report, now);
+            let mut should_log_domain = state.cooldowns.finish_call(call, domain, report, now);
             if state.cooldowns.revision() != revision_before
                 && let Some(reason) = reason
             {
                 // A misconfigured domain is logged when it is first found, and again when its cause changes.
                 let is_about_domain = matches!(reason, UnavailableReason::MisconfiguredForSenderDomain(_));
                 let has_other_cause = cause.is_some() && state.causes.get(&reason) != cause.as_ref();
-                logs_domain |= is_about_domain && has_other_cause;
+                should_log_domain |= is_about_domain && has_other_cause;
                 state.set_cause(reason, cause.clone());
             }
-            logs_domain
+            should_log_domain
         });
 
-        if logs_domain {
+        if should_log_domain {
             let provider = health.shared.provider.as_str();
             let cause = cause.as_ref().map(HealthCause::as_str);
             tracing::error!(

@@ -1,4 +1,7 @@
-//! What the tracker of a provider keeps under its lock.
+//! The state that the health tracker of a provider keeps under its lock.
+//!
+//! Processes share health through the database: `collect_changes` gathers the local changes, and `adopt` merges the
+//! changes of other processes.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -15,14 +18,15 @@ use crate::{
     config,
     delivery::{HealthCause, ProviderSignal},
     message::MessageId,
-    provider_health::{Demotion, DemotionScope, HealthChange, ProviderHealth, ProviderMode, UnavailableReason},
+    provider_health::{
+        CircuitState, Demotion, DemotionScope, HealthChange, ProviderHealth, ProviderMode, UnavailableReason,
+    },
 };
 
 /// When to check again for a provider that an operator turned off.
 const MODE_RECHECK_DELAY: Duration = Duration::from_secs(30);
 
-/// For the log line about failover, an outage is over when the provider succeeds this long after the last message that
-/// was sent without it.
+/// An outage ends at the first success that comes at least this long after the last failover. Used only for logging.
 const OUTAGE_ENDS_AFTER: Duration = Duration::from_secs(60);
 
 pub(super) struct TrackerState {
@@ -33,20 +37,21 @@ pub(super) struct TrackerState {
     pub(super) mode: ProviderMode,
     pub(super) demotions: Vec<Demotion>,
     pub(super) trial_pacing: BTreeMap<DemotionScope, TrialPacing>,
-    /// The cause of each reason why the provider is unavailable.
+    /// For each kind of unavailability (open circuit, misconfigured account, …), the provider error that led to it.
     pub(super) causes: BTreeMap<UnavailableReason, HealthCause>,
-    /// Whether the only evidence of a misconfigured account dates from before this process read the provider's
-    /// settings.
+    /// Whether the account was marked as misconfigured before this process read its settings, and no call or check has
+    /// confirmed that since.
     pub(super) is_unconfirmed: bool,
     pub(super) logged: LoggedHealth,
     /// When a message was last sent through another provider in the current outage.
     pub(super) last_failover_at: Option<Instant>,
     /// The changes to share with other processes.
     pub(super) unshared: HealthChange<Instant>,
-    /// The health and the change token at the time when changes were last collected.
+    /// The health when `collect_changes` or `adopt` last ran. Local changes are found by comparing with it.
     collected: ProviderHealth<Instant>,
+    /// The value of `change_token()` at that time.
     collected_token: (Generation, u64),
-    /// The last merged version.
+    /// The version of the shared health that was last merged; 0 before the first merge.
     pub(super) version: i64,
     /// A reload has removed or replaced the provider, so changes are neither published nor logged.
     pub(super) is_retired: bool,
@@ -76,7 +81,8 @@ impl TrackerState {
         }
     }
 
-    /// Merges health that was found elsewhere, without marking it as a change to share.
+    /// Merges the health from other processes, or from the tracker that a reload replaced, without marking it as a
+    /// change to share.
     pub(super) fn adopt(&mut self, remote: ProviderHealth<Instant>, random: f64, now: Instant) {
         let cooldown =
             remote.cooldown.as_ref().map_or(Duration::ZERO, |cooldown| cooldown.until.saturating_duration_since(now));
@@ -109,6 +115,7 @@ impl TrackerState {
         }
 
         let circuit = self.breaker.check(now);
+        // If both refuse the call, report the reason that ends later.
         match (circuit, self.cooldowns.admits(call.domain, now)) {
             (Err(circuit), Err(cooldown)) if circuit.until >= cooldown.until => Err(circuit),
             (Err(circuit), Ok(())) => Err(circuit),
@@ -129,7 +136,9 @@ impl TrackerState {
     }
 
     pub(super) fn set_cause(&mut self, reason: UnavailableReason, cause: Option<HealthCause>) {
-        self.is_unconfirmed &= reason != UnavailableReason::Misconfigured;
+        if reason == UnavailableReason::Misconfigured {
+            self.is_unconfirmed = false;
+        }
         match cause {
             Some(cause) => self.causes.insert(reason, cause),
             None => self.causes.remove(&reason),
@@ -166,18 +175,20 @@ impl TrackerState {
     ) {
         let generation = self.breaker.generation();
         // An outage in which no circuit opened ends once the provider has been healthy for a while.
-        self.last_failover_at.take_if(|last| result == CallResult::Success && *last + OUTAGE_ENDS_AFTER <= now);
+        if result == CallResult::Success && self.last_failover_at.is_some_and(|last| last + OUTAGE_ENDS_AFTER <= now) {
+            self.last_failover_at = None;
+        }
         self.breaker.finish_call(call, result, now);
         if self.breaker.generation() != generation {
             self.set_cause(UnavailableReason::CircuitOpen, cause.cloned());
         }
     }
 
-    pub(super) fn to_log(&self, now: Instant) -> LoggedHealth {
+    pub(super) fn health_for_log(&self, now: Instant) -> LoggedHealth {
         let open_circuit = self.breaker.check(now).err().filter(|unavailable| unavailable.has_known_end);
         let reasons = self.cooldowns.unavailable(now).into_iter().chain(open_circuit);
         let is_misconfigured = self.cooldowns.is_misconfigured();
-        let is_closed = self.breaker.snapshot().is_none();
+        let is_closed = self.breaker.circuit_state(now) == CircuitState::Closed;
         LoggedHealth {
             account_cause: if is_misconfigured { self.cause(&UnavailableReason::Misconfigured) } else { None },
             is_unconfirmed: self.is_unconfirmed && is_misconfigured,

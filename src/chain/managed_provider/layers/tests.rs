@@ -110,8 +110,9 @@ impl io::Write for Log {
     }
 }
 
-/// With one subscriber in the process, tracing asks only the thread that reaches a callsite first, and caches its
-/// answer. That may be a test without a subscriber. With two subscribers it asks both.
+/// Keeps a second subscriber alive. With only one, `tracing` asks the thread that first reaches a callsite whether it
+/// is enabled, and caches the answer. If that thread runs a test without a subscriber, the callsite stays disabled.
+/// With two subscribers, `tracing` asks both.
 static SECOND_SUBSCRIBER: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(tracing_subscriber::registry()));
 
 fn log_of_this_thread() -> (Log, tracing::subscriber::DefaultGuard) {
