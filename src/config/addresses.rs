@@ -69,7 +69,7 @@ pub(super) fn check_url(path: &str, text: &String, secret: &str, problems: &mut 
             let what = format!("expected no user and no password in it, give a {secret} instead");
             problems.require(has_no_credentials, &[path], text, &what);
         }
-        _ => problems.add(path, Some(&text.show_refused()), "expected an http:// or https:// URL"),
+        _ => problems.add(path, Some(&text.show_redacted()), "expected an http:// or https:// URL"),
     }
 }
 

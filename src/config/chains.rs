@@ -101,7 +101,7 @@ impl Value for Chain {
     fn read(raw: &RawValue) -> Option<Self> {
         match raw {
             RawValue::List(items) => items.iter().map(Position::read).collect::<Option<_>>().map(Self),
-            RawValue::Word(text) => text.split(',').map(Position::read_word).collect::<Option<_>>().map(Self),
+            RawValue::EnvText(text) => text.split(',').map(Position::read_word).collect::<Option<_>>().map(Self),
             _ => None,
         }
     }
@@ -168,18 +168,22 @@ fn check_chain(path: &str, chain: &Chain, settings: &Settings, problems: &mut Se
 }
 
 fn check_route(path: &str, route: &Route, settings: &Settings, problems: &mut SettingsProblems) {
-    let at = |key: &str| format!("{path}.{key}");
+    let path_of = |key: &str| format!("{path}.{key}");
     // A process that does not send can leave the chains out.
     let knows_chains = settings.process.roles.has(Role::Dispatch) || !settings.chains.is_empty();
-    if knows_chains && problems.is_valid(&at("chain")) && !settings.chains.contains_key(&route.chain) {
+    if knows_chains && problems.is_valid(&path_of("chain")) && !settings.chains.contains_key(&route.chain) {
         let hint = did_you_mean(&route.chain, settings.chains.keys());
-        problems.add(&at("chain"), Some(&route.chain.show_refused()), &format!("there is no chain of that name{hint}"));
+        problems.add(
+            &path_of("chain"),
+            Some(&route.chain.show_redacted()),
+            &format!("there is no chain of that name{hint}"),
+        );
     }
-    problems.require_each(&at("sender_domains"), &route.sender_domains, is_domain_pattern, DOMAIN_PATTERN);
-    problems.require_each(&at("recipient_domains"), &route.recipient_domains, is_domain_pattern, DOMAIN_PATTERN);
+    problems.require_each(&path_of("sender_domains"), &route.sender_domains, is_domain_pattern, DOMAIN_PATTERN);
+    problems.require_each(&path_of("recipient_domains"), &route.recipient_domains, is_domain_pattern, DOMAIN_PATTERN);
     let what = "expected \"HIGH\", \"NORMAL\" or \"BULK\"";
     problems.require_each(
-        &at("priorities"),
+        &path_of("priorities"),
         &route.priorities,
         |word| matches!(word, "HIGH" | "NORMAL" | "BULK"),
         what,
@@ -225,7 +229,7 @@ mod tests {
     use super::*;
 
     fn word(text: &str) -> Option<Chain> {
-        Chain::read(&RawValue::Word(text.to_owned()))
+        Chain::read(&RawValue::EnvText(text.to_owned()))
     }
 
     #[test]

@@ -137,7 +137,7 @@ fn check_owners(settings: &Settings, problems: &mut SettingsProblems) {
         for (setting, credential) in keys.chain(names) {
             if let Some(owner) = owners.insert(credential.clone(), name) {
                 let what = format!("is also listed for clients.{owner}, expected only once");
-                problems.add(&format!("clients.{name}.{setting}"), Some(&credential.show_refused()), &what);
+                problems.add(&format!("clients.{name}.{setting}"), Some(&credential.show_redacted()), &what);
             }
         }
     }

@@ -13,26 +13,27 @@ section! {
     pub struct Dispatch {
         /// How many messages one process sends concurrently.
         concurrency: usize = 128 => within(1..=10_000),
-        /// Whether an accepted message is sent immediately, without a claim. This applies only while no other message
-        /// has waited for 50 ms.
+        /// Whether to use the express path, which sends an accepted message immediately instead of claiming it later.
+        /// The express path is used only while no other message has waited for 50 ms.
         express: bool = true => any,
         /// The maximum number of messages that one claim takes.
         claim_size: usize = 100 => within(1..=1000),
-        /// The maximum bytes of content, with its MIME form, held in memory for sending.
+        /// The maximum number of bytes held in memory for sending: the emails' content plus its MIME encoding.
         content_bytes: usize = 64 * 1024 * 1024 => within(1024 * 1024..=1 << 36),
         /// The shortest delay between two polls, and the delay after a failed statement.
         poll_shortest: Duration = millis(50) => within(millis(1)..=MINUTE),
         /// The longest delay between two polls of an idle process.
         poll_longest: Duration = 5 * SECOND => within(millis(1)..=HOUR),
-        /// How long a message stays with a process that no longer renews its lease.
+        /// How long a lease lasts unless it is renewed. After that, another process can reclaim the message.
         lease: Duration = 30 * SECOND => within(millis(500)..=HOUR),
         /// How often leases are renewed; less than half of `lease`, so that one renewal can fail.
         lease_renewal: Duration = 10 * SECOND => within(millis(50)..=HOUR),
         /// The longest duration of one round through the chain, including waits for a provider's limits.
         attempt_timeout: Duration = 20 * MINUTE => within(millis(100)..=DAY),
-        /// The maximum number of outcomes written in one statement. A higher value gives fewer but larger transactions.
+        /// The maximum number of messages settled in one SQL statement. A higher value gives fewer but larger
+        /// transactions.
         settle_size: usize = 100 => within(1..=1000),
-        /// How long an outcome waits to be written together with others.
+        /// How long the result of a round waits, so that several messages can be settled together.
         settle_delay: Duration = millis(2) => within(millis(0)..=SECOND),
         /// How long a stopping process lets sends finish.
         drain_limit: Duration = 30 * SECOND => within(millis(0)..=HOUR),
@@ -75,8 +76,14 @@ impl EnumValue for Growth {
 pub(super) fn check(Settings { dispatch, retry, .. }: &Settings, problems: &mut SettingsProblems) {
     let Dispatch { poll_shortest, poll_longest, lease, lease_renewal, .. } = *dispatch;
     problems.require_at_most(("dispatch.poll_shortest", poll_shortest), ("dispatch.poll_longest", poll_longest));
-    let what = format!("expected less than half of dispatch.lease ({}), so that one renewal may fail", lease.show());
-    problems.require(lease_renewal * 2 < lease, &["dispatch.lease_renewal", "dispatch.lease"], &lease_renewal, &what);
+    let error_text =
+        format!("expected less than half of dispatch.lease ({}), so that one renewal may fail", lease.show());
+    problems.require(
+        lease_renewal * 2 < lease,
+        &["dispatch.lease_renewal", "dispatch.lease"],
+        &lease_renewal,
+        &error_text,
+    );
     problems.require_at_most(("retry.pause", retry.pause), ("retry.ceiling", retry.ceiling));
     problems.require_at_most(("retry.pause", retry.pause), ("retry.longest_wait", retry.longest_wait));
 }

@@ -15,13 +15,13 @@ section! {
         listen: Option<SocketAddr> => optional,
         /// How many connections that port keeps open.
         max_connections: usize = 512 => within(1..=100_000),
-        /// The minimum time that an event is kept, even if its message is removed earlier. A subscription to status
-        /// events also expires this long after it was last requested.
+        /// The minimum time that an event is kept, even if its message is removed earlier. A client's subscription to
+        /// status events also expires if it is not requested again within this time.
         retention: Duration = 7 * DAY => within(DAY..=YEAR),
         /// A sent message counts as unreported if it has no delivery event after this time.
         report_timeout: Duration = HOUR => within(SECOND..=12 * HOUR),
-        /// How long a provider may take to report on an email before that email counts towards its demotion; zero turns
-        /// demotion off.
+        /// An email counts towards its provider's demotion if the provider has not reported on it within this time.
+        /// Zero turns demotion off.
         slow_after: Duration = 5 * MINUTE => within(Duration::ZERO..=12 * HOUR),
         /// How often a demoted provider gets a trial.
         trial_interval: Duration = 15 * MINUTE => within(SECOND..=12 * HOUR),
@@ -34,7 +34,7 @@ section! {
     /// The suppression list.
     #[derive(Clone, Debug)]
     pub struct Suppression {
-        /// For whom a complaint suppresses the address.
+        /// Whether a spam complaint suppresses the address only for the sending client, or for all clients.
         complaints: ComplaintScope = ComplaintScope::Client => any,
         /// Whether an address is suppressed when a provider rejects it as an unknown recipient. The default is true
         /// only if `events.listen` is set.
@@ -42,7 +42,7 @@ section! {
     }
 }
 
-/// For whom a complaint suppresses an address.
+/// The clients for which a spam complaint suppresses an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd)]
 pub enum ComplaintScope {
     /// For the client that sent the email.
@@ -57,6 +57,6 @@ impl EnumValue for ComplaintScope {
 
 pub(super) fn check(events: &Events, problems: &mut SettingsProblems) {
     let slow_after = &events.slow_after;
-    let what = "expected \"1s\" at least, or \"0s\" for no demotion";
-    problems.require(slow_after.is_zero() || *slow_after >= SECOND, &["events.slow_after"], slow_after, what);
+    let error_text = "expected \"1s\" at least, or \"0s\" for no demotion";
+    problems.require(slow_after.is_zero() || *slow_after >= SECOND, &["events.slow_after"], slow_after, error_text);
 }

@@ -1,6 +1,7 @@
 //! Parses the log filter: a level, or levels by target, as in `RUST_LOG`.
 //!
-//! A misspelled level would count as a target's name and turn off all other targets, so each word is checked.
+//! `tracing` would read a misspelled level as the name of a target, and turn off all other targets. So this module
+//! checks each word first.
 
 use tracing_subscriber::EnvFilter;
 
@@ -28,6 +29,7 @@ pub(crate) fn read_log_filter(text: &str) -> Result<EnvFilter, String> {
                 directives.push(target.map_or(level.to_owned(), |target| format!("{target}={level}")));
             }
             (Some(_), None) => return Err(unknown_level_error(level)),
+            // A bare word that resembles a level is taken as a typo. Any other bare word is taken as a target.
             (None, None) if nearest(&directive.to_ascii_lowercase(), LEVELS).is_some() => {
                 return Err(unknown_level_error(directive));
             }
@@ -48,7 +50,7 @@ pub(crate) fn read_log_filter(text: &str) -> Result<EnvFilter, String> {
     }
 }
 
-/// Returns the level as `tracing` spells it. `tracing` also accepts numbers, and an empty text for the lowest level.
+/// Returns the level as `tracing` spells it. `tracing` also accepts the numbers 0 to 5, and an empty text.
 fn read_level(word: &str) -> Option<&str> {
     let is_number = matches!(word, "" | "0" | "1" | "2" | "3" | "4" | "5");
     let known = LEVELS.into_iter().find(|level| level.eq_ignore_ascii_case(word));

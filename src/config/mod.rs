@@ -1,6 +1,8 @@
-//! Settings: plain structs with defaults, one for each section, and their loading. To add a setting, add a field to its
-//! `section!` and a row to `docs/configuration.md`. `Provider`, `ApiProvider` and `Process` implement `Default` and
-//! `visit` by hand.
+//! Defines and loads the settings. Each section (a TOML table) is a plain struct with defaults. To add a setting, add a
+//! field to its `section!` and a row to `docs/configuration.md`. `Provider`, `ApiProvider` and `Process` do not use the
+//! macro; they define their defaults and `visit` by hand.
+//!
+//! In this module, a "problem" is a validation error in the settings, and to "check" is to validate.
 //!
 //! There is one TOML file: the one that the caller names, else the one that `POSTRIDER_CONFIG` names, else
 //! `postrider.toml` in the working directory if it exists. Environment variables override it: `POSTRIDER_` and the
@@ -95,8 +97,8 @@ section! {
         server: Server => section,
         /// The SMTP server.
         submission: Submission => section,
-        /// The clients that may call, by name. Without any, calls are not authenticated, and callers name their client
-        /// themselves.
+        /// The clients that may call the API, by name. If there are none, calls are not authenticated, and each caller
+        /// states its own client name.
         clients: BTreeMap<String, Client> => sections(Client::default),
         /// The Postgres database.
         database: Database => section,
@@ -164,7 +166,7 @@ impl Settings {
         settings
     }
 
-    /// Checks what the type of a value does not cover, and compares settings with each other.
+    /// Validates the rules that a value's type cannot express, including rules that involve several settings.
     fn check(&self, problems: &mut SettingsProblems) {
         server::check(self, problems);
         submission::check(self, problems);
@@ -222,8 +224,8 @@ pub(crate) fn load_for_intake<K: Into<OsString>, V: Into<OsString>>(
     load_tables(Tables::ForIntake, Path::new("."), file, environment)
 }
 
-/// Like [`load`], for a running process that needs only one table. Ignores problems elsewhere, unless they prevent
-/// finding that table.
+/// Like [`load`], for a running process that needs only one TOML table. Ignores problems in other tables, unless they
+/// prevent this table from being found.
 pub fn load_table<K: Into<OsString>, V: Into<OsString>>(
     table: &str,
     file: Option<&Path>,
@@ -232,7 +234,7 @@ pub fn load_table<K: Into<OsString>, V: Into<OsString>>(
     load_tables(Tables::One(table), Path::new("."), file, environment)
 }
 
-/// The tables whose problems count.
+/// Selects the TOML tables in which a problem makes loading fail.
 enum Tables<'a> {
     All,
     ForDatabase,
@@ -251,7 +253,8 @@ fn load_tables<K: Into<OsString>, V: Into<OsString>>(
     let file = environment.locate(file, directory);
     let tree: Table = file.as_ref().map(|file| source::read_file(file, &mut problems)).unwrap_or_default();
     let unreadable = std::mem::take(&mut problems);
-    // If a part could not be read, further problems would be misleading.
+    // If the file or a variable could not be read, stop here: further problems would be misleading. The exception is a
+    // caller that needs only one table, if that table was found anyway.
     if !unreadable.is_empty() && !matches!(tables, Tables::One(table) if environment.has_table(&tree, table)) {
         return Err(unreadable.into_errors(file));
     }

@@ -1,4 +1,4 @@
-//! Settings of what may be sent, for everybody and for single clients.
+//! Settings that limit what may be sent: the general policy, and the overrides for individual clients.
 
 use std::{env, ops::RangeInclusive};
 
@@ -26,7 +26,8 @@ section! {
         sender_domains: Vec<String> => any,
         /// The allowed recipients: addresses, or domains written as in `sender_domains`.
         recipients: Vec<String> => any,
-        /// The document types allowed, each up to 64 of A–Z, 0–9 and _. Empty: any or none.
+        /// The allowed values of an email's document type, each up to 64 characters of A–Z, 0–9 and _. If the list is
+        /// empty, an email may have any document type, or none.
         document_types: Vec<String> => any,
         /// The allowed media types of attachments: `application/pdf`, `image/*`. `*/*` turns the check off.
         attachment_types: Vec<String> = ATTACHMENT_TYPES.map(str::to_owned).to_vec() => any,
@@ -35,7 +36,7 @@ section! {
         /// The maximum number of emails from one client to one address in an hour, counted in each process. 0 is no
         /// limit.
         emails_per_recipient_per_hour: u32 = 0 => within(EMAILS_PER_HOUR),
-        /// Whether an email that bounces through the fault of its provider is sent again through another.
+        /// Whether blocked recipients automatically get a copy of the email through another provider.
         resend_blocked: bool = false => any,
     }
 }
@@ -73,7 +74,7 @@ const ATTACHMENT_TYPES: [&str; 26] = [
 ];
 
 section! {
-    /// Policy settings of one client. The general policy applies to what is not set.
+    /// Policy settings of one client. A setting that the client leaves unset is taken from the general policy.
     #[derive(Clone, Debug)]
     pub struct ClientPolicy {
         /// Replaces [`Policy::max_recipients`].
@@ -100,23 +101,23 @@ section! {
 }
 
 impl ClientPolicy {
-    /// Returns the client's effective policy: the general policy `all`, overridden by these settings.
-    pub fn over(&self, all: &Policy) -> Policy {
-        // A client with its own list of types may send no others.
-        let extra = if self.attachment_types.is_some() { &Vec::new() } else { &all.extra_attachment_types };
+    /// Returns the client's effective policy: the `general` policy, overridden by these settings.
+    pub fn over(&self, general: &Policy) -> Policy {
+        // A client with its own `attachment_types` does not inherit the general `extra_attachment_types`.
+        let extra = if self.attachment_types.is_some() { &Vec::new() } else { &general.extra_attachment_types };
         Policy {
-            max_recipients: self.max_recipients.unwrap_or(all.max_recipients),
-            max_message_bytes: self.max_message_bytes.unwrap_or(all.max_message_bytes),
-            max_attachments: self.max_attachments.unwrap_or(all.max_attachments),
-            sender_domains: list_or(self.sender_domains.as_deref(), &all.sender_domains),
-            recipients: list_or(self.recipients.as_deref(), &all.recipients),
-            document_types: list_or(self.document_types.as_deref(), &all.document_types),
-            attachment_types: list_or(self.attachment_types.as_deref(), &all.attachment_types),
+            max_recipients: self.max_recipients.unwrap_or(general.max_recipients),
+            max_message_bytes: self.max_message_bytes.unwrap_or(general.max_message_bytes),
+            max_attachments: self.max_attachments.unwrap_or(general.max_attachments),
+            sender_domains: list_or(self.sender_domains.as_deref(), &general.sender_domains),
+            recipients: list_or(self.recipients.as_deref(), &general.recipients),
+            document_types: list_or(self.document_types.as_deref(), &general.document_types),
+            attachment_types: list_or(self.attachment_types.as_deref(), &general.attachment_types),
             extra_attachment_types: list_or(self.extra_attachment_types.as_deref(), extra),
             emails_per_recipient_per_hour: self
                 .emails_per_recipient_per_hour
-                .unwrap_or(all.emails_per_recipient_per_hour),
-            resend_blocked: self.resend_blocked.unwrap_or(all.resend_blocked),
+                .unwrap_or(general.emails_per_recipient_per_hour),
+            resend_blocked: self.resend_blocked.unwrap_or(general.resend_blocked),
         }
     }
 }
@@ -125,8 +126,8 @@ fn list_or(client_list: Option<&[String]>, general_list: &[String]) -> Vec<Strin
     client_list.unwrap_or(general_list).to_vec()
 }
 
-/// Lists each policy with its path. A client's policy has only what the client sets, so that a problem is reported
-/// once.
+/// Lists each policy with its settings path. The lists of a client's policy hold only the client's own entries, so that
+/// a mistake in the general policy is not reported again for every client.
 fn policies(settings: &Settings) -> impl Iterator<Item = (String, Policy)> {
     let empty = Policy { attachment_types: Vec::new(), ..Policy::default() };
     let client_policies = settings.clients.iter();
@@ -138,19 +139,25 @@ fn policies(settings: &Settings) -> impl Iterator<Item = (String, Policy)> {
 /// Checks the general policy and those of the clients.
 pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     for (path, policy) in policies(settings) {
-        let at = |key: &str| format!("{path}.{key}");
-        let what = "expected up to 64 of A-Z, 0-9 and _";
-        problems.require_each(&at("document_types"), &policy.document_types, is_document_type, what);
-        let what = "expected a media type in small letters, such as \"application/pdf\" or \"image/*\"";
-        problems.require_each(&at("attachment_types"), &policy.attachment_types, is_media_type, what);
-        problems.require_each(&at("extra_attachment_types"), &policy.extra_attachment_types, is_media_type, what);
-        problems.require_each(&at("sender_domains"), &policy.sender_domains, is_domain_pattern, DOMAIN_PATTERN);
-        let what = "expected an address, a domain such as \"example.com\", or \"*.example.com\" for all its subdomains";
-        problems.require_each(&at("recipients"), &policy.recipients, is_recipient, what);
-        // The checks of the server cover the general limit.
-        if path != "policy" && problems.is_given(&at("max_message_bytes")) {
+        let path_of = |key: &str| format!("{path}.{key}");
+        let error_text = "expected up to 64 of A-Z, 0-9 and _";
+        problems.require_each(&path_of("document_types"), &policy.document_types, is_document_type, error_text);
+        let error_text = "expected a media type in small letters, such as \"application/pdf\" or \"image/*\"";
+        problems.require_each(&path_of("attachment_types"), &policy.attachment_types, is_media_type, error_text);
+        problems.require_each(
+            &path_of("extra_attachment_types"),
+            &policy.extra_attachment_types,
+            is_media_type,
+            error_text,
+        );
+        problems.require_each(&path_of("sender_domains"), &policy.sender_domains, is_domain_pattern, DOMAIN_PATTERN);
+        let error_text =
+            "expected an address, a domain such as \"example.com\", or \"*.example.com\" for all its subdomains";
+        problems.require_each(&path_of("recipients"), &policy.recipients, is_recipient, error_text);
+        // `server::check` makes this comparison for the general policy.
+        if path != "policy" && problems.is_given(&path_of("max_message_bytes")) {
             let limit = ("server.max_request_bytes", settings.server.max_request_bytes);
-            problems.require_at_most((&at("max_message_bytes"), policy.max_message_bytes), limit);
+            problems.require_at_most((&path_of("max_message_bytes"), policy.max_message_bytes), limit);
         }
     }
 }
@@ -159,19 +166,19 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
 pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     let mut warnings = Vec::new();
     for (path, policy) in policies(settings) {
-        let extra = policy.extra_attachment_types.iter().map(|word| ("extra_attachment_types", word));
-        for (key, word) in policy.attachment_types.iter().map(|word| ("attachment_types", word)).chain(extra) {
-            let is_container = word.starts_with("multipart/") || word.starts_with("message/");
-            if is_container && !matches!(word.as_str(), "message/rfc822" | "message/*") {
-                warnings.push(format!("{path}.{key}: {word:?} has no effect, since it cannot be attached"));
+        let extra = policy.extra_attachment_types.iter().map(|text| ("extra_attachment_types", text));
+        for (key, text) in policy.attachment_types.iter().map(|text| ("attachment_types", text)).chain(extra) {
+            let is_container = text.starts_with("multipart/") || text.starts_with("message/");
+            if is_container && !matches!(text.as_str(), "message/rfc822" | "message/*") {
+                warnings.push(format!("{path}.{key}: {text:?} has no effect, since it cannot be attached"));
             }
         }
     }
     warnings
 }
 
-/// Warns of empty variables for the recipient allowlist. If a deployment template leaves one empty, a test system can
-/// send email to anybody.
+/// Warns of environment variables for the recipient allowlist that are set but empty. An empty list allows everybody,
+/// so a test system could send email to anybody if its deployment template leaves the value out.
 pub(super) fn empty_recipient_variables() -> Vec<String> {
     let variables = env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
     variables
@@ -181,14 +188,14 @@ pub(super) fn empty_recipient_variables() -> Vec<String> {
         .collect()
 }
 
-fn is_document_type(word: &str) -> bool {
-    (1..=64).contains(&word.len())
-        && word.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
+fn is_document_type(text: &str) -> bool {
+    (1..=64).contains(&text.len())
+        && text.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
 }
 
-fn is_media_type(word: &str) -> bool {
-    let Some((kind, subtype)) = word.split_once('/') else { return false };
-    word == "*/*" || (is_token(kind) && (subtype == "*" || is_token(subtype)))
+fn is_media_type(text: &str) -> bool {
+    let Some((kind, subtype)) = text.split_once('/') else { return false };
+    text == "*/*" || (is_token(kind) && (subtype == "*" || is_token(subtype)))
 }
 
 /// Whether the text is a valid type or subtype in lower case.
@@ -197,9 +204,9 @@ fn is_token(text: &str) -> bool {
         && text.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"!#$&-^_.+".contains(&byte))
 }
 
-fn is_recipient(word: &str) -> bool {
-    match word.rsplit_once('@') {
+fn is_recipient(text: &str) -> bool {
+    match text.rsplit_once('@') {
         Some((local, domain)) => !local.is_empty() && !domain.starts_with('*') && is_domain_pattern(domain),
-        None => is_domain_pattern(word),
+        None => is_domain_pattern(text),
     }
 }

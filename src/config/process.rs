@@ -10,7 +10,7 @@ use super::{
 /// What this process does.
 #[derive(Clone, Debug, Default)]
 pub struct Process {
-    /// Its roles.
+    /// The roles that this process runs.
     pub roles: Roles,
 }
 
@@ -27,7 +27,7 @@ pub enum Role {
     Api,
     /// Sends messages.
     Dispatch,
-    /// Creates partitions in advance, removes old messages, and compacts counts.
+    /// Creates table partitions in advance, removes old messages, and adds up the tally.
     Maintain,
 }
 
@@ -48,7 +48,7 @@ impl EnumValue for Role {
 pub struct Roles(BTreeSet<Role>);
 
 impl Roles {
-    /// Whether the role is among them.
+    /// Whether the process has this role.
     pub fn has(&self, role: Role) -> bool {
         self.0.contains(&role)
     }
@@ -78,7 +78,7 @@ impl FromStr for Roles {
     type Err = String;
 
     fn from_str(words: &str) -> Result<Self, String> {
-        let roles = BTreeSet::read(&RawValue::Word(words.to_owned()));
+        let roles = BTreeSet::read(&RawValue::EnvText(words.to_owned()));
         roles.map(Self).ok_or_else(|| ValueRule::<BTreeSet<Role>>::Any.expectation())
     }
 }
@@ -110,8 +110,8 @@ impl EnumValue for LogFormat {
 }
 
 pub(super) fn check_telemetry(telemetry: &Telemetry, problems: &mut SettingsProblems) {
-    if let Err(what) = read_log_filter(&telemetry.log_level) {
-        problems.require(false, &["telemetry.log_level"], &telemetry.log_level, &what);
+    if let Err(error_text) = read_log_filter(&telemetry.log_level) {
+        problems.require(false, &["telemetry.log_level"], &telemetry.log_level, &error_text);
     }
 }
 

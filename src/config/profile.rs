@@ -1,5 +1,5 @@
-//! Profiles of the client commands: named settings for connecting to a service, in a file of their own. Only the
-//! requested profile is checked.
+//! Loads profiles for the CLI's client commands. A profile is a named set of settings for connecting to a Postrider
+//! server. Profiles have their own file, and only the requested profile is validated.
 
 use std::path::{Path, PathBuf};
 
@@ -26,7 +26,7 @@ section! {
         server_name: Option<String> => optional,
         /// The client certificate (PEM).
         certificate_file: Option<PathBuf> => optional,
-        /// Its private key, PEM.
+        /// The private key of the client certificate (PEM).
         key_file: Option<PathBuf> => optional,
     }
 }

@@ -25,14 +25,14 @@ section! {
         max_connections: usize = 10_000 => within(1..=1_000_000),
         /// The maximum number of concurrent calls on one connection, WatchStatus included; further calls wait.
         max_connection_calls: u32 = 10_000 => within(1..=1_000_000),
-        /// The age at which a connection is replaced, or up to a tenth sooner; no limit by default.
+        /// The age at which a connection is replaced, less a random amount of up to 10%; no limit by default.
         max_connection_age: Option<Duration> => optional_within(SECOND..=YEAR),
         /// The timeout of the TLS handshake. It applies again to the HTTP/2 preface or the first HTTP/1.1 headers.
         handshake_timeout: Duration = 10 * SECOND => within(millis(100)..=10 * MINUTE),
         /// The largest request in bytes.
         max_request_bytes: usize = 40 * 1024 * 1024 => within(64 * 1024..=GIB),
-        /// The memory budget in bytes for all requests in progress (decompressed, including their lists) and for large
-        /// responses.
+        /// The memory budget in bytes for all requests in progress and for large responses. A request counts with its
+        /// decompressed size, plus the memory for its decoded repeated fields.
         max_inflight_bytes: usize = 256 * 1024 * 1024 => within(128 * 1024..=64 * GIB),
         /// The maximum bytes of content waiting to be stored; further calls get RESOURCE_EXHAUSTED.
         waiting_bytes: usize = 64 * 1024 * 1024 => within(1024 * 1024..=64 * GIB),
@@ -65,18 +65,23 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     check_tls(&settings.server.tls, problems);
     let Server { max_request_bytes: request, max_inflight_bytes: inflight, .. } = settings.server;
     let message = settings.policy.max_message_bytes;
-    let what = format!("expected policy.max_message_bytes ({message}) at least");
-    problems.require(request >= message, &["server.max_request_bytes", "policy.max_message_bytes"], &request, &what);
-    let what = format!("expected twice server.max_request_bytes ({request}) at least");
+    let error_text = format!("expected policy.max_message_bytes ({message}) at least");
+    problems.require(
+        request >= message,
+        &["server.max_request_bytes", "policy.max_message_bytes"],
+        &request,
+        &error_text,
+    );
+    let error_text = format!("expected twice server.max_request_bytes ({request}) at least");
     let paths = ["server.max_inflight_bytes", "server.max_request_bytes"];
-    problems.require(inflight / 2 >= request, &paths, &inflight, &what);
+    problems.require(inflight / 2 >= request, &paths, &inflight, &error_text);
 }
 
 /// Checks that the API server does not take the port of metrics and probes.
 fn check_ports(settings: &Settings, problems: &mut SettingsProblems) {
     let (server, Some(web)) = (settings.server.listen, settings.web.listen) else { return };
-    let what = format!("expected another port than that of server.listen ({})", server.show());
-    problems.require(!addresses_conflict(server, web), &["web.listen", "server.listen"], &web, &what);
+    let error_text = format!("expected another port than that of server.listen ({})", server.show());
+    problems.require(!addresses_conflict(server, web), &["web.listen", "server.listen"], &web, &error_text);
 }
 
 /// Whether two listen addresses conflict. `0.0.0.0` covers every IPv4 address, and `[::]` every address.
@@ -90,18 +95,19 @@ fn covers(wildcard: IpAddr, ip: IpAddr) -> bool {
     wildcard.is_unspecified() && (wildcard.is_ipv6() || ip.is_ipv4())
 }
 
-/// A process without the role `api` serves only health checks, which need no protection.
+/// Checks that a server that is reachable from other machines has authentication and TLS. A process without the role
+/// `api` is exempt, since it serves only health checks.
 fn check_listen(settings: &Settings, problems: &mut SettingsProblems) {
     let server = &settings.server;
     if server.listen.ip().is_loopback() || !settings.process.roles.has(Role::Api) {
         return;
     }
-    let what = "expected a loopback address, since there are no [clients] and so calls are not authenticated";
-    problems.require(!settings.clients.is_empty(), &["server.listen", "clients"], &server.listen, what);
-    let what = "expected a loopback address, or a certificate in [server.tls], or plain_text = \"anywhere\" where a \
+    let error_text = "expected a loopback address, since there are no [clients] and so calls are not authenticated";
+    problems.require(!settings.clients.is_empty(), &["server.listen", "clients"], &server.listen, error_text);
+    let error_text = "expected a loopback address, or a certificate in [server.tls], or plain_text = \"anywhere\" where a \
                 load balancer or sidecar speaks TLS";
     let is_protected = server.tls.certificate_file.is_some() || server.plain_text == PlainText::Anywhere;
-    problems.require(is_protected, &["server.listen", "server.plain_text", "server.tls"], &server.listen, what);
+    problems.require(is_protected, &["server.listen", "server.plain_text", "server.tls"], &server.listen, error_text);
 }
 
 fn check_tls(tls: &ServerTls, problems: &mut SettingsProblems) {
@@ -112,9 +118,9 @@ fn check_tls(tls: &ServerTls, problems: &mut SettingsProblems) {
     if tls.certificate_file.is_none() && tls.client_ca_file.is_some() {
         problems.add_missing(&certificate, &ca);
     }
-    let what = "expected client_ca_file as well: without it no client is asked for a certificate";
+    let error_text = "expected client_ca_file as well: without it no client is asked for a certificate";
     let can_get_certificate = !tls.require_client_certificate || tls.client_ca_file.is_some();
-    problems.require(can_get_certificate, &[&required, &ca], &tls.require_client_certificate, what);
+    problems.require(can_get_certificate, &[&required, &ca], &tls.require_client_certificate, error_text);
 }
 
 /// Valid settings that are probably a mistake.
@@ -150,7 +156,7 @@ section! {
         key_file: Option<PathBuf> => optional,
         /// The CAs that issue client certificates (PEM). By default, clients are not asked for a certificate.
         client_ca_file: Option<PathBuf> => optional,
-        /// Whether clients without a certificate are refused; otherwise they can use a key instead.
+        /// Whether clients without a certificate are refused; otherwise they can use an API key instead.
         require_client_certificate: bool = false => any,
     }
 }

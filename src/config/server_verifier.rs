@@ -1,5 +1,5 @@
-//! Verifies the certificates of servers. Like OpenSSL, and unlike rustls alone, it accepts a self-signed certificate
-//! that is itself in the file of trusted ones.
+//! Verifies the TLS certificates of servers that Postrider connects to. Unlike plain rustls, and like OpenSSL, it
+//! accepts a self-signed certificate if the user has listed that same certificate as trusted ("pinned" it).
 
 use std::{path::Path, sync::Arc};
 
@@ -18,10 +18,10 @@ use webpki::EndEntityCert;
 
 use super::credentials;
 
-/// Wraps the verifier of rustls, and relaxes it for the certificates that the user has listed as trusted. A server may
-/// present one of those even if it is marked as a CA certificate, or has the host only as its common name.
-/// `openssl req -x509` makes such certificates. The validity period and the name are still checked. If there are
-/// revocation lists, nothing is relaxed.
+/// Wraps the verifier of rustls, and relaxes it for pinned certificates. A server may present a pinned certificate even
+/// if it is marked as a CA certificate, or names the host only in its common name. `openssl req -x509` makes
+/// certificates like that. The validity period and the name are still checked. If there are revocation lists, nothing
+/// is relaxed.
 #[derive(Debug)]
 pub(crate) struct ServerVerifier {
     standard: Arc<WebPkiServerVerifier>,
@@ -89,13 +89,15 @@ impl ServerCertVerifier for ServerVerifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         match self.standard.verify_server_cert(certificate, intermediates, name, ocsp_response, now) {
-            // The standard verifier checks the validity period before it returns either error, and checks the name
-            // last.
+            // These two errors are not final: the name is checked again below, with the relaxed rules. The standard
+            // verifier has checked the validity period before it returns either error. It checks the name last, so a
+            // name error means that everything else is valid.
             Err(error) if is_for_another_name(&error) || (is_ca_certificate(&error) && self.is_pinned(certificate)) => {
             }
             verified => return verified,
         }
         match verify_server_name(&ParsedCertificate::try_from(certificate)?, name) {
+            // A pinned certificate without a subjectAltName may name the host in its common name.
             Err(error) if has_no_names(&error) && self.is_pinned(certificate) && has_common_name(certificate, name) => {
             }
             Err(error) if self.checks_name => return Err(error),
@@ -138,8 +140,8 @@ pub(crate) fn is_for_another_name(error: &Error) -> bool {
     matches!(error, Error::InvalidCertificate(NotValidForName | NotValidForNameContext { .. }))
 }
 
-/// Explains a certificate error and its fix, for the errors that rustls prints only by their names. `setting` is where
-/// the user lists trusted certificates.
+/// Explains a certificate error and how to fix it, if rustls would print only the error's name. `setting` is the
+/// setting in which the user lists trusted certificates.
 pub(crate) fn explain_certificate(error: &Error, setting: &str) -> Option<String> {
     Some(match webpki_error(error)? {
         webpki::Error::UnsupportedCertVersion => {
@@ -160,6 +162,7 @@ pub(super) fn compatibility_problems(file: &Path) -> Vec<&'static str> {
     let Some(leaf) = credentials::read_certificates(file).ok().and_then(|chain| chain.into_iter().next()) else {
         return Vec::new();
     };
+    // The name does not matter: the verification is only run to see which errors it returns.
     let any_name = ServerName::from(std::net::Ipv4Addr::UNSPECIFIED);
     let verifier = ServerVerifier::new(RootCertStore::empty(), vec![leaf.clone()], Vec::new()).ok();
     let verification_error = verifier

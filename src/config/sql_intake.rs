@@ -13,21 +13,21 @@ use super::{
 };
 
 section! {
-    /// A caller's database, from which requests are read.
+    /// A source: a caller's database, from which Postrider reads the send requests that the SQL function has written.
     #[derive(Clone, Debug)]
     pub struct IntakeSource {
         /// `postgres://user:password@host:port/database`; Postrider's own database by default.
         url: Option<SecretString> => secret_with_file(&mut url_file),
         /// The file that the URL was read from. It is read again when a login fails.
         url_file: Option<PathBuf> => internal,
-        /// The client to which its messages belong.
+        /// The client that the messages from this source belong to.
         client: String = "default".into() => any,
         /// How requests are read.
         reader: IntakeReader = IntakeReader::Table => any,
-        /// The longest delay between two polls of the table reader.
+        /// The longest delay between two polls, if `reader` is `table`.
         poll_longest: Duration = millis(100) => within(millis(5)..=MINUTE),
-        /// The timeout of connections and statements in the source database, and for a replication stream that is
-        /// silent or stalled.
+        /// The timeout for connecting to the source database and for each statement. It also limits how long a
+        /// replication stream may be silent or stalled.
         timeout: Duration = 30 * SECOND => within(SECOND..=10 * MINUTE),
         /// How often backlog and replication slot are checked.
         check_interval: Duration = 5 * SECOND => within(millis(50)..=MINUTE),
@@ -52,12 +52,12 @@ impl EnumValue for IntakeReader {
 }
 
 impl IntakeSource {
-    /// Its own URL, or else that of Postrider's database.
+    /// The source's URL if it has one, or else the URL of Postrider's database.
     pub(crate) fn url_or<'a>(&'a self, database: &'a Database) -> Option<&'a SecretString> {
         self.url.as_ref().or(database.url.as_ref())
     }
 
-    /// The file that holds that URL, if there is one.
+    /// The file from which the URL of [`Self::url_or`] was read, if any.
     pub(crate) fn url_file_or<'a>(&'a self, database: &'a Database) -> Option<&'a Path> {
         if self.url.is_some() { self.url_file.as_deref() } else { database.url_file.as_deref() }
     }

@@ -16,12 +16,13 @@ section! {
         listen: Option<SocketAddr> => optional,
         /// The address for SMTP with TLS from the first byte.
         listen_tls: Option<SocketAddr> => optional,
-        /// Where sessions without TLS are allowed. With `Loopback` and a certificate, every session needs TLS.
+        /// Where sessions without TLS are allowed. If this is `Loopback` and the server has a certificate, even local
+        /// sessions need TLS.
         plain_text: PlainText = PlainText::Loopback => any,
         /// The name in the greeting; by default the host name of the machine.
         hostname: Option<String> => optional,
-        /// The maximum number of concurrent sessions. At the limit, a further session replaces one that has not logged
-        /// in.
+        /// The maximum number of concurrent sessions. At the limit, a session that has not logged in is closed to make
+        /// room for the next connection.
         max_connections: usize = 1_000 => within(1..=1_000_000),
         /// The longest wait for a command after the login, and for the data of one email.
         idle_timeout: Duration = 5 * MINUTE => within(millis(100)..=DAY),
@@ -41,12 +42,12 @@ fn machine_name() -> Option<String> {
     is_domain(&name).then_some(name)
 }
 
-/// Checks that clients from other machines log in, and that no key is sent unencrypted by mistake.
+/// Checks that clients on other machines must log in, and that no API key is sent unencrypted by mistake.
 pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     let submission = &settings.submission;
     if let Some(name) = &submission.hostname {
-        let what = "expected a host name such as \"mail.example.com\"";
-        problems.require(is_domain(name), &["submission.hostname"], name, what);
+        let error_text = "expected a host name such as \"mail.example.com\"";
+        problems.require(is_domain(name), &["submission.hostname"], name, error_text);
     }
     // A process without the role `api` may share these settings, but opens no SMTP port.
     if !settings.process.roles.has(Role::Api) {
@@ -61,16 +62,16 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     {
         let Some(address) = address else { continue };
         for (other_path, other) in listeners.iter().filter_map(|(path, other)| Some((*path, (*other)?))) {
-            let what = format!("expected another port than that of {other_path} ({})", other.show());
-            problems.require(!addresses_conflict(address, other), &[path, other_path], &address, &what);
+            let error_text = format!("expected another port than that of {other_path} ({})", other.show());
+            problems.require(!addresses_conflict(address, other), &[path, other_path], &address, &error_text);
         }
         listeners.push((path, Some(address)));
-        let what = "expected a loopback address, since there are no [clients] and so anyone could send";
+        let error_text = "expected a loopback address, since there are no [clients] and so anyone could send";
         problems.require(
             address.ip().is_loopback() || !settings.clients.is_empty(),
             &[path, "clients"],
             &address,
-            what,
+            error_text,
         );
     }
     check_tls(settings, problems);
@@ -83,12 +84,12 @@ fn check_tls(settings: &Settings, problems: &mut SettingsProblems) {
     }
     let Some(listen) = submission.listen else { return };
     let is_anywhere = submission.plain_text == PlainText::Anywhere;
-    let what = "expected a loopback address, or a certificate in [server.tls], or plain_text = \"anywhere\" where the \
+    let error_text = "expected a loopback address, or a certificate in [server.tls], or plain_text = \"anywhere\" where the \
                 network is trusted or a proxy speaks TLS";
     let is_protected = listen.ip().is_loopback() || tls.certificate_file.is_some() || is_anywhere;
-    problems.require(is_protected, &["submission.listen", "submission.plain_text", "server.tls"], &listen, what);
-    let what =
+    problems.require(is_protected, &["submission.listen", "submission.plain_text", "server.tls"], &listen, error_text);
+    let error_text =
         "expected \"loopback\", since server.tls.require_client_certificate is set and only TLS has certificates";
     let paths = ["submission.plain_text", "server.tls"];
-    problems.require(!(is_anywhere && tls.require_client_certificate), &paths, &submission.plain_text, what);
+    problems.require(!(is_anywhere && tls.require_client_certificate), &paths, &submission.plain_text, error_text);
 }

@@ -1,6 +1,6 @@
 //! Checks that `docs/configuration.md` matches the settings structs, and that the settings template can be loaded.
 //!
-//! The reference has tables with the columns "setting", "default" and "meaning":
+//! That page, called the reference here, has tables with the columns "setting", "default" and "meaning":
 //!
 //! - A row names a path, and may add further keys of the same table. It has one default for all, or one for each.
 //! - A default is written as `check-config` prints it. Plain words mean that the setting has no value by default, and
@@ -26,7 +26,7 @@ struct Setting {
     default: Option<String>,
 }
 
-/// A setting as a row describes it.
+/// A setting as a row of the reference describes it.
 struct Row<'a> {
     path: String,
     /// The provider kinds that the row applies to. Empty means all kinds that have the setting.
@@ -34,7 +34,7 @@ struct Row<'a> {
     default: &'a str,
 }
 
-/// Every setting, with one table named `NAME` wherever the user chooses names.
+/// Lists every setting. Tables that the user names, such as clients, get one entry called `NAME`.
 fn settings() -> Vec<Setting> {
     let mut settings = Settings { routes: vec![Route::default()], ..Settings::default() };
     settings.clients.insert("NAME".to_owned(), Client::default());
@@ -96,7 +96,7 @@ impl Row<'_> {
     }
 }
 
-/// Where the reference differs from the program.
+/// Lists the differences between the reference and the settings structs.
 fn differences(reference: &str) -> BTreeSet<String> {
     let (settings, rows) = (settings(), rows(reference));
     let mut differences = BTreeSet::new();

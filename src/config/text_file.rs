@@ -1,5 +1,5 @@
-//! Decodes text files, whichever encoding an editor, Windows or a spreadsheet program saved them in, and finds
-//! characters that word processors have put into settings and JSON.
+//! Decodes text files in the encodings that editors and spreadsheet programs use. Also finds typographic characters,
+//! such as curly quotes, that word processors put into TOML and JSON.
 
 use std::{fs, io, path::Path};
 
@@ -29,7 +29,8 @@ pub(crate) fn decode_text(bytes: Vec<u8>) -> Result<String, EncodingError> {
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => return Err(EncodingError::Utf32),
         [0xff, 0xfe, rest @ ..] => decode_utf16(rest, u16::from_le_bytes)?,
         [0xfe, 0xff, rest @ ..] => decode_utf16(rest, u16::from_be_bytes)?,
-        // UTF-16 without a mark: text contains no NUL, and these files begin with an ASCII character.
+        // UTF-16 without a byte-order mark. The files begin with an ASCII character, which in UTF-16 has one zero byte.
+        // UTF-8 text has no zero bytes.
         [first, 0, ..] if *first != 0 => decode_utf16(&bytes, u16::from_le_bytes)?,
         [0, second, ..] if *second != 0 => decode_utf16(&bytes, u16::from_be_bytes)?,
         _ => String::from_utf8(bytes).map_err(|error| {
@@ -52,14 +53,14 @@ fn replace_lone_cr(text: String) -> String {
     if has_lone_cr { text.replace("\r\n", "\n").replace('\r', "\n") } else { text }
 }
 
-/// Explains a syntax error at the byte offset `error` if a word processor caused it. The text names the typographic
-/// quotation mark, no-break space or similar character in that line, and says what to write instead.
-pub(crate) fn find_typographic(text: &str, error: usize) -> Option<String> {
-    let before = &text.as_bytes()[..error.min(text.len())];
+/// Explains a syntax error at `error_offset` (in bytes) if a word processor caused it. The explanation names the curly
+/// quote, no-break space or similar character in that line, and says what to write instead.
+pub(crate) fn find_typographic(text: &str, error_offset: usize) -> Option<String> {
+    let before = &text.as_bytes()[..error_offset.min(text.len())];
     let start = before.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
     let line = before.iter().filter(|byte| **byte == b'\n').count() + 1;
     let (column, found) = find_misplaced_character(text[start..].lines().next()?)?;
-    let advice = replacement(found)?;
+    let advice = advice_for(found)?;
     Some(format!("line {line}, column {} has U+{:04X} \"{found}\": {advice}", column + 1, u32::from(found)))
 }
 
@@ -72,10 +73,13 @@ fn find_misplaced_character(line: &str) -> Option<(usize, char)> {
             None if matches!(character, '"' | '\'') => open_quote = Some(character),
             // The rest of the line is a TOML comment.
             None if character == '#' => return None,
-            None if replacement(character).is_some() => return Some((column, character)),
+            None if advice_for(character).is_some() => return Some((column, character)),
+            // Skip the escaped character.
             Some('"') if character == '\\' => drop(characters.next()),
             Some(mark) if mark == character => open_quote = None,
-            Some(_) if intended_closing_quote.is_none() && replacement(character) == Some(QUOTATION_MARK) => {
+            // A curly quote inside a string was probably meant to close it if a delimiter or the end of the line
+            // follows. It is reported only if the line ends with a string still open.
+            Some(_) if intended_closing_quote.is_none() && advice_for(character) == Some(QUOTE_ADVICE) => {
                 let next = characters.clone().map(|(_, next)| next).find(|next| !next.is_whitespace());
                 intended_closing_quote = next.is_none_or(|next| ",:]}#".contains(next)).then_some((column, character));
             }
@@ -85,13 +89,13 @@ fn find_misplaced_character(line: &str) -> Option<(usize, char)> {
     intended_closing_quote.filter(|_| open_quote.is_some())
 }
 
-const QUOTATION_MARK: &str = "write a straight quotation mark (\") instead";
+const QUOTE_ADVICE: &str = "write a straight quotation mark (\") instead";
 
-/// What to do about a character that word processors insert.
-fn replacement(character: char) -> Option<&'static str> {
+/// Returns advice for the user if the character is one that word processors insert.
+fn advice_for(character: char) -> Option<&'static str> {
     match character {
         '“' | '”' | '„' | '‟' | '«' | '»' | '″' | '‘' | '’' | '‚' | '‛' | '‹' | '›' | '′' => {
-            Some(QUOTATION_MARK)
+            Some(QUOTE_ADVICE)
         }
         '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}' => Some("remove this invisible character"),
         '\u{2010}'..='\u{2015}' | '\u{2212}' => Some("write a hyphen (-) instead"),

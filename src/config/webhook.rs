@@ -13,10 +13,10 @@ use super::{
     reader::{DAY, HOUR, MINUTE, SECOND, SettingsProblems, YEAR, millis, section},
 };
 
-/// The names of the kinds of status events, which are posted only if `kinds` names them.
+/// The kinds of status events, which report a message's final status. They are posted only if `kinds` lists them.
 const STATUS_KINDS: [&str; 4] = ["SENT", "FAILED", "EXPIRED", "CANCELED"];
 
-/// The names of the kinds of delivery events.
+/// The kinds of delivery events, which come from providers. They are posted by default.
 const DELIVERY_KINDS: [&str; 5] = ["DELIVERED", "DELAYED", "BOUNCED", "COMPLAINED", "UNSUBSCRIBED"];
 
 section! {
@@ -33,7 +33,7 @@ section! {
         kinds: Vec<String> = DELIVERY_KINDS.map(str::to_owned).into() => any,
         /// Whether the endpoint may have a private, loopback or link-local address.
         allow_private_addresses: bool = false => any,
-        /// A file with certificates (PEM) that are trusted besides the public ones and this machine's.
+        /// A file with CA certificates (PEM) to trust in addition to the public CAs and the system's trust store.
         ca_file: Option<PathBuf> => optional,
         /// The maximum number of concurrent requests from one process.
         concurrency: usize = 16 => within(1..=1_000),
@@ -49,7 +49,8 @@ section! {
 }
 
 impl Webhook {
-    /// Whether the host of the URL is an IP address that these settings forbid. A name is checked when it is resolved.
+    /// Whether the URL's host is an IP address that these settings forbid. A host name is not checked here, but later
+    /// when it is resolved.
     pub(crate) fn has_forbidden_address(&self) -> bool {
         let host = self.url.as_ref().and_then(|url| address(Url::parse(url).ok()?.host_str()?));
         !self.allow_private_addresses && host.is_some_and(|host| !is_public(host))
@@ -77,28 +78,29 @@ fn is_kind(kind: &str) -> bool {
 }
 
 fn check_webhook(path: &str, webhook: &Webhook, settings: &Settings, problems: &mut SettingsProblems) {
-    let at = |key: &str| format!("{path}.{key}");
+    let path_of = |key: &str| format!("{path}.{key}");
     let Some(url) = &webhook.url else {
         if webhook.secret.is_some() {
-            problems.add_missing(&at("url"), &at("secret"));
+            problems.add_missing(&path_of("url"), &path_of("secret"));
         }
         return;
     };
-    if !problems.is_secret_given(&at("secret")) && webhook.secret.is_none() {
-        problems.add_missing(&at("secret"), &at("url"));
+    if !problems.is_secret_given(&path_of("secret")) && webhook.secret.is_none() {
+        problems.add_missing(&path_of("secret"), &path_of("url"));
     }
-    check_url(&at("url"), url, "secret", problems);
-    let what = "expected a public address, or allow_private_addresses = true";
-    problems.require(!webhook.has_forbidden_address(), &[&at("url")], url, what);
+    check_url(&path_of("url"), url, "secret", problems);
+    let error_text = "expected a public address, or allow_private_addresses = true";
+    problems.require(!webhook.has_forbidden_address(), &[&path_of("url")], url, error_text);
     for (key, secret) in [("secret", &webhook.secret), ("previous_secret", &webhook.previous_secret)] {
-        if let Some(Err(what)) = secret.as_ref().map(|secret| WebhookSecret::parse(secret.expose_secret())) {
-            problems.add(&at(key), None, what);
+        if let Some(Err(error_text)) = secret.as_ref().map(|secret| WebhookSecret::parse(secret.expose_secret())) {
+            problems.add(&path_of(key), None, error_text);
         }
     }
-    let what = format!("expected one or more of {}, {}", DELIVERY_KINDS.join(", "), STATUS_KINDS.join(", "));
-    problems.require(!webhook.kinds.is_empty(), &[&at("kinds")], &webhook.kinds, &what);
-    problems.require_each(&at("kinds"), &webhook.kinds, is_kind, &what);
-    check_file(&at("ca_file"), webhook.ca_file.as_deref(), read_ca_certificates, problems);
-    problems.require_at_most((&at("pause"), webhook.pause), (&at("ceiling"), webhook.ceiling));
-    problems.require_at_most((&at("retry_for"), webhook.retry_for), ("events.retention", settings.events.retention));
+    let error_text = format!("expected one or more of {}, {}", DELIVERY_KINDS.join(", "), STATUS_KINDS.join(", "));
+    problems.require(!webhook.kinds.is_empty(), &[&path_of("kinds")], &webhook.kinds, &error_text);
+    problems.require_each(&path_of("kinds"), &webhook.kinds, is_kind, &error_text);
+    check_file(&path_of("ca_file"), webhook.ca_file.as_deref(), read_ca_certificates, problems);
+    problems.require_at_most((&path_of("pause"), webhook.pause), (&path_of("ceiling"), webhook.ceiling));
+    problems
+        .require_at_most((&path_of("retry_for"), webhook.retry_for), ("events.retention", settings.events.retention));
 }

@@ -1,5 +1,5 @@
-//! The key and the signatures of [Standard Webhooks](https://www.standardwebhooks.com/), for requests in both
-//! directions.
+//! Signs and verifies requests as [Standard Webhooks](https://www.standardwebhooks.com/) specifies. It is used both for
+//! the webhooks that Postrider sends and for the delivery events that it receives.
 
 use base64::{
     Engine as _,
@@ -16,7 +16,7 @@ const MIN_KEY_BYTES: usize = 16;
 pub struct WebhookSecret(hmac::Key);
 
 impl WebhookSecret {
-    /// Reads `whsec_` and base64. The prefix is optional. The error says what was expected.
+    /// Parses a key in base64, with or without the prefix `whsec_`. The error says what was expected.
     pub fn parse(text: &str) -> Result<Self, &'static str> {
         let encoded = text.trim().trim_start_matches("whsec_").trim_end_matches('=');
         match BASE64_STANDARD_NO_PAD.decode(encoded) {

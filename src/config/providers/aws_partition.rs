@@ -1,11 +1,11 @@
-//! The domains of AWS, which depend on the region.
+//! Finds the DNS domains of AWS services, which depend on the region.
 
-/// A group of AWS regions with domains of its own.
+/// A partition, as AWS calls a group of regions that share their DNS domains.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AwsPartition {
-    /// The domain of its usual hosts.
+    /// The domain of the partition's standard endpoints.
     pub domain: &'static str,
-    /// The domain of its dual-stack hosts, which have both IPv4 and IPv6.
+    /// The domain of the partition's dual-stack endpoints, which have both IPv4 and IPv6.
     pub dual_stack_domain: &'static str,
 }
 

@@ -10,10 +10,11 @@ use crate::config::{
     reader::{Section, SettingsProblems, Visitor, is_domain},
 };
 
-/// The shortest password or signing key. Anyone on the internet can try to guess it.
+/// The minimum length of a password or signing key. It must be long, since anyone on the internet can try to guess it.
 const MIN_SECRET_BYTES: usize = 16;
 
-/// A local part has at most 64 octets (RFC 5321, section 4.5.3.1.1). The plus sign, the message ID and the MAC take 49.
+/// The maximum length of the local part of `bounce_address`. A local part has at most 64 octets (RFC 5321, section
+/// 4.5.3.1.1), and 49 are needed for what Postrider appends: a plus sign, the message ID and a MAC.
 const MAX_BOUNCE_MAILBOX_BYTES: usize = 15;
 
 /// How a kind of provider authenticates its delivery events. This decides which settings its table `events` has.
@@ -40,10 +41,11 @@ pub struct ProviderEvents {
     pub public_keys: Vec<String>,
     /// SES: the ARNs of the SNS topics whose messages are accepted.
     pub topics: Vec<String>,
-    /// SES: the URL that signing certificates and subscription confirmations must have as their origin. Set it for an
-    /// emulator; the default is SNS in the topic's region.
+    /// SES: the base URL of Amazon SNS. The URLs of signing certificates and subscription confirmations must have this
+    /// origin. Set it for an emulator; the default is the SNS endpoint in the topic's region.
     pub sns_url: Option<String>,
-    /// SMTP: the envelope sender, to which the message's ID is added (VERP); by default the email's sender, unchanged.
+    /// SMTP: the envelope sender. The message ID is added to it (VERP), so that a bounce identifies its message. By
+    /// default, the envelope sender is the email's sender, unchanged.
     pub bounce_address: Option<String>,
 }
 
@@ -71,7 +73,8 @@ impl ProviderEvents {
 
 /// Extracts the curve point from a base64 SubjectPublicKeyInfo for P-256 (RFC 5480, section 2).
 fn public_point(key: &str) -> Option<Vec<u8>> {
-    // All such keys begin with the same 26 bytes, followed by the byte for an uncompressed point.
+    // Every P-256 key begins with the same 26-byte DER header. The point follows in 65 bytes, of which the first (0x04)
+    // marks it as uncompressed. This prefix is the base64 of the header and that first byte.
     let is_p256 = key.starts_with("MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAE");
     STANDARD.decode(key).ok().filter(|der| is_p256 && der.len() == 26 + 65).map(|der| der[26..].to_vec())
 }
@@ -117,34 +120,34 @@ pub(super) fn visit(kind: Kind, events: Option<ProviderEvents>, v: &mut impl Vis
 }
 
 pub(super) fn check(path: &str, kind: Kind, events: &ProviderEvents, problems: &mut SettingsProblems) {
-    let at = |key: &str| format!("{path}.events.{key}");
-    let what = "expected verification keys as SendGrid shows them: base64 that begins with MFkw";
-    problems.require_each(&at("public_keys"), &events.public_keys, |key| public_point(key).is_some(), what);
-    let what = "expected ARNs such as \"arn:aws:sns:eu-central-1:123456789012:ses-events\"";
-    problems.require_each(&at("topics"), &events.topics, |topic| sns_url(topic).is_some(), what);
+    let path_of = |key: &str| format!("{path}.events.{key}");
+    let error_text = "expected verification keys as SendGrid shows them: base64 that begins with MFkw";
+    problems.require_each(&path_of("public_keys"), &events.public_keys, |key| public_point(key).is_some(), error_text);
+    let error_text = "expected ARNs such as \"arn:aws:sns:eu-central-1:123456789012:ses-events\"";
+    problems.require_each(&path_of("topics"), &events.topics, |topic| sns_url(topic).is_some(), error_text);
     if let Some(url) = &events.sns_url {
-        check_url(&at("sns_url"), url, "topic", problems);
+        check_url(&path_of("sns_url"), url, "topic", problems);
         if events.topics.is_empty() {
-            problems.add_missing(&at("topics"), &at("sns_url"));
+            problems.add_missing(&path_of("topics"), &path_of("sns_url"));
         }
     }
     if let Some(address) = &events.bounce_address {
-        let what = format!(
+        let error_text = format!(
             "expected an address with at most {MAX_BOUNCE_MAILBOX_BYTES} letters, digits, hyphens or underscores before the @"
         );
-        problems.require(is_bounce_address(address), &[&at("bounce_address")], address, &what);
+        problems.require(is_bounce_address(address), &[&path_of("bounce_address")], address, &error_text);
     }
     let needs_secret = matches!(kind.authentication(), Authentication::StandardWebhooks | Authentication::Secret);
-    if needs_secret && !problems.is_secret_given(&at("secret")) {
+    if needs_secret && !problems.is_secret_given(&path_of("secret")) {
         problems.add(
-            &at("secret"),
+            &path_of("secret"),
             None,
             "missing, expected the secret that authenticates events, here or in secret_file",
         );
     }
     for (key, secret) in [("secret", &events.secret), ("previous_secret", &events.previous_secret)] {
-        if let Some(what) = secret.as_ref().and_then(|secret| secret_problem(kind, secret.expose_secret())) {
-            problems.add(&at(key), None, &what);
+        if let Some(error_text) = secret.as_ref().and_then(|secret| secret_problem(kind, secret.expose_secret())) {
+            problems.add(&path_of(key), None, &error_text);
         }
     }
 }

@@ -17,13 +17,13 @@ section! {
         token: Option<SecretString> => secret,
         /// The longest wait for a connection.
         connect_timeout: Duration = 10 * SECOND => within(millis(10)..=HOUR),
-        /// The longest wait for the complete response. Shorter: more attempts with an unknown outcome.
+        /// The longest wait for the complete response. A shorter timeout causes more attempts with an unknown outcome.
         timeout: Duration = 30 * SECOND => within(millis(10)..=HOUR),
         /// The largest email that the gateway accepts, in bytes of JSON; no limit by default.
         max_bytes: Option<u64> => optional_within(1024..=GIB as u64),
         /// How long the gateway recognizes an `Idempotency-Key`; zero if it does not.
         idempotency: Duration = DAY => within(millis(0)..=YEAR),
-        /// A file with certificates (PEM) that are trusted besides the public ones and this machine's.
+        /// A file with CA certificates (PEM) to trust in addition to the public CAs and the system's trust store.
         ca_file: Option<PathBuf> => optional,
         /// The forward proxy, if any.
         proxy: Proxy => section,
@@ -50,13 +50,13 @@ pub struct ApiProvider {
     pub service: ApiService,
     /// The API key. Required, here or in `key_file`, except for Graph. Secret.
     pub key: Option<SecretString>,
-    /// Replaces the provider's API URL, for example by that of your own reverse proxy.
+    /// Overrides the provider's API URL, for example with the URL of a reverse proxy.
     pub url: Option<String>,
     /// The longest wait for a connection.
     pub connect_timeout: Duration,
-    /// The longest wait for the complete response. Shorter: more attempts with an unknown outcome.
+    /// The longest wait for the complete response. A shorter timeout causes more attempts with an unknown outcome.
     pub timeout: Duration,
-    /// A file with certificates (PEM) that are trusted besides the public ones and this machine's.
+    /// A file with CA certificates (PEM) to trust in addition to the public CAs and the system's trust store.
     pub ca_file: Option<PathBuf>,
     /// The forward proxy, if any.
     pub proxy: Proxy,

@@ -13,7 +13,7 @@ use crate::config::reader::{
     EnumValue, RawValue, Section, SettingsProblems, Value, Visitor, is_domain, one_of, section,
 };
 
-/// The name of a kind, how its delivery events are authenticated, and its settings before any is read.
+/// The name of a kind, how its delivery events are authenticated, and a function that returns its default settings.
 type KindRow = (&'static str, Authentication, fn() -> ProviderKind);
 
 const KINDS: &[KindRow] = &[
@@ -67,7 +67,7 @@ impl ProviderKind {
     }
 }
 
-/// The value of the setting `kind`: a row of [`KINDS`].
+/// The value of the setting `kind`, as an index into [`KINDS`].
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
 pub(in crate::config) struct Kind(usize);
 
@@ -88,7 +88,7 @@ impl Kind {
         KINDS[self.0].1
     }
 
-    /// The settings of this kind before any is read.
+    /// The default settings of this kind, in which the required settings are still empty.
     pub(in crate::config) fn blank(self) -> ProviderKind {
         KINDS[self.0].2()
     }
@@ -129,7 +129,7 @@ pub enum ApiService {
     Mailgun {
         /// The account's region.
         region: MailgunRegion,
-        /// The sending domain; by default that of each email's sender.
+        /// The sending domain; by default the domain of each email's sender.
         domain: Option<String>,
     },
     Postmark {
@@ -148,7 +148,8 @@ section! {
     /// An application in a Microsoft 365 tenant.
     #[derive(Clone, Debug)]
     pub struct GraphAccount {
-        /// The mailbox that sends all emails, by its principal name or ID; by default that of each email's sender.
+        /// The mailbox that sends all emails, given by its user principal name or object ID. By default, each email is
+        /// sent from its sender's mailbox.
         mailbox: Option<String> => optional,
         /// How access tokens are obtained. Required.
         oauth: Box<OAuth> => section,
@@ -167,7 +168,7 @@ section! {
         session_token: Option<SecretString> => secret,
         /// Where the credentials of an AWS role come from, if a role is used instead of an access key.
         role: Option<AwsRole> => optional,
-        /// The configuration set; by default the account's own, if there is one.
+        /// The SES configuration set. If none is given, SES uses its default configuration set, if there is one.
         configuration_set: Option<String> => optional,
     }
 }
@@ -274,23 +275,23 @@ fn check_graph(path: &str, account: &GraphAccount, problems: &mut SettingsProble
     let is_principal_name = mailbox.split_once('@').is_some_and(|(name, domain)| {
         !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_graphic()) && is_domain(domain)
     });
-    let what = "expected the principal name of a user, such as \"shop@example.com\", or its object ID";
+    let error_text = "expected the principal name of a user, such as \"shop@example.com\", or its object ID";
     let is_valid = is_principal_name || uuid::Uuid::try_parse(mailbox).is_ok();
-    problems.require(is_valid, &[&format!("{path}.mailbox")], mailbox, what);
+    problems.require(is_valid, &[&format!("{path}.mailbox")], mailbox, error_text);
 }
 
 fn check_ses(path: &str, ses: &SesAccount, problems: &mut SettingsProblems) {
-    let at = |key: &str| format!("{path}.{key}");
-    let what = "expected the name of an AWS region, such as \"eu-central-1\"";
-    problems.require(is_region(&ses.region), &[&at("region")], &ses.region, what);
+    let path_of = |key: &str| format!("{path}.{key}");
+    let error_text = "expected the name of an AWS region, such as \"eu-central-1\"";
+    problems.require(is_region(&ses.region), &[&path_of("region")], &ses.region, error_text);
     if let Some(id) = &ses.access_key_id {
         let is_id = !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_alphanumeric());
-        problems.require(is_id, &[&at("access_key_id")], id, "expected letters and digits");
+        problems.require(is_id, &[&path_of("access_key_id")], id, "expected letters and digits");
     }
     check_aws_keys(path, ses.access_key_id.as_ref(), ses.session_token.as_ref(), ses.role, problems);
 }
 
-/// Checks that a table has either an access key or a role.
+/// Checks that a settings table has either an AWS access key or an AWS role, but not both.
 pub(in crate::config) fn check_aws_keys(
     path: &str,
     access_key_id: Option<&String>,
@@ -298,28 +299,28 @@ pub(in crate::config) fn check_aws_keys(
     role: Option<AwsRole>,
     problems: &mut SettingsProblems,
 ) {
-    let at = |key: &str| format!("{path}.{key}");
-    check_secret(&at("session_token"), session_token, problems);
+    let path_of = |key: &str| format!("{path}.{key}");
+    check_secret(&path_of("session_token"), session_token, problems);
     match &role {
-        None if !problems.is_given(&at("access_key_id")) => {
-            let what = "missing, expected the id of the access key, or a role in place of the key";
-            problems.add(&at("access_key_id"), None, what);
+        None if !problems.is_given(&path_of("access_key_id")) => {
+            let error_text = "missing, expected the id of the access key, or a role in place of the key";
+            problems.add(&path_of("access_key_id"), None, error_text);
         }
         None => {
             let is_temporary = access_key_id.is_some_and(|id| id.starts_with("ASIA"));
-            if is_temporary && !problems.is_secret_given(&at("session_token")) {
-                let what = "missing, since an access key whose id begins with ASIA is temporary";
-                problems.add(&at("session_token"), None, what);
+            if is_temporary && !problems.is_secret_given(&path_of("session_token")) {
+                let error_text = "missing, since an access key whose id begins with ASIA is temporary";
+                problems.add(&path_of("session_token"), None, error_text);
             }
         }
         Some(role) => {
             let keys = ["access_key_id", "key", "key_file", "session_token", "session_token_file"];
-            let key_setting = keys.into_iter().find(|key| problems.is_given(&at(key)));
-            let what = format!(
+            let key_setting = keys.into_iter().find(|key| problems.is_given(&path_of(key)));
+            let error_text = format!(
                 "expected no {} together with it: a role has its own keys",
-                at(key_setting.unwrap_or_default())
+                path_of(key_setting.unwrap_or_default())
             );
-            problems.require(key_setting.is_none(), &[&at("role")], role, &what);
+            problems.require(key_setting.is_none(), &[&path_of("role")], role, &error_text);
         }
     }
 }

@@ -48,7 +48,8 @@ section! {
         consecutive_failures: u32 = 5 => within(1..=10_000),
         /// A call that takes longer counts as failed.
         slow_call: Duration = 20 * SECOND => within(millis(1)..=HOUR),
-        /// How long the circuit stays open the first time; doubled after each failed probe.
+        /// How long the circuit stays open the first time. The time doubles after each failed probe (a call made while
+        /// the circuit is half-open).
         open_for: Duration = 5 * SECOND => within(millis(10)..=DAY),
         /// The longest time the circuit stays open, unless the provider asks for a longer wait.
         open_longest: Duration = 5 * MINUTE => within(millis(10)..=7 * DAY),
@@ -113,14 +114,14 @@ impl Provider {
         self.events.is_some() && !matches!(self.kind, ProviderKind::Smtp(_)) && !self.kind.is_graph()
     }
 
-    /// Whether the account is checked while it counts as misconfigured, even if the regular checks are off. The kinds
-    /// `smtp` and `http` get only the regular checks.
+    /// Whether a misconfigured account is checked for recovery even if the regular checks are off. This is not done for
+    /// the kinds `smtp` and `http`.
     pub(crate) fn has_account_checks(&self) -> bool {
         matches!(self.kind, ProviderKind::Api(_))
     }
 
     /// Whether a sandbox account of this provider accepts emails and discards them. The sandboxes of other providers
-    /// refuse what they do not deliver.
+    /// refuse an email if they will not deliver it.
     pub(crate) fn sandbox_discards_emails(&self) -> bool {
         matches!(&self.kind, ProviderKind::Api(api) if matches!(api.service, ApiService::Postmark { .. }))
     }
@@ -138,10 +139,12 @@ impl Provider {
 
 impl Section for Provider {
     fn visit(self, v: &mut impl Visitor) -> Self {
+        // When settings are read, `self` is the placeholder from `Provider::blank`, and the setting `kind` decides
+        // which other settings exist. When they are printed or hashed, `self` already has its kind.
         let is_blank = matches!(&self.kind, ProviderKind::Http(http) if http.url.is_empty());
-        let present = (!is_blank).then(|| Kind::from_settings(&self.kind));
-        let kind = match v.setting("kind", present, ValueRule::Required) {
-            Some(kind) if Some(kind) == present => self.kind.visit(v),
+        let current_kind = (!is_blank).then(|| Kind::from_settings(&self.kind));
+        let kind = match v.setting("kind", current_kind, ValueRule::Required) {
+            Some(kind) if Some(kind) == current_kind => self.kind.visit(v),
             Some(kind) => kind.blank().visit(v),
             None => {
                 v.skip_rest();
@@ -215,15 +218,15 @@ fn check_http(path: &str, http: &HttpProvider, problems: &mut SettingsProblems) 
 }
 
 fn check_api(path: &str, api: &ApiProvider, problems: &mut SettingsProblems) {
-    let at = |key: &str| format!("{path}.{key}");
+    let path_of = |key: &str| format!("{path}.{key}");
     let has_role = matches!(&api.service, ApiService::Ses(SesAccount { role: Some(_), .. }));
-    if api.key.is_none() && !problems.is_secret_given(&at("key")) && !has_role && api.service.has_key() {
-        problems.add(&at("key"), None, "missing, expected the account's key, here or in key_file");
+    if api.key.is_none() && !problems.is_secret_given(&path_of("key")) && !has_role && api.service.has_key() {
+        problems.add(&path_of("key"), None, "missing, expected the account's key, here or in key_file");
     }
-    check_secret(&at("key"), api.key.as_ref(), problems);
-    check_file(&at("ca_file"), api.ca_file.as_deref(), read_ca_certificates, problems);
+    check_secret(&path_of("key"), api.key.as_ref(), problems);
+    check_file(&path_of("ca_file"), api.ca_file.as_deref(), read_ca_certificates, problems);
     if let Some(url) = &api.url {
-        check_url(&at("url"), url, "key", problems);
+        check_url(&path_of("url"), url, "key", problems);
     }
     api.service.check(path, problems);
 }
@@ -240,8 +243,8 @@ pub(super) fn is_region(name: &str) -> bool {
     name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-')
 }
 
-/// Checks that the adapter's own timeouts expire before the round times out. Only the adapter can tell how far an
-/// attempt got.
+/// Checks that the provider's own timeouts expire before the round times out. Only the provider's adapter can tell
+/// whether the email was already transmitted when the time ran out.
 fn check_timeouts(path: &str, provider: &Provider, attempt_timeout: Duration, problems: &mut SettingsProblems) {
     let (keys, sum): (&[&str], Duration) = match &provider.kind {
         ProviderKind::Http(http) => (&["connect_timeout", "timeout"], http.connect_timeout + http.timeout),
@@ -254,6 +257,6 @@ fn check_timeouts(path: &str, provider: &Provider, attempt_timeout: Duration, pr
     let keys: Vec<String> = keys.iter().map(|key| format!("{path}.{key}")).collect();
     let mut paths = vec!["dispatch.attempt_timeout"];
     paths.extend(keys.iter().map(String::as_str));
-    let what = format!("expected {} at least, the sum of {}", sum.show(), keys.join(", "));
-    problems.require(sum <= attempt_timeout, &paths, &attempt_timeout, &what);
+    let error_text = format!("expected {} at least, the sum of {}", sum.show(), keys.join(", "));
+    problems.require(sum <= attempt_timeout, &paths, &attempt_timeout, &error_text);
 }

@@ -39,23 +39,23 @@ pub(super) fn is_given(path: &str, problems: &SettingsProblems) -> bool {
     keys.into_iter().any(|key| problems.is_secret_given(&format!("{path}.oauth.{key}")))
 }
 
-/// Checks that the provider at `path` has the URL, the id and the secret.
+/// Checks that the provider at `path` has a token URL, a client ID and a client secret.
 pub(super) fn check(path: &str, oauth: &OAuth, problems: &mut SettingsProblems) {
-    let at = |key: &str| format!("{path}.oauth.{key}");
-    for (key, what) in [
+    let path_of = |key: &str| format!("{path}.oauth.{key}");
+    for (key, error_text) in [
         ("token_url", "the URL of the token endpoint"),
         ("client_id", "the client id for the token endpoint"),
         ("client_secret", "the secret that belongs to client_id, here or in client_secret_file"),
     ] {
-        if !problems.is_secret_given(&at(key)) {
-            problems.add(&at(key), None, &format!("missing, expected {what}"));
+        if !problems.is_secret_given(&path_of(key)) {
+            problems.add(&path_of(key), None, &format!("missing, expected {error_text}"));
         }
     }
     if let Some(url) = &oauth.token_url {
-        check_url(&at("token_url"), url, "client_secret", problems);
-        let is_private =
+        check_url(&path_of("token_url"), url, "client_secret", problems);
+        let is_protected =
             url.starts_with("https://") || Url::parse(url).is_ok_and(|url| url.host_str().is_some_and(is_loopback));
-        let what = "expected an https:// URL: the secret is not sent to another machine in clear text";
-        problems.require(is_private, &[&at("token_url")], url, what);
+        let error_text = "expected an https:// URL: the secret is not sent to another machine in clear text";
+        problems.require(is_protected, &[&path_of("token_url")], url, error_text);
     }
 }

@@ -16,7 +16,7 @@ section! {
     /// An HTTP proxy that opens tunnels (`CONNECT`).
     #[derive(Clone)]
     pub struct Proxy {
-        /// Its scheme, host and port. Without it, connections are direct.
+        /// The proxy's scheme, host and port. If it is not set, connections are direct.
         url: Option<String> => optional,
         /// The user name, if the proxy requires Basic authentication.
         username: Option<String> => optional,
@@ -41,17 +41,19 @@ pub(super) fn check(path: &str, provider: &Provider, problems: &mut SettingsProb
     if proxy.url.is_none() {
         return;
     }
-    // Plain HTTP would not be tunnelled, so an error of the proxy would look like an error of the provider.
+    // Behind a proxy, URLs must use HTTPS. Plain HTTP would not be tunnelled, so an error response from the proxy would
+    // look like one from the provider.
     let sns_url = provider.events.as_ref().and_then(|events| events.sns_url.as_ref());
     for (key, url) in [("url", provider_url), ("events.sns_url", sns_url)] {
         let Some(url) = url.filter(|url| Url::parse(url).is_ok_and(|url| url.scheme() == "http")) else { continue };
-        let what = format!("expected an https:// URL, since {path}.proxy is given");
-        problems.require(false, &[&format!("{path}.{key}")], url, &what);
+        let error_text = format!("expected an https:// URL, since {path}.proxy is given");
+        problems.require(false, &[&format!("{path}.{key}")], url, &error_text);
     }
     if let ProviderKind::Smtp(smtp) = &provider.kind {
-        let what = "expected \"starttls\" or \"implicit\": credentials are not sent through a proxy in clear text";
-        let is_private = smtp.tls != SmtpTls::None || smtp.username.is_none();
-        problems.require(is_private, &[&format!("{path}.tls")], &smtp.tls, what);
+        let error_text =
+            "expected \"starttls\" or \"implicit\": credentials are not sent through a proxy in clear text";
+        let is_protected = smtp.tls != SmtpTls::None || smtp.username.is_none();
+        problems.require(is_protected, &[&format!("{path}.tls")], &smtp.tls, error_text);
     }
 }
 
@@ -60,8 +62,8 @@ fn check_table(path: &str, proxy: &Proxy, problems: &mut SettingsProblems) {
     if let Some(url) = &proxy.url {
         check_url(&url_path, url, "username and a password", problems);
         let is_bare = Url::parse(url).is_ok_and(|url| url.path() == "/" && url.query().is_none());
-        let what = "expected only a scheme, a host and a port, such as \"http://proxy.example.com:3128\"";
-        problems.require(is_bare, &[&url_path], url, what);
+        let error_text = "expected only a scheme, a host and a port, such as \"http://proxy.example.com:3128\"";
+        problems.require(is_bare, &[&url_path], url, error_text);
     }
     match (&proxy.username, problems.is_secret_given(&password_path)) {
         (Some(username), true) => {

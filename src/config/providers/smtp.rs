@@ -15,13 +15,13 @@ section! {
     /// An SMTP server that relays email.
     #[derive(Clone, Debug)]
     pub struct SmtpProvider {
-        /// Its host name, which its certificate must contain. Required.
+        /// The server's host name, which its certificate must contain. Required.
         host: String => required,
         /// The user name, if the server requires authentication.
         username: Option<String> => optional,
         /// The password. Secret.
         password: Option<SecretString> => secret,
-        /// Its port; by default 465 for implicit TLS, else 587.
+        /// The server's port; by default 465 for implicit TLS, else 587.
         port: Option<u16> => optional_within(1..=u16::MAX),
         /// How the connection is secured.
         tls: SmtpTls = SmtpTls::Starttls => any,
@@ -31,9 +31,9 @@ section! {
         hello_name: Option<String> => optional,
         /// The longest wait for the connection and for TLS.
         connect_timeout: Duration = 10 * SECOND => within(millis(10)..=HOUR),
-        /// The longest wait for the reply to a command. The default is that of RFC 5321, section 4.5.3.2.
+        /// The longest wait for the reply to a command. The default comes from RFC 5321, section 4.5.3.2.
         command_timeout: Duration = 5 * MINUTE => within(millis(10)..=HOUR),
-        /// The longest wait for the reply to the final dot. The default is that of RFC 5321.
+        /// The longest wait for the reply to the dot that ends `DATA`. The default comes from RFC 5321.
         data_timeout: Duration = 10 * MINUTE => within(millis(10)..=HOUR),
         /// How long an idle connection is kept.
         idle: Duration = 30 * SECOND => within(millis(0)..=HOUR),
@@ -42,7 +42,7 @@ section! {
         /// The maximum number of messages on one connection. A higher value saves handshakes, but servers have limits
         /// too.
         messages_per_connection: u32 = 100 => within(1..=1_000_000),
-        /// A file with certificates (PEM) that are trusted besides the public ones and this machine's.
+        /// A file with CA certificates (PEM) to trust in addition to the public CAs and the system's trust store.
         ca_file: Option<PathBuf> => optional,
         /// The client certificate chain (PEM), for servers that use mutual TLS.
         certificate_file: Option<PathBuf> => optional,
@@ -52,7 +52,7 @@ section! {
         proxy: Proxy => section,
         /// How access tokens are obtained, if the server wants them instead of a password.
         oauth: Box<OAuth> => section,
-        /// The DKIM keys, by names of the user's choice.
+        /// The DKIM keys, each under a name that the user chooses.
         dkim: BTreeMap<String, Dkim> => sections(Dkim::default),
     }
 }
@@ -96,8 +96,8 @@ impl EnumValue for SmtpAuth {
 }
 
 impl SmtpAuth {
-    /// Whether it uses a token instead of a password.
-    pub(crate) fn is_by_token(self) -> bool {
+    /// Whether the mechanism uses an access token instead of a password.
+    pub(crate) fn uses_token(self) -> bool {
         matches!(self, Self::Xoauth2 | Self::Oauthbearer)
     }
 }
@@ -140,57 +140,62 @@ section! {
 }
 
 impl Dkim {
-    /// A key of this domain and selector, with default settings. Its file must still be set.
+    /// DKIM settings for this domain and selector, with defaults for the rest. `key_file` must still be set.
     pub fn new(domain: impl Into<String>, selector: impl Into<String>) -> Self {
         Self { domain: domain.into(), selector: selector.into(), ..Self::default() }
     }
 }
 
 pub(super) fn check(path: &str, smtp: &SmtpProvider, problems: &mut SettingsProblems) {
-    let at = |key: &str| format!("{path}.{key}");
-    let what = "expected a host name or an IP address, without a port";
-    problems.require(address(&smtp.host).is_some() || is_domain(&smtp.host), &[&at("host")], &smtp.host, what);
+    let path_of = |key: &str| format!("{path}.{key}");
+    let error_text = "expected a host name or an IP address, without a port";
+    problems.require(
+        address(&smtp.host).is_some() || is_domain(&smtp.host),
+        &[&path_of("host")],
+        &smtp.host,
+        error_text,
+    );
     if let Some(name) = &smtp.hello_name {
-        let what = "expected a host name or an address in square brackets";
-        problems.require(is_hello_name(name), &[&at("hello_name")], name, what);
+        let error_text = "expected a host name or an address in square brackets";
+        problems.require(is_hello_name(name), &[&path_of("hello_name")], name, error_text);
     }
     check_credentials(path, smtp, problems);
-    check_file(&at("ca_file"), smtp.ca_file.as_deref(), read_ca_certificates, problems);
+    check_file(&path_of("ca_file"), smtp.ca_file.as_deref(), read_ca_certificates, problems);
     check_identity(path, smtp.certificate_file.as_deref(), smtp.key_file.as_deref(), problems);
     let has_identity = smtp.certificate_file.is_some() && smtp.key_file.is_some();
-    let what = "expected \"starttls\" or \"implicit\": a client certificate requires TLS";
+    let error_text = "expected \"starttls\" or \"implicit\": a client certificate requires TLS";
     let can_present_identity = !has_identity || smtp.tls != SmtpTls::None;
-    problems.require(can_present_identity, &[&at("tls"), &at("certificate_file")], &smtp.tls, what);
+    problems.require(can_present_identity, &[&path_of("tls"), &path_of("certificate_file")], &smtp.tls, error_text);
     for (name, dkim) in &smtp.dkim {
         check_dkim(&format!("{path}.dkim.{name}"), dkim, problems);
     }
 }
 
 fn check_credentials(path: &str, smtp: &SmtpProvider, problems: &mut SettingsProblems) {
-    let at = |key: &str| format!("{path}.{key}");
-    let has_password = problems.is_secret_given(&at("password"));
+    let path_of = |key: &str| format!("{path}.{key}");
+    let has_password = problems.is_secret_given(&path_of("password"));
     let has_token = check_oauth(path, smtp, problems);
     if let Some(username) = &smtp.username {
-        problems.require(!username.is_empty(), &[&at("username")], username, "expected a text that is not empty");
+        problems.require(!username.is_empty(), &[&path_of("username")], username, "expected a text that is not empty");
     }
     if has_token && has_password {
-        let what = format!("given together with {}, expected only one of the two", at("oauth"));
-        problems.add(&at("password"), None, &what);
+        let error_text = format!("given together with {}, expected only one of the two", path_of("oauth"));
+        problems.add(&path_of("password"), None, &error_text);
     }
     if smtp.username.is_some() && !has_password && !has_token {
-        problems.add(&at("password"), None, &format!("missing, since {} is given", at("username")));
+        problems.add(&path_of("password"), None, &format!("missing, since {} is given", path_of("username")));
     }
-    if smtp.username.is_none() && has_password && problems.is_valid(&at("username")) {
-        problems.add(&at("username"), None, "missing, since a password is given");
+    if smtp.username.is_none() && has_password && problems.is_valid(&path_of("username")) {
+        problems.add(&path_of("username"), None, "missing, since a password is given");
     }
     if let (Some(auth), None) = (smtp.auth, &smtp.username) {
         let has_secret = has_password || has_token;
-        problems.require(has_secret, &[&at("auth"), &at("username")], &auth, "expected a username as well");
+        problems.require(has_secret, &[&path_of("auth"), &path_of("username")], &auth, "expected a username as well");
     }
     let is_clear_text =
         smtp.tls == SmtpTls::None && (smtp.username.is_some() || has_password) && !is_loopback(&smtp.host);
-    let what = "expected \"starttls\" or \"implicit\": credentials are not sent to another machine in clear text";
-    problems.require(!is_clear_text, &[&at("tls"), &at("host")], &smtp.tls, what);
+    let error_text = "expected \"starttls\" or \"implicit\": credentials are not sent to another machine in clear text";
+    problems.require(!is_clear_text, &[&path_of("tls"), &path_of("host")], &smtp.tls, error_text);
 }
 
 /// Checks the OAuth settings, and returns whether OAuth is used. It needs the token URL, the client ID, the client
@@ -198,34 +203,40 @@ fn check_credentials(path: &str, smtp: &SmtpProvider, problems: &mut SettingsPro
 fn check_oauth(path: &str, smtp: &SmtpProvider, problems: &mut SettingsProblems) -> bool {
     let auth_path = format!("{path}.auth");
     if !oauth::is_given(path, problems) {
-        if let Some(auth) = smtp.auth.filter(|auth| auth.is_by_token()) {
-            let what = format!("expected {path}.oauth as well, which configures access tokens");
-            problems.require(false, &[&auth_path], &auth, &what);
+        if let Some(auth) = smtp.auth.filter(|auth| auth.uses_token()) {
+            let error_text = format!("expected {path}.oauth as well, which configures access tokens");
+            problems.require(false, &[&auth_path], &auth, &error_text);
         }
         return false;
     }
     oauth::check(path, &smtp.oauth, problems);
     if smtp.username.is_none() && problems.is_valid(&format!("{path}.username")) {
-        let what = format!("missing, since {path}.oauth is given: expected the mailbox that the token is used for");
-        problems.add(&format!("{path}.username"), None, &what);
+        let error_text =
+            format!("missing, since {path}.oauth is given: expected the mailbox that the token is used for");
+        problems.add(&format!("{path}.username"), None, &error_text);
     }
     if let Some(auth) = smtp.auth {
-        let what = format!("expected \"xoauth2\" or \"oauthbearer\", since {path}.oauth is given");
-        problems.require(auth.is_by_token(), &[&auth_path], &auth, &what);
+        let error_text = format!("expected \"xoauth2\" or \"oauthbearer\", since {path}.oauth is given");
+        problems.require(auth.uses_token(), &[&auth_path], &auth, &error_text);
     }
     true
 }
 
 fn check_dkim(path: &str, dkim: &Dkim, problems: &mut SettingsProblems) {
-    let at = |key: &str| format!("{path}.{key}");
-    problems.require(is_domain(&dkim.domain), &[&at("domain")], &dkim.domain, "expected a domain");
-    let what = "expected the part of the key's name in the DNS that precedes ._domainkey";
-    problems.require(is_domain(&dkim.selector), &[&at("selector")], &dkim.selector, what);
+    let path_of = |key: &str| format!("{path}.{key}");
+    problems.require(is_domain(&dkim.domain), &[&path_of("domain")], &dkim.domain, "expected a domain");
+    let error_text = "expected the part of the key's name in the DNS that precedes ._domainkey";
+    problems.require(is_domain(&dkim.selector), &[&path_of("selector")], &dkim.selector, error_text);
     let key_file = Some(dkim.key_file.as_path()).filter(|file| !file.as_os_str().is_empty());
-    check_file(&at("key_file"), key_file, read_private_key, problems);
+    check_file(&path_of("key_file"), key_file, read_private_key, problems);
     let has_from = dkim.headers.iter().any(|name| name.eq_ignore_ascii_case("From"));
     let are_valid = has_from && dkim.headers.iter().all(|name| is_header_name(name));
-    problems.require(are_valid, &[&at("headers")], &dkim.headers, "expected names of header fields, From among them");
+    problems.require(
+        are_valid,
+        &[&path_of("headers")],
+        &dkim.headers,
+        "expected names of header fields, From among them",
+    );
 }
 
 fn is_header_name(name: &str) -> bool {

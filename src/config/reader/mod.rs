@@ -1,5 +1,5 @@
-//! Reads a tree of values into the settings structs and collects all problems: settings that are unknown, missing,
-//! unreadable, of the wrong type or out of bounds.
+//! Reads a tree of values into the settings structs. It collects all validation errors (called "problems" here) instead
+//! of stopping at the first: settings that are unknown, missing, unreadable, of the wrong type or out of bounds.
 
 pub(super) mod paths;
 mod problems;
@@ -19,22 +19,23 @@ pub(crate) use self::section::{Section, ValueRule, Visitor};
 pub(crate) use self::value::*;
 pub(super) use section::section;
 
-/// Reads one table. Keys that no setting has asked for are unknown.
+/// Reads one TOML table. Each setting removes its key from the table, and the keys left over are reported as unknown.
 pub(super) struct SettingsReader<'a> {
     path: String,
     table: Table,
-    known: Vec<String>,
+    /// The keys of all settings visited so far. They are the candidates for "did you mean".
+    requested_keys: Vec<String>,
     problems: &'a mut SettingsProblems,
 }
 
 impl<'a> SettingsReader<'a> {
     /// Reads a table into a section, starting from its defaults. `path` is empty, or ends with a dot.
     pub(super) fn read<S: Section>(path: String, table: Table, defaults: S, problems: &'a mut SettingsProblems) -> S {
-        let mut reader = Self { path, table, known: Vec::new(), problems };
+        let mut reader = Self { path, table, requested_keys: Vec::new(), problems };
         let section = defaults.visit(&mut reader);
         for (key, node) in &reader.table {
             let path = reader.path_of(key);
-            let hint = match nearest(key, reader.known.iter().map(String::as_str)) {
+            let hint = match nearest(key, reader.requested_keys.iter().map(String::as_str)) {
                 Some(suggestion) => format!("unknown setting, did you mean {}?", reader.path_of(suggestion)),
                 None => "unknown setting".to_owned(),
             };
@@ -49,7 +50,7 @@ impl<'a> SettingsReader<'a> {
     }
 
     fn take(&mut self, key: &str) -> Option<RawValue> {
-        self.known.push(key.to_owned());
+        self.requested_keys.push(key.to_owned());
         let node = self.table.remove(key)?;
         self.problems.set_origin(&self.path_of(key), &node.origin);
         Some(node.value)
@@ -68,15 +69,15 @@ impl<'a> SettingsReader<'a> {
 
     /// Reads a value, or adds a problem that says what is expected.
     fn value<T: Value>(&mut self, path: &str, raw: &RawValue, rule: &ValueRule<T>) -> Option<T> {
-        let value = T::read(raw).filter(|value| !matches!(rule, ValueRule::Within(bounds) if !bounds.contains(value)));
+        let value = T::read(raw).filter(|value| rule.allows(value));
         if value.is_none() {
             self.problems.add(path, T::show_wrong_type(raw).as_deref(), &rule.expectation());
         }
         value
     }
 
-    /// Resolves two mutually exclusive settings: if only one comes from the environment, the one from the file is
-    /// dropped.
+    /// Resolves a conflict between two mutually exclusive settings. If one comes from the environment and the other
+    /// from the file, the setting from the file is dropped.
     fn override_by_environment(&mut self, one: &str, other: &str) {
         let (Some(one_node), Some(other_node)) = (self.table.get(one), self.table.get(other)) else { return };
         match (&one_node.origin, &other_node.origin) {
@@ -86,10 +87,10 @@ impl<'a> SettingsReader<'a> {
         }
     }
 
-    /// The text of a secret given as a value. No problem message quotes it.
+    /// Reads a secret that is given inline, not as a file. Error messages never quote it.
     fn secret_value(&mut self, key: &str) -> Option<SecretString> {
         match self.take(key)? {
-            RawValue::Text(text) | RawValue::Word(text) if !text.is_empty() => Some(text.into()),
+            RawValue::Text(text) | RawValue::EnvText(text) if !text.is_empty() => Some(text.into()),
             _ => {
                 self.problems.add(&self.path_of(key), None, "expected a text that is not empty");
                 None
@@ -140,8 +141,9 @@ impl Visitor for SettingsReader<'_> {
             (inline, None) => (inline.or(value), None),
             (None, Some(path)) => (self.read_secret_file(file_key, &path), Some(path)),
             (inline, Some(_)) => {
-                let what = format!("given together with {}, expected only one of the two", self.path_of(file_key));
-                self.problems.add(&self.path_of(key), None, &what);
+                let error_text =
+                    format!("given together with {}, expected only one of the two", self.path_of(file_key));
+                self.problems.add(&self.path_of(key), None, &error_text);
                 (inline, None)
             }
         };
@@ -157,7 +159,7 @@ impl Visitor for SettingsReader<'_> {
     fn sections<S: Section>(
         &mut self,
         key: &str,
-        mut known: BTreeMap<String, S>,
+        mut current: BTreeMap<String, S>,
         blank: fn() -> S,
     ) -> BTreeMap<String, S> {
         let parent = self.path_of(key);
@@ -166,25 +168,25 @@ impl Visitor for SettingsReader<'_> {
             self.problems.set_origin(&path, &node.origin);
             match node.value {
                 RawValue::Table(table) => {
-                    let section = known.remove(&name).unwrap_or_else(blank);
+                    let section = current.remove(&name).unwrap_or_else(blank);
                     let section = SettingsReader::read(format!("{path}."), table, section, self.problems);
-                    known.insert(name, section);
+                    current.insert(name, section);
                 }
                 _ => self.problems.add(&path, None, "expected a table"),
             }
         }
-        known
+        current
     }
 
-    fn list<S: Section + Default>(&mut self, key: &str, known: Vec<S>) -> Vec<S> {
+    fn list<S: Section + Default>(&mut self, key: &str, current: Vec<S>) -> Vec<S> {
         let path = self.path_of(key);
         let items = match self.take(key) {
-            None => return known,
+            None => return current,
             Some(RawValue::List(items)) => items,
             Some(_) => {
-                let what = format!("expected tables, each under [[{key}]] in the file");
-                self.problems.add(&path, None, &what);
-                return known;
+                let error_text = format!("expected tables, each under [[{key}]] in the file");
+                self.problems.add(&path, None, &error_text);
+                return current;
             }
         };
         let mut list = Vec::new();
@@ -199,16 +201,16 @@ impl Visitor for SettingsReader<'_> {
         list
     }
 
-    fn values<T: Value>(&mut self, key: &str, mut known: BTreeMap<String, T>) -> BTreeMap<String, T> {
+    fn values<T: Value>(&mut self, key: &str, mut current: BTreeMap<String, T>) -> BTreeMap<String, T> {
         let parent = self.path_of(key);
         for (name, node) in self.take_table(key) {
             let path = format!("{parent}.{name}");
             self.problems.set_origin(&path, &node.origin);
             if let Some(value) = self.value(&path, &node.value, &ValueRule::Any) {
-                known.insert(name, value);
+                current.insert(name, value);
             }
         }
-        known
+        current
     }
 
     fn skip_rest(&mut self) {

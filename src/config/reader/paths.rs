@@ -14,6 +14,7 @@ pub(crate) fn locate_files(tree: &mut Table, settings_file: Option<&Path>, probl
     }
 }
 
+/// Does the work of [`locate_files`] for `value` and its subtables. `folder` is the settings file's directory.
 fn locate_below(setting: &str, value: &mut RawValue, folder: Option<&Path>, problems: &mut SettingsProblems) {
     match value {
         RawValue::Table(table) => {
@@ -21,7 +22,7 @@ fn locate_below(setting: &str, value: &mut RawValue, folder: Option<&Path>, prob
                 locate_below(&format!("{setting}.{key}"), &mut node.value, folder, problems);
             }
         }
-        RawValue::Text(file) | RawValue::Word(file) if setting.ends_with("_file") && !file.is_empty() => {
+        RawValue::Text(file) | RawValue::EnvText(file) if setting.ends_with("_file") && !file.is_empty() => {
             match locate(Path::new(file), folder) {
                 Location::Absolute => {}
                 Location::BesideSettings(found) => *file = found,
@@ -59,7 +60,7 @@ fn locate(file: &Path, folder: Option<&Path>) -> Location {
     Location::Tried(tried)
 }
 
-/// Anything but a directory counts, since a secret may come from a named pipe.
+/// Whether the file exists. Anything but a directory counts, since a secret may come from a named pipe.
 fn exists(file: &Path) -> bool {
     file.metadata().is_ok_and(|metadata| !metadata.is_dir())
 }

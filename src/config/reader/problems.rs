@@ -1,4 +1,4 @@
-//! The problems found in the settings, and the checks of names and domains.
+//! Collects the validation errors in the settings (called "problems" here), and validates names and domains.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -18,17 +18,17 @@ pub(crate) fn check_name<T>(section: &str, name: &str, all: &BTreeMap<String, T>
     let has_valid_words =
         name.split(['-', '_']).all(|word| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphanumeric()));
     if !has_valid_words || name.len() > 40 {
-        let what = "expected a name of up to 40 letters and digits, with single - or _ between them";
-        problems.add(&format!("{section}.{name}"), None, what);
+        let error_text = "expected a name of up to 40 letters and digits, with single - or _ between them";
+        problems.add(&format!("{section}.{name}"), None, error_text);
     }
     check_distinct(section, name, all, problems);
 }
 
-/// Checks that the environment variables of two names in a section cannot be confused.
+/// Checks that no earlier name in the section maps to the same environment variable as `name`.
 pub(crate) fn check_distinct<T>(section: &str, name: &str, all: &BTreeMap<String, T>, problems: &mut SettingsProblems) {
     if let Some(other) = all.keys().take_while(|other| *other != name).find(|other| same_name(other, name)) {
-        let what = format!("differs from {section}.{other} only by case, - or _: expected another name");
-        problems.add(&format!("{section}.{name}"), None, &what);
+        let error_text = format!("differs from {section}.{other} only by case, - or _: expected another name");
+        problems.add(&format!("{section}.{name}"), None, &error_text);
     }
 }
 
@@ -50,7 +50,7 @@ fn is_label(label: &str, punctuation: &[u8]) -> bool {
         && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || punctuation.contains(&byte))
 }
 
-/// All problems of the settings.
+/// The error of loading the settings. It lists every problem that was found.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct SettingsErrors {
     file: Option<PathBuf>,
@@ -58,7 +58,8 @@ pub struct SettingsErrors {
 }
 
 impl SettingsErrors {
-    /// One line for each problem: the setting's path, its value unless it is secret, what is expected, and the source.
+    /// One line for each problem: the setting's path, its value unless it is secret, what is expected, and the line or
+    /// environment variable that the value came from.
     pub fn lines(&self) -> &[String] {
         &self.lines
     }
@@ -75,8 +76,8 @@ impl fmt::Display for SettingsErrors {
     }
 }
 
-/// The problems found so far, the source of each setting, and the files that settings name. It never holds a secret
-/// value.
+/// The state of a validation: the problems found so far, where each setting came from, and the files that settings
+/// name. It never holds a secret value.
 #[derive(Default)]
 pub(crate) struct SettingsProblems {
     found: Vec<SettingsProblem>,
@@ -94,7 +95,7 @@ struct SettingsProblem {
 }
 
 impl SettingsProblems {
-    /// Remembers the source of a setting, for later problem messages.
+    /// Remembers the line or environment variable that a setting came from, for later error messages.
     pub(crate) fn set_origin(&mut self, path: &str, origin: &ValueOrigin) {
         self.origins.insert(path.to_owned(), origin.clone());
     }
@@ -123,41 +124,48 @@ impl SettingsProblems {
         self.is_given(path) || self.is_given(&format!("{path}_file"))
     }
 
-    /// Adds a problem of a setting; `what` says what is expected.
-    pub(crate) fn add(&mut self, path: &str, value: Option<&str>, what: &str) {
+    /// Adds a problem for the setting at `path`. `error_text` says what is expected.
+    pub(crate) fn add(&mut self, path: &str, value: Option<&str>, error_text: &str) {
         let value = value.map(|value| format!(" = {value}")).unwrap_or_default();
         let origin_text = self.origins.get(path).map(|origin| format!(" ({origin})")).unwrap_or_default();
         let table = path.split(['.', '[']).next().unwrap_or_default().to_owned();
         self.found.push(SettingsProblem {
             table,
             path: path.to_owned(),
-            line: format!("{path}{value}: {what}{origin_text}"),
+            line: format!("{path}{value}: {error_text}{origin_text}"),
         });
     }
 
-    /// Adds a problem of the file that a setting names. For a relative path, it says which full paths were tried.
-    pub(crate) fn add_for_file(&mut self, path: &str, file: &Path, what: &str) {
+    /// Adds a problem with the file that a setting names. If the file's path is relative, the message lists the full
+    /// paths that were tried.
+    pub(crate) fn add_for_file(&mut self, path: &str, file: &Path, error_text: &str) {
         let tried: Vec<String> = self.tried.get(path).into_iter().flatten().map(Value::show).collect();
-        let what = if tried.is_empty() { what.to_owned() } else { format!("{what}; tried {}", tried.join(" and ")) };
-        self.add(path, Some(&file.to_owned().show()), &what);
+        let error_text = if tried.is_empty() {
+            error_text.to_owned()
+        } else {
+            format!("{error_text}; tried {}", tried.join(" and "))
+        };
+        self.add(path, Some(&file.to_owned().show()), &error_text);
     }
 
-    /// Adds a problem at the first path unless `holds`. Does nothing if one of the paths already has a problem, since
-    /// the values cannot be compared then.
-    pub(crate) fn require<T: Value>(&mut self, holds: bool, paths: &[&str], value: &T, what: &str) {
-        if !holds && paths.iter().all(|path| self.is_valid(path)) {
-            self.add(paths[0], Some(&value.show_refused()), what);
+    /// Adds a problem for the first of `paths` if `condition` is false. `paths` lists all settings that the condition
+    /// depends on. If one of them already has a problem, nothing is added, since its value cannot be relied on.
+    pub(crate) fn require<T: Value>(&mut self, condition: bool, paths: &[&str], value: &T, error_text: &str) {
+        if !condition && paths.iter().all(|path| self.is_valid(path)) {
+            self.add(paths[0], Some(&value.show_redacted()), error_text);
         }
     }
 
-    /// Requires that a setting does not exceed another one. Each is given with its path.
+    /// Requires that a setting does not exceed another setting. Each argument is a setting's path and its value.
     pub(crate) fn require_at_most<T: Value>(&mut self, (path, value): (&str, T), (other, limit): (&str, T)) {
         self.require(value <= limit, &[path, other], &value, &format!("expected {other} ({}) at most", limit.show()));
     }
 
     /// Adds a problem for each invalid item of a list.
-    pub(crate) fn require_each(&mut self, path: &str, list: &[String], is_valid: fn(&str) -> bool, what: &str) {
-        list.iter().filter(|item| !is_valid(item)).for_each(|item| self.add(path, Some(&item.show_refused()), what));
+    pub(crate) fn require_each(&mut self, path: &str, list: &[String], is_valid: fn(&str) -> bool, error_text: &str) {
+        list.iter()
+            .filter(|item| !is_valid(item))
+            .for_each(|item| self.add(path, Some(&item.show_redacted()), error_text));
     }
 
     /// Reports that `missing` must be set because `given` is set, unless one of the two already has a problem.
@@ -182,7 +190,7 @@ impl SettingsProblems {
         self.found.is_empty()
     }
 
-    /// Keeps the problems of these tables.
+    /// Keeps only the problems in these top-level tables.
     pub(crate) fn only_in(mut self, tables: &[&str]) -> Self {
         self.found.retain(|problem| tables.contains(&problem.table.as_str()));
         self

@@ -1,4 +1,5 @@
-//! Declares structs of settings: one list of fields serves defaults, reading, printing and tests.
+//! Declares structs of settings. Each struct lists its fields once, and visitors use that list to read, print and hash
+//! the settings.
 
 use std::{collections::BTreeMap, fmt, ops::RangeInclusive, path::PathBuf};
 
@@ -72,7 +73,15 @@ pub(crate) enum ValueRule<T> {
 }
 
 impl<T: Value> ValueRule<T> {
-    /// What a problem message says about valid values.
+    /// Whether the value is within the bounds, if there are any.
+    pub(super) fn allows(&self, value: &T) -> bool {
+        match self {
+            Self::Within(bounds) => bounds.contains(value),
+            Self::Any | Self::Required => true,
+        }
+    }
+
+    /// Describes the valid values for an error message, as "expected …".
     pub(crate) fn expectation(&self) -> String {
         let Self::Within(bounds) = self else { return format!("expected {}", T::expected().trim_end_matches(',')) };
         let (start, end) = (bounds.start().show(), bounds.end().show());
@@ -80,9 +89,10 @@ impl<T: Value> ValueRule<T> {
     }
 }
 
-/// Reads, prints or lists settings.
+/// An operation on every setting of a [`Section`]: reading, printing or hashing. Each method takes the setting's
+/// current value and returns its next value. Only the reader changes values.
 pub(crate) trait Visitor {
-    /// One setting, with its current value.
+    /// Visits one setting.
     fn setting<T: Value>(&mut self, key: &str, value: Option<T>, rule: ValueRule<T>) -> Option<T>;
 
     /// A secret. The setting `{key}_file` can name a file that holds it.
@@ -98,14 +108,22 @@ pub(crate) trait Visitor {
         self.secret(key, value)
     }
 
+    /// A subtable.
     fn section<S: Section>(&mut self, key: &str, section: S) -> S;
 
-    /// A table of named tables, each starting as `blank`.
-    fn sections<S: Section>(&mut self, key: &str, known: BTreeMap<String, S>, blank: fn() -> S) -> BTreeMap<String, S>;
+    /// A table of subtables that the user names, such as `providers`. `blank` gives the defaults of a subtable.
+    fn sections<S: Section>(
+        &mut self,
+        key: &str,
+        current: BTreeMap<String, S>,
+        blank: fn() -> S,
+    ) -> BTreeMap<String, S>;
 
-    fn list<S: Section + Default>(&mut self, key: &str, known: Vec<S>) -> Vec<S>;
+    /// An array of tables, such as `[[routes]]`.
+    fn list<S: Section + Default>(&mut self, key: &str, current: Vec<S>) -> Vec<S>;
 
-    fn values<T: Value>(&mut self, key: &str, known: BTreeMap<String, T>) -> BTreeMap<String, T>;
+    /// A table of values that the user names, such as `chains`.
+    fn values<T: Value>(&mut self, key: &str, current: BTreeMap<String, T>) -> BTreeMap<String, T>;
 
     /// Skips the rest of this table, which cannot be checked because of an earlier problem.
     fn skip_rest(&mut self) {}
@@ -125,7 +143,7 @@ pub(crate) trait Visitor {
         value
     }
 
-    /// A text or a path without a default, which is empty until it is given.
+    /// A required text or path. It has no default, so an empty value means that it has not been given.
     fn required<T: Value + Default>(&mut self, key: &str, value: T) -> T {
         self.setting(key, Some(value).filter(|value| *value != T::default()), ValueRule::Required).unwrap_or_default()
     }
@@ -141,7 +159,7 @@ pub(crate) trait Visitor {
     }
 }
 
-/// Shows a section in `Debug` as it is printed, without secrets.
+/// Implements `Debug` for a section. It shows the values as `check-config` prints them, with secrets masked.
 pub(crate) fn debug(name: &str, section: impl Section, f: &mut fmt::Formatter<'_>) -> fmt::Result {
     let mut shown = f.debug_struct(name);
     for entry in entries(section) {
@@ -173,13 +191,14 @@ pub(crate) fn entries(section: impl Section) -> Vec<SettingEntry> {
 
 /// Prints the section as TOML. A table's own settings come before its subtables, so that each table has one header.
 pub(crate) fn print(section: impl Section) -> String {
+    // Each entry holds a table's path, its header, and its lines so far.
     let mut tables: Vec<(String, String, String)> = Vec::new();
     for SettingEntry { table, heading, key, value } in entries(section) {
         let line = match value {
             Some(value) => format!("{key} = {value}\n"),
             None => format!("# {key} is not set\n"),
         };
-        match tables.iter_mut().find(|(known, ..)| *known == table) {
+        match tables.iter_mut().find(|(path, ..)| *path == table) {
             Some((_, _, lines)) => lines.push_str(&line),
             None => tables.push((table, heading, line)),
         }
@@ -239,10 +258,10 @@ impl Visitor for SettingsPrinter {
         self.in_table(key, key, |printer| section.visit(printer))
     }
 
-    fn sections<S: Section>(&mut self, key: &str, known: BTreeMap<String, S>, _: fn() -> S) -> BTreeMap<String, S> {
+    fn sections<S: Section>(&mut self, key: &str, current: BTreeMap<String, S>, _: fn() -> S) -> BTreeMap<String, S> {
         self.in_table(key, key, |printer| {
             let mut visited = BTreeMap::new();
-            for (name, section) in known {
+            for (name, section) in current {
                 let section = printer.in_table(&name, &header_name(&name), |printer| section.visit(printer));
                 visited.insert(name, section);
             }
@@ -250,17 +269,19 @@ impl Visitor for SettingsPrinter {
         })
     }
 
-    fn list<S: Section + Default>(&mut self, key: &str, known: Vec<S>) -> Vec<S> {
-        let mut visited = Vec::with_capacity(known.len());
-        for (index, section) in known.into_iter().enumerate() {
+    fn list<S: Section + Default>(&mut self, key: &str, current: Vec<S>) -> Vec<S> {
+        let mut visited = Vec::with_capacity(current.len());
+        for (index, section) in current.into_iter().enumerate() {
             visited
                 .push(self.in_table(&format!("{key}[{index}]"), &format!("[{key}]"), |printer| section.visit(printer)));
         }
         visited
     }
 
-    fn values<T: Value>(&mut self, key: &str, known: BTreeMap<String, T>) -> BTreeMap<String, T> {
-        self.in_table(key, key, |printer| known.iter().for_each(|(name, value)| printer.add(name, Some(value.show()))));
-        known
+    fn values<T: Value>(&mut self, key: &str, current: BTreeMap<String, T>) -> BTreeMap<String, T> {
+        self.in_table(key, key, |printer| {
+            current.iter().for_each(|(name, value)| printer.add(name, Some(value.show())))
+        });
+        current
     }
 }

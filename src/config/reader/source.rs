@@ -19,7 +19,8 @@ use crate::config::text_file::{find_typographic, read_text};
 
 const FILE_VARIABLE: &str = "POSTRIDER_CONFIG";
 
-/// Variables of the client commands that, without the prefix, have the same name as a setting. They cause no warning.
+/// The CLI's client commands read `POSTRIDER_CA_FILE` and `POSTRIDER_KEY_FILE`. These look like settings whose table
+/// was forgotten, but must not cause that warning.
 const CLIENT_COMMAND_VARIABLES: [&str; 2] = ["CA_FILE", "KEY_FILE"];
 
 /// Routes cannot be set in the environment, so this variable is reported as a problem.
@@ -34,7 +35,7 @@ const PREFIX: &str = "POSTRIDER_";
 /// The separator between two levels in a variable's name.
 const SEPARATOR: &str = "__";
 
-/// The environment variables that are valid Unicode.
+/// The `POSTRIDER_…` environment variables, by name.
 #[derive(Clone)]
 pub(crate) struct Environment(BTreeMap<String, String>);
 
@@ -75,15 +76,17 @@ impl Environment {
         Some(default.strip_prefix(".").unwrap_or(&default).to_owned())
     }
 
-    /// Overrides the tree with the variables. Names of providers, chains and clients match those in the file regardless
-    /// of case, and with `-` equal to `_`, since variable names cannot express either.
+    /// Overrides values in the tree with the environment variables. Names of providers, chains and clients are matched
+    /// to the names in the file ignoring case and treating `-` as `_`, since variable names are upper case and cannot
+    /// contain `-`.
     pub(crate) fn overlay(&self, tree: &mut Table, problems: &mut SettingsProblems) {
         if self.0.contains_key(ROUTES_VARIABLE) {
-            let what = "routes cannot be set by a variable, expected each under [[routes]] in the file";
-            problems.add_line("routes", format!("{ROUTES_VARIABLE}: {what}"));
+            let error_text = "routes cannot be set by a variable, expected each under [[routes]] in the file";
+            problems.add_line("routes", format!("{ROUTES_VARIABLE}: {error_text}"));
         }
         for (name, value) in &self.0 {
-            // A variable without a separator is not a setting: Kubernetes adds several for a service named `postrider`.
+            // A variable without `__` is not a setting. It is no error either: for a service named `postrider`,
+            // Kubernetes sets variables such as `POSTRIDER_PORT`.
             let Some((section, rest)) = name[PREFIX.len()..].split_once(SEPARATOR) else { continue };
             let mut path: Vec<String> = vec![section.to_lowercase()];
             path.extend(rest.split(SEPARATOR).map(str::to_lowercase));
@@ -121,7 +124,8 @@ impl Environment {
     }
 }
 
-/// Warns of variables that name one of these settings without its table, or only a table. They have no effect.
+/// Warns of environment variables that have no effect because their name is incomplete: a setting without its table
+/// (`POSTRIDER_LOG_LEVEL`), or a table without a setting (`POSTRIDER_DATABASE`).
 pub(crate) fn warnings(settings: &[SettingEntry]) -> Vec<String> {
     let mut warnings = Vec::new();
     let mut tables: BTreeSet<&str> = BTreeSet::from(NAMED_TABLES);
@@ -160,7 +164,7 @@ fn insert(
     let [first, rest @ ..] = path else { return };
     let origin = ValueOrigin::Variable(variable.to_owned());
     if rest.is_empty() {
-        table.insert(first.clone(), Node { origin, value: RawValue::Word(value.to_owned()) });
+        table.insert(first.clone(), Node { origin, value: RawValue::EnvText(value.to_owned()) });
         return;
     }
     let node = table.entry(first.clone()).or_insert_with(|| Node { origin, value: RawValue::Table(Table::new()) });
@@ -206,12 +210,12 @@ fn read_caching_pipes(file: &Path) -> io::Result<String> {
         return read_text(file);
     }
     match PIPES.lock().entry(file.to_owned()) {
-        Entry::Occupied(known) => Ok(known.get().clone()),
-        Entry::Vacant(unknown) => Ok(unknown.insert(read_text(file)?).clone()),
+        Entry::Occupied(cached) => Ok(cached.get().clone()),
+        Entry::Vacant(entry) => Ok(entry.insert(read_text(file)?).clone()),
     }
 }
 
-/// Holds the text of the file, to find line numbers.
+/// Converts parsed TOML into a [`Table`]. It holds the text of the file, to turn byte offsets into line numbers.
 struct TomlReader<'a>(&'a str);
 
 impl TomlReader<'_> {

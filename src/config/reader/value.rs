@@ -34,17 +34,18 @@ pub(crate) trait Value: Clone + PartialOrd {
     fn show(&self) -> String;
 
     /// The value without redaction. It may hold a secret, so it is only compared, never shown.
-    fn exact(&self) -> String {
+    fn unredacted(&self) -> String {
         self.show()
     }
 
-    /// The file that the value names.
+    /// The path of the file, if this value names one.
     fn file(&self) -> Option<&Path> {
         None
     }
 
-    /// Formats the value for a problem message. Redact here what may be a secret that was put into the wrong setting.
-    fn show_refused(&self) -> String {
+    /// Formats an invalid value for an error message. Implementations redact anything that may be a secret, in case the
+    /// user put one into the wrong setting.
+    fn show_redacted(&self) -> String {
         self.show()
     }
 
@@ -57,7 +58,7 @@ pub(crate) trait Value: Clone + PartialOrd {
 impl RawValue {
     fn as_text(&self) -> Option<&str> {
         match self {
-            RawValue::Text(text) | RawValue::Word(text) => Some(text),
+            RawValue::Text(text) | RawValue::EnvText(text) => Some(text),
             _ => None,
         }
     }
@@ -65,13 +66,13 @@ impl RawValue {
     /// The value as in the file, shortened, and without possible secrets in a URL.
     pub(crate) fn show(&self) -> String {
         match self {
-            RawValue::Text(text) | RawValue::Word(text) => quote(text),
+            RawValue::Text(text) | RawValue::EnvText(text) => quote(text),
             RawValue::Integer(number) => number.to_string(),
             RawValue::Float(number) => number.to_string(),
             RawValue::Bool(value) => value.to_string(),
             RawValue::List(items) => format!("[{}]", items.iter().map(RawValue::show).collect::<Vec<_>>().join(", ")),
             RawValue::Table(_) => "a table".to_owned(),
-            RawValue::Other(what) => what.clone(),
+            RawValue::Other(error_text) => error_text.clone(),
         }
     }
 }
@@ -110,7 +111,7 @@ macro_rules! whole_numbers {
             fn read(raw: &RawValue) -> Option<Self> {
                 match raw {
                     RawValue::Integer(number) => Self::try_from(*number).ok(),
-                    RawValue::Word(text) => text.trim().replace('_', "").parse().ok(),
+                    RawValue::EnvText(text) => text.trim().replace('_', "").parse().ok(),
                     _ => None,
                 }
             }
@@ -133,7 +134,7 @@ impl Value for f64 {
         match raw {
             RawValue::Float(number) => Some(*number),
             RawValue::Integer(number) => i32::try_from(*number).ok().map(f64::from),
-            RawValue::Word(text) => text.trim().parse().ok(),
+            RawValue::EnvText(text) => text.trim().parse().ok(),
             _ => None,
         }
     }
@@ -151,7 +152,7 @@ impl Value for bool {
     fn read(raw: &RawValue) -> Option<Self> {
         match raw {
             RawValue::Bool(value) => Some(*value),
-            RawValue::Word(text) => text.trim().parse().ok(),
+            RawValue::EnvText(text) => text.trim().parse().ok(),
             _ => None,
         }
     }
@@ -163,6 +164,8 @@ impl Value for bool {
 
 impl Value for Duration {
     fn expected() -> String {
+        // The final comma separates the examples from the bounds ("from … to …"). `ValueRule::expectation` removes it
+        // if there are no bounds.
         "a time with its unit, such as \"500ms\", \"30s\" or \"1h 30m\",".to_owned()
     }
 
@@ -193,16 +196,16 @@ impl Value for String {
     }
 
     fn show(&self) -> String {
-        // Not shortened, since the output of `check-config` can be saved as a settings file. Only a URL may hold a
-        // secret.
-        if self.contains("://") { self.show_refused() } else { literal(self.clone()) }
+        // The text is not shortened, since the output of `check-config` can be saved as a settings file. Only URLs are
+        // redacted, since no other text should hold a secret.
+        if self.contains("://") { self.show_redacted() } else { literal(self.clone()) }
     }
 
-    fn exact(&self) -> String {
+    fn unredacted(&self) -> String {
         literal(self.clone())
     }
 
-    fn show_refused(&self) -> String {
+    fn show_redacted(&self) -> String {
         literal(redact(self))
     }
 }
@@ -248,7 +251,7 @@ impl Value for Vec<String> {
         match raw {
             RawValue::List(items) => items.iter().map(String::read).collect(),
             // In an environment variable, commas separate the items.
-            RawValue::Word(text) => Some(text.split(',').map(|word| word.trim().to_owned()).collect()),
+            RawValue::EnvText(text) => Some(text.split(',').map(|word| word.trim().to_owned()).collect()),
             _ => None,
         }
     }
@@ -257,16 +260,16 @@ impl Value for Vec<String> {
         format!("[{}]", self.iter().map(String::show).collect::<Vec<_>>().join(", "))
     }
 
-    fn exact(&self) -> String {
+    fn unredacted(&self) -> String {
         format!("{self:?}")
     }
 
-    fn show_refused(&self) -> String {
-        format!("[{}]", self.iter().map(String::show_refused).collect::<Vec<_>>().join(", "))
+    fn show_redacted(&self) -> String {
+        format!("[{}]", self.iter().map(String::show_redacted).collect::<Vec<_>>().join(", "))
     }
 }
 
-/// A type with a few named values.
+/// An enum that is written in the settings as one of a few fixed words.
 pub(crate) trait EnumValue: Copy + PartialOrd + 'static {
     /// Every value and its name.
     const WORDS: &'static [(Self, &'static str)];
@@ -309,7 +312,7 @@ impl<T: EnumValue + Ord> Value for BTreeSet<T> {
 
     fn read(raw: &RawValue) -> Option<Self> {
         let words = Vec::<String>::read(raw)?;
-        let values = words.into_iter().map(|word| T::read(&RawValue::Word(word))).collect::<Option<Self>>()?;
+        let values = words.into_iter().map(|word| T::read(&RawValue::EnvText(word))).collect::<Option<Self>>()?;
         (!values.is_empty()).then_some(values)
     }
 
@@ -335,7 +338,7 @@ impl fmt::Display for ValueOrigin {
     }
 }
 
-/// Settings by name. They may be secret, so these types have no `Debug`.
+/// A parsed TOML table: values by key. The values may be secret, so [`Node`] and [`RawValue`] have no `Debug`.
 pub(crate) type Table = BTreeMap<String, Node>;
 
 #[derive(Clone)]
@@ -354,7 +357,7 @@ pub(crate) enum RawValue {
     List(Vec<RawValue>),
     Table(Table),
     /// The text of an environment variable, which may stand for any type.
-    Word(String),
+    EnvText(String),
     /// A value that no setting can have, such as a date.
     Other(String),
 }
@@ -380,12 +383,12 @@ mod tests {
 
     #[test]
     fn an_environment_variable_is_parsed_by_the_type_of_its_setting() {
-        let word = |text: &str| RawValue::Word(text.to_owned());
-        assert_eq!(u32::read(&word("1_000")), Some(1000));
-        assert_eq!(String::read(&word("1000")), Some("1000".to_owned()));
-        assert_eq!(f64::read(&word("0.25")), Some(0.25));
-        assert_eq!(Duration::read(&word("1h 30m")), Some(Duration::from_secs(5400)));
-        assert_eq!(Vec::<String>::read(&word("a, b")), Some(vec!["a".to_owned(), "b".to_owned()]));
+        let env_text = |text: &str| RawValue::EnvText(text.to_owned());
+        assert_eq!(u32::read(&env_text("1_000")), Some(1000));
+        assert_eq!(String::read(&env_text("1000")), Some("1000".to_owned()));
+        assert_eq!(f64::read(&env_text("0.25")), Some(0.25));
+        assert_eq!(Duration::read(&env_text("1h 30m")), Some(Duration::from_secs(5400)));
+        assert_eq!(Vec::<String>::read(&env_text("a, b")), Some(vec!["a".to_owned(), "b".to_owned()]));
     }
 
     #[test]

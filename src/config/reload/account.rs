@@ -3,8 +3,8 @@
 use super::Fingerprint;
 use crate::config::Provider;
 
-/// The settings that identify an account. The only secret among them is the API key, which the provider has generated
-/// at random.
+/// The settings that identify an account. Their hash is stored. The only secret among them is the API key, which the
+/// provider generates at random, so it cannot be guessed from the hash.
 const IDENTITY: [&str; 14] = [
     "kind",
     "url",

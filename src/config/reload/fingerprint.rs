@@ -1,4 +1,5 @@
-//! Compares settings. It visits them as `check-config` does, so no setting or kind of provider needs code here.
+//! Compares two versions of the settings by hashing each setting. The hasher is a [`Visitor`], so adding a setting or a
+//! kind of provider needs no change here.
 
 use std::{collections::BTreeMap, fs, path::PathBuf};
 
@@ -46,7 +47,7 @@ impl Fingerprint {
         sha256::hash_parts(hashes)
     }
 
-    /// What differs from `earlier`.
+    /// Lists the settings that were added, changed or removed since `earlier`.
     pub(crate) fn changes_since(&self, earlier: &Self) -> Changes {
         let changed = self.0.iter().filter(|(path, hash)| earlier.0.get(*path).is_some_and(|before| before != *hash));
         Changes {
@@ -56,7 +57,7 @@ impl Fingerprint {
         }
     }
 
-    /// The paths that `other` lacks. For a missing table, its settings are left out.
+    /// The paths that `other` lacks. If it lacks a whole table, only the table is listed, not each setting in it.
     fn missing_in(&self, other: &Self) -> Vec<String> {
         let is_missing = |path: &str| self.0.contains_key(path) && !other.0.contains_key(path);
         let is_in_missing_table = |path: &str| path.match_indices('.').any(|(end, _)| is_missing(&path[..end]));
@@ -83,7 +84,7 @@ impl Changes {
     }
 }
 
-/// Whether the path is that of the table, or of something in it.
+/// Whether `path` names the table itself or something inside it.
 fn is_within(path: &str, table: &str) -> bool {
     path.strip_prefix(table).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
 }
@@ -100,8 +101,9 @@ impl SettingsHasher {
     }
 
     fn add_value<T: Value>(&mut self, key: &str, value: Option<&T>) {
-        let mut bytes = value.map(T::exact).unwrap_or_default().into_bytes();
-        // Only the files of reloadable settings are hashed: the server rereads its own certificates without a restart.
+        let mut bytes = value.map(T::unredacted).unwrap_or_default().into_bytes();
+        // A file's content is hashed only for reloadable settings. Otherwise a renewed server certificate would be
+        // reported as needing a restart, although the server rereads it by itself.
         let is_reloaded = RELOADED.iter().any(|table| is_within(&format!("{}{key}", self.table), table));
         if let Some(file) = value.and_then(T::file).filter(|file| is_reloaded && file.is_file()) {
             bytes.extend(fs::read(file).unwrap_or_default());
@@ -140,7 +142,8 @@ impl Visitor for SettingsHasher {
     ) -> Option<SecretString> {
         self.add_value(&format!("{key}_file"), file.as_ref());
         let Some(url) = value.as_ref().filter(|_| file.is_some()) else { return self.secret(key, value) };
-        self.add(key, url.expose_secret().to_owned().show_refused().as_bytes());
+        // `show_redacted` removes the user, the password and the query from the URL.
+        self.add(key, url.expose_secret().to_owned().show_redacted().as_bytes());
         value
     }
 
@@ -148,25 +151,25 @@ impl Visitor for SettingsHasher {
         self.in_table(key, |hasher| section.visit(hasher))
     }
 
-    fn sections<S: Section>(&mut self, key: &str, known: BTreeMap<String, S>, _: fn() -> S) -> BTreeMap<String, S> {
+    fn sections<S: Section>(&mut self, key: &str, current: BTreeMap<String, S>, _: fn() -> S) -> BTreeMap<String, S> {
         let mut visited = BTreeMap::new();
-        for (name, section) in known {
+        for (name, section) in current {
             let section = self.section(&format!("{key}.{name}"), section);
             visited.insert(name, section);
         }
         visited
     }
 
-    fn list<S: Section + Default>(&mut self, key: &str, known: Vec<S>) -> Vec<S> {
-        known
+    fn list<S: Section + Default>(&mut self, key: &str, current: Vec<S>) -> Vec<S> {
+        current
             .into_iter()
             .enumerate()
             .map(|(index, section)| self.section(&format!("{key}[{index}]"), section))
             .collect()
     }
 
-    fn values<T: Value>(&mut self, key: &str, known: BTreeMap<String, T>) -> BTreeMap<String, T> {
-        known.iter().for_each(|(name, value)| self.add_value(&format!("{key}.{name}"), Some(value)));
-        known
+    fn values<T: Value>(&mut self, key: &str, current: BTreeMap<String, T>) -> BTreeMap<String, T> {
+        current.iter().for_each(|(name, value)| self.add_value(&format!("{key}.{name}"), Some(value)));
+        current
     }
 }

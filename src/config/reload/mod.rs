@@ -27,9 +27,9 @@ macro_rules! reloaded {
         const RELOADED: &[&str] = &[$(concat!(stringify!($table) $(, ".", stringify!($key))?)),*];
 
         impl Settings {
-            /// Returns these settings, with the reloadable ones replaced by those of `read`.
-            fn with_reloaded(mut self, read: Self) -> Self {
-                $(self.$table$(.$key)? = read.$table$(.$key)?;)*
+            /// Returns these settings, with the reloadable ones taken from `loaded`.
+            fn with_reloaded(mut self, loaded: Self) -> Self {
+                $(self.$table$(.$key)? = loaded.$table$(.$key)?;)*
                 self
             }
         }
@@ -52,7 +52,8 @@ reloaded!(
     content_store.session_token
 );
 
-/// A snapshot of the settings file and the environment. The files that they name are read again at each use.
+/// A snapshot of the settings file and the environment. Files that the settings name, such as secrets, are not part of
+/// the snapshot: they are read again at each load.
 #[derive(Clone)]
 pub(crate) struct SettingsSource {
     file: Option<PathBuf>,
@@ -62,9 +63,9 @@ pub(crate) struct SettingsSource {
 
 /// The result of reloading the settings.
 pub(crate) struct ReloadResult {
-    /// The settings to run with. Those that need a restart have the values that are in use.
+    /// The settings to run with. Settings that need a restart keep their current values.
     pub settings: Settings,
-    /// The names of the settings that differ from those in use, and need a restart.
+    /// The paths of the settings that have changed, but take effect only after a restart.
     pub need_restart: Vec<String>,
     /// The files that the settings name: secrets, certificates and keys.
     pub files: BTreeSet<PathBuf>,
@@ -109,22 +110,22 @@ impl SettingsSource {
     ///
     /// # Errors
     ///
-    /// Fails if the settings are invalid, by themselves or combined with the current values of those that need a
-    /// restart. Also fails if they would turn authentication off.
+    /// Fails if the loaded settings are invalid, or if the mix that would run is invalid: the reloadable settings as
+    /// loaded, and all others as they are in use. Also fails if the reload would turn authentication off.
     pub(crate) fn reload(&self, in_use: &Settings) -> Result<ReloadResult, SettingsErrors> {
-        let (read, mut problems) = self.check()?;
-        let mut settings = in_use.clone().with_reloaded(read.clone());
-        // If the settings name another store, its keys must not be sent to the store in use.
-        if !read.content_store.is_same_store(&in_use.content_store) {
+        let (loaded, mut problems) = self.check()?;
+        let mut settings = in_use.clone().with_reloaded(loaded.clone());
+        // A different content store needs a restart. Until then, its keys must not be sent to the current store.
+        if !loaded.content_store.is_same_store(&in_use.content_store) {
             settings.content_store = in_use.content_store.clone();
         }
         let need_restart =
-            Fingerprint::from_settings(&read).changes_since(&Fingerprint::from_settings(&settings)).all();
+            Fingerprint::from_settings(&loaded).changes_since(&Fingerprint::from_settings(&settings)).all();
         // A truncated or wrong file must not open the server to everyone.
         if settings.process.roles.has(Role::Api) && settings.clients.is_empty() && !in_use.clients.is_empty() {
-            let what = "missing, expected at least one: without clients calls are not authenticated, so removing the \
+            let error_text = "missing, expected at least one: without clients calls are not authenticated, so removing the \
                         last one needs a restart";
-            problems.add("clients", None, what);
+            problems.add("clients", None, error_text);
         } else if !need_restart.is_empty() {
             settings.check(&mut problems);
             if !problems.is_empty() {
@@ -143,8 +144,8 @@ impl SettingsSource {
     ///
     /// # Errors
     ///
-    /// Also fails if the table that names the changed file has been edited in the settings file. The two changes belong
-    /// together: a token meant for another URL must not be sent to the URL in use.
+    /// Also fails if the TOML table that names the changed file has been edited since this snapshot was taken. The two
+    /// changes must be applied together: a token meant for another URL must not be sent to the URL in use.
     pub(crate) fn reload_files(
         &self,
         in_use: &Settings,
@@ -170,7 +171,8 @@ impl SettingsSource {
         self.file.as_deref().filter(|file| file.is_file())
     }
 
-    /// The edits to the settings file since it was read, even if the result is invalid. Empty if the file is not TOML.
+    /// Lists what was edited in the settings file since this snapshot was taken, even if the edited settings are
+    /// invalid. The list is empty if the file is not valid TOML.
     fn edits(&self) -> Changes {
         let Some(Ok(current)) = self.regular_file().map(|_| self.read_again()) else { return Changes::default() };
         current.fingerprint().changes_since(&self.fingerprint())
@@ -195,7 +197,8 @@ impl SettingsSource {
     }
 }
 
-/// The table that groups this setting with related ones: `providers.backup` for everything in it and below it.
+/// Returns the table that groups a setting with related settings, at most two levels deep. For example,
+/// `providers.backup.oauth.scope` gives `providers.backup`, and `policy.recipients` gives `policy`.
 fn table_of(path: &str) -> &str {
     path.match_indices('.').take(2).last().map_or(path, |(end, _)| &path[..end])
 }

@@ -1,4 +1,4 @@
-//! A value that a reload replaces.
+//! Shares a value that is replaced when the settings are reloaded.
 
 use std::{fmt, sync::Arc};
 
@@ -6,7 +6,8 @@ use tokio::sync::watch;
 
 /// A value that a reload replaces. Clones share it.
 ///
-/// Take the value once for each call or step, and do not keep it longer: it keeps old connections open.
+/// Call `get` once for each request or step, and do not keep the result longer. A replaced value that is still held
+/// keeps its connections open.
 pub struct Reloadable<T>(watch::Sender<Arc<T>>);
 
 impl<T> Reloadable<T> {

@@ -14,12 +14,13 @@ const MAX_GAPS: u32 = 4;
 pub(super) enum ValueAxis {
     /// A linear axis that starts at zero.
     Linear { step: f64, gaps: i32 },
-    /// Milliseconds, from ten to the power of `lowest`. On a linear axis one timeout would hide all usual durations.
+    /// An axis of milliseconds that starts at 10^`lowest` and grows tenfold with each tick. On a linear axis, a single
+    /// timeout would flatten all normal durations.
     Logarithmic { lowest: i32, gaps: i32 },
 }
 
 impl ValueAxis {
-    /// An axis whose step is 1, 2 or 5 times a power of ten. It has fractions only if all values are below 1.
+    /// An axis whose step is 1, 2 or 5 times a power of ten. The step is a fraction only if all values are below 1.
     pub(super) fn linear(values: impl Iterator<Item = f64>) -> Self {
         let max = values.filter(|value| *value > 0.0).reduce(f64::max).unwrap_or(1.0);
         let min_step = (max / f64::from(MAX_GAPS)).max(if max < 1.0 { 0.01 } else { 1.0 });
@@ -56,8 +57,8 @@ impl ValueAxis {
     }
 }
 
-/// The horizontal axis, with a point for each interval. `assets/times.js` rewrites its labels in the browser's time
-/// zone.
+/// The horizontal axis. Time is divided into intervals of length `step`, and each interval is one point.
+/// `assets/times.js` rewrites the labels in the browser's time zone.
 #[derive(Clone, Copy)]
 pub(super) struct TimeAxis {
     pub(super) start: OffsetDateTime,
@@ -70,7 +71,7 @@ pub(super) struct TimeAxis {
 
 /// The time unit of a rate chart: per minute or per hour.
 pub(super) struct RateUnit {
-    /// How many of these units one interval has.
+    /// How many minutes or hours one interval lasts. Dividing an interval's count by this gives the rate.
     pub(super) per_interval: f64,
     pub(super) caption: &'static str,
     pub(super) symbol: &'static str,
@@ -81,7 +82,7 @@ impl TimeAxis {
         Self { start, step, last, elapsed: (now - start - step * last as u32) / step }
     }
 
-    /// When an interval begins, in UTC: `09:05`, or `Mon 09:00` on an axis of several days.
+    /// The label for the start of an interval, in UTC: `09:05`, or `Mon 09:00` on an axis of several days.
     pub(super) fn label(self, index: usize) -> String {
         let time = self.time(index).to_utc();
         let day = if self.has_days() { format!("{} ", self.weekday(index)) } else { String::new() };

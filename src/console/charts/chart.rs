@@ -11,7 +11,8 @@ use crate::console::format::{decimal, milliseconds};
 /// The height of the inner SVG in its own units. An interval is one unit wide.
 const HEIGHT: f64 = 500.0;
 
-/// How many color and dash classes `charts.css` defines. The two numbers are coprime, which gives 42 combinations.
+/// How many color and dash classes `charts.css` defines. The two numbers are coprime, so cycling through both gives 42
+/// different line styles.
 const COLORS: usize = 7;
 const DASHES: usize = 6;
 
@@ -24,7 +25,7 @@ pub(super) struct Chart<'a> {
     pub(super) series: Vec<Series<'a>>,
 }
 
-/// What the values of a chart are.
+/// The kind of value that a chart shows.
 #[derive(Clone, Copy)]
 pub(super) enum Quantity {
     /// How often something happened in an interval. Drawn per minute or per hour.
@@ -39,7 +40,7 @@ pub(super) struct Series<'a> {
     pub(super) name: &'a str,
     /// The CSS classes of its color and dashes.
     pub(super) class: String,
-    /// One for each interval; `None` leaves a gap.
+    /// One value for each interval; `None` leaves a gap in the line.
     pub(super) values: Vec<Option<f64>>,
     /// The number shown beside its name in the legend.
     pub(super) summary: String,
@@ -115,8 +116,8 @@ impl Chart<'_> {
 
     /// The values as they are drawn.
     ///
-    /// The count of the current interval would look like a drop, and extrapolating it would turn one email into many.
-    /// So its missing part is filled in at the rate of the interval before, as in a sliding window.
+    /// The current interval is incomplete. Its plain count would look like a drop, and extrapolating the count would
+    /// turn one email into many. So the rest of the interval is filled in at the previous interval's rate.
     fn points(&self, series: &Series<'_>) -> Vec<Option<f64>> {
         let mut points = series.values.clone();
         if let Quantity::Rate = self.quantity {
@@ -205,7 +206,8 @@ fn grid(time: TimeAxis, axis: ValueAxis) -> Markup {
     }
 }
 
-/// The path data of a line and of its dots. Points without neighbors get a dot, and so does the current one.
+/// Returns the SVG path data of a line and of its dots. A point without neighbors gets a dot, and so does the last
+/// point.
 pub(super) fn paths(points: &[Option<f64>], axis: ValueAxis) -> (String, String) {
     let y_of = |index: usize| points.get(index)?.map(|value| ((1.0 - axis.height(value)) * HEIGHT).round() as i32);
     let mut line = String::new();
@@ -216,6 +218,7 @@ pub(super) fn paths(points: &[Option<f64>], axis: ValueAxis) -> (String, String)
         match neighbors {
             (None, None) => {}
             (None, Some(_)) => line += &format!("M{x} {y}"),
+            // A point in the middle of a horizontal stretch is left out, to keep the path short.
             (Some(before), Some(after)) if before == y && after == y => {}
             (Some(_), _) => line += &format!("L{x} {y}"),
         }
