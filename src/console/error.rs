@@ -1,4 +1,4 @@
-//! Why a page cannot be shown, and the page that says so.
+//! Defines the errors of console requests, and renders the error page for each.
 
 use http::StatusCode;
 use maud::{Markup, html};
@@ -12,14 +12,14 @@ pub(super) enum PageError {
     Invalid(InvalidField),
     NotFound(String),
     ScopeMissing(Access),
-    /// The form's token is wrong, or another site has posted it.
+    /// The form's CSRF token is wrong, or another site has posted the form.
     CsrfCheckFailed,
     MethodNotAllowed,
     DatabaseUnavailable,
     ContentStoreUnavailable,
     MemoryFull,
     TooSlow,
-    /// The cause has been logged.
+    /// An unexpected error, whose cause has already been logged.
     Internal,
 }
 
@@ -32,7 +32,8 @@ impl PageError {
         Self::NotFound("the console has no such page".to_owned())
     }
 
-    /// The invalid field, for a page that shows it beside its form. Any other error is passed on.
+    /// Extracts the invalid field, so that a page can show the error beside its form. Any other error is returned as
+    /// `Err`.
     pub(crate) fn into_field(self) -> Result<InvalidField, Self> {
         match self {
             Self::Invalid(field) => Ok(field),
@@ -80,11 +81,14 @@ impl PageError {
 
 /// The error page for a database outage. Like `/readyz`, it needs no sign-in, since sessions are in the database.
 fn database_page(process: ProcessState) -> Page {
-    let is_known = process.readiness.database != DatabaseState::Healthy;
-    let state =
-        if is_known { process.readiness.database.to_string() } else { "the database is not available".to_owned() };
+    let is_outage_known = process.readiness.database != DatabaseState::Healthy;
+    let state = if is_outage_known {
+        process.readiness.database.to_string()
+    } else {
+        "the database is not available".to_owned()
+    };
     let body = html! {
-        @if is_known {
+        @if is_outage_known {
             p.notice.bad {
                 "Since " (format::time(process.database_since)) " " (format::zone())
                 ", this process cannot accept or send email."

@@ -10,7 +10,7 @@ use crate::{
     rfc3339,
 };
 
-/// How serious a state is. It decides the color; the text beside it always says the same.
+/// How serious a state is. It decides the color. The text beside the color always gives the same information.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Severity {
     Bad,
@@ -45,7 +45,7 @@ impl Severity {
         }
     }
 
-    /// Its class in the style sheet.
+    /// The CSS class of this severity.
     pub(crate) fn class(self) -> &'static str {
         match self {
             Self::Bad => "bad",
@@ -62,7 +62,7 @@ impl Severity {
 
 /// The badge of a message: the last delivery event of a sent message, otherwise its status. `status` is `None` for a
 /// status that only a newer version knows.
-pub(super) fn state(status: Option<Status>, delivery: Option<DeliveryEventKind>) -> Markup {
+pub(super) fn state_badge(status: Option<Status>, delivery: Option<DeliveryEventKind>) -> Markup {
     let Some(status) = status else { return Severity::Neutral.badge("Unknown") };
     let name = match delivery {
         Some(kind) if status == Status::SuccessSent => kind.as_str(),
@@ -71,12 +71,12 @@ pub(super) fn state(status: Option<Status>, delivery: Option<DeliveryEventKind>)
     Severity::for_message(status, delivery).badge(&label(name))
 }
 
-/// Date and time, to the second. The script shows it in the browser's zone.
+/// Renders a date and time, to the second. The console's JavaScript converts it to the browser's time zone.
 pub(super) fn time(time: OffsetDateTime) -> Markup {
     html! { time datetime=[rfc3339::milliseconds(time).ok()] { (time_text(time)) } }
 }
 
-/// The name of the time zone of the page. The script replaces it with the browser's.
+/// Renders the name of the page's time zone. The console's JavaScript replaces it with the browser's time zone.
 pub(super) fn zone() -> Markup {
     html! { span data-zone { "UTC" } }
 }
@@ -99,13 +99,14 @@ pub(super) fn with_times(text: &str) -> Markup {
 
 /// Date and time, and how far that is from now.
 pub(super) fn time_and_age(at: OffsetDateTime, now: OffsetDateTime) -> Markup {
-    // `now` is when the request began, so something that has happened since can be a little later.
+    // `now` is the start of the request, so a past event can be slightly later than `now`. Allow a second for that.
     let is_ahead = at > now + time::Duration::SECOND;
     let age = age(at, now);
     html! { (time(at)) " " span.age { @if is_ahead { "(in " (age) ")" } @else { "(" (age) " ago)" } } }
 }
 
-/// A link to a message. It shows the end of the ID, since IDs of the same minute begin alike.
+/// A link to a message. It shows only the end of the ID, since IDs begin with a timestamp and so look alike at the
+/// start.
 pub(super) fn message_link(id: &str) -> Markup {
     let end = id.rsplit('-').next().unwrap_or_default();
     html! { a href=(link("message", &[("id", id)])) title=(id) { code { "…" (end) } } }
@@ -138,7 +139,7 @@ mod tests {
             (Some(Status::FailedNotRetryable), None, Severity::Bad, "Rejected"),
             (None, bounced, Severity::Neutral, "Unknown"),
         ] {
-            assert_eq!(state(status, delivery).into_string(), severity.badge(text).into_string());
+            assert_eq!(state_badge(status, delivery).into_string(), severity.badge(text).into_string());
         }
     }
 }

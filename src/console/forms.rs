@@ -1,4 +1,4 @@
-//! Forms and their fields.
+//! Renders HTML forms, their fields, and the pagination links of lists.
 
 use maud::{Markup, html};
 
@@ -24,7 +24,8 @@ pub(super) fn confirm_buttons(class: &str, text: &str, back: &str) -> Markup {
     html! { div.buttons { button.(class) { (text) } a.button href=(back) { "Go back" } } }
 }
 
-/// The links to the first and the next page of a list. The parameter `page` says where a page begins.
+/// The links to the first and the next page of a list. `next` is the cursor of the next page, which goes into the
+/// parameter `page`.
 pub(super) fn page_links(list: &str, parameters: &Parameters, next: Option<String>) -> Markup {
     let filter = parameters.without(&["page"]);
     html! {

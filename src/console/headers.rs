@@ -84,7 +84,8 @@ pub(super) fn is_live_update(request: &HeaderMap) -> bool {
     request.contains_key("x-live-update")
 }
 
-/// Whether the browser uses HTTPS, possibly terminated at a proxy. Browsers send `Origin` with every POST.
+/// Whether the browser uses HTTPS, possibly terminated at a proxy. The scheme is taken from `Origin`, which browsers
+/// send with every POST, or from `X-Forwarded-Proto`.
 pub(super) fn is_https(request: &HeaderMap) -> bool {
     starts_with_https(request, ORIGIN.as_str()) || starts_with_https(request, "x-forwarded-proto")
 }
@@ -101,7 +102,7 @@ pub(super) enum Cookie {
     /// The CSRF token of the sign-in form, which has no session yet.
     SignIn,
     /// A flash message: the result of an action, shown once on the next page.
-    Notice,
+    Flash,
 }
 
 impl Cookie {
@@ -109,22 +110,23 @@ impl Cookie {
         match self {
             Self::Session => "postrider-session",
             Self::SignIn => "postrider-sign-in",
-            Self::Notice => "postrider-notice",
+            Self::Flash => "postrider-notice",
         }
     }
 
-    /// Its value in a request. Cookies of other applications on the host may contain any bytes.
+    /// Reads this cookie's value from a request. The header is split as bytes, since cookies of other applications on
+    /// the same host may not be UTF-8.
     pub(crate) fn read(self, request: &HeaderMap) -> Option<&str> {
         let pairs = request.get_all(COOKIE).iter().flat_map(|line| line.as_bytes().split(|&byte| byte == b';'));
         let mut pairs = pairs.filter_map(|pair| str::from_utf8(pair).ok()?.trim().split_once('='));
         pairs.find(|(name, value)| *name == self.name() && !value.is_empty()).map(|(_, value)| value)
     }
 
-    /// The `Set-Cookie` header for the answer to that request. An empty value removes the cookie.
+    /// Builds the `Set-Cookie` header for the response to `request`. An empty value removes the cookie.
     pub(crate) fn set(self, value: &str, request: &HeaderMap) -> HeaderValue {
         let secure = if is_https(request) { "; Secure" } else { "" };
         let age = if value.is_empty() { "; Max-Age=0" } else { "" };
-        // With `SameSite=Strict`, a link in an alert would always lead to the sign-in page.
+        // With `SameSite=Strict`, a link in a notice (an email or chat message) would always lead to the sign-in page.
         let header = format!("{}={value}; HttpOnly; SameSite=Lax{secure}{age}", self.name());
         HeaderValue::try_from(header).expect("the values of cookies are encoded as ASCII")
     }

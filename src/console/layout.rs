@@ -1,4 +1,5 @@
-//! What a page returns, and the layout around it: head, search box, navigation, the result of the last action, footer.
+//! Defines the reply of a page handler, and renders the layout around it: HTML head, search box, navigation, flash
+//! message (the result of the last action) and footer.
 
 use axum::{
     body::Body,
@@ -22,8 +23,8 @@ use super::{
 };
 use crate::{net::AnswerMemory, telemetry::version};
 
-/// The navigation links: the text, the access needed to see the link, and the pages of its section. Each links to the
-/// first of its pages.
+/// The navigation links. Each has its text, the access level needed to see it, and the pages on which it is
+/// highlighted. It leads to the first of those pages.
 const NAVIGATION: [(&str, Access, &[&str]); 6] = [
     ("Overview", Access::Monitor, &["", "clients", "webhooks", "retry-webhooks"]),
     (
@@ -37,8 +38,8 @@ const NAVIGATION: [(&str, Access, &[&str]); 6] = [
     ("Audit log", Access::Monitor, &["audit"]),
 ];
 
-/// A longer notice would not fit into a cookie, or into the header buffer of a proxy.
-const MAX_NOTICE_BYTES: usize = 1_500;
+/// A longer flash message would not fit into a cookie, or into the header buffer of a proxy.
+const MAX_FLASH_BYTES: usize = 1_500;
 
 /// A page without its layout.
 pub(super) struct Page {
@@ -55,12 +56,12 @@ impl Page {
         Self { title: title.to_owned(), body, status: StatusCode::OK, is_live: false, search: String::new() }
     }
 
-    /// A page that the script keeps current: it updates each element that has `data-live` and an ID.
+    /// A page with live updates: the console's JavaScript refreshes each element that has `data-live` and an ID.
     pub(crate) fn live(title: &str, body: Markup) -> Self {
         Self { is_live: true, ..Self::new(title, body) }
     }
 
-    /// A narrow page with one question or one statement.
+    /// A narrow page with a single question or piece of information, such as a confirmation or an error.
     pub(crate) fn dialog(title: &str, body: Markup) -> Self {
         Self::new(title, html! { section.card.dialog { h1 { (title) } (body) } })
     }
@@ -94,12 +95,12 @@ impl PageReply {
     }
 
     /// Redirects to a page, which shows `text` once as a flash message.
-    pub(crate) fn notice(to: &str, severity: Severity, text: &str) -> Self {
-        let text = URL_SAFE_NO_PAD.encode(&text[..text.floor_char_boundary(MAX_NOTICE_BYTES)]);
-        Self::redirect(to).with_cookie(Cookie::Notice, format!("{}.{text}", severity.class()))
+    pub(crate) fn flash(to: &str, severity: Severity, text: &str) -> Self {
+        let text = URL_SAFE_NO_PAD.encode(&text[..text.floor_char_boundary(MAX_FLASH_BYTES)]);
+        Self::redirect(to).with_cookie(Cookie::Flash, format!("{}.{text}", severity.class()))
     }
 
-    /// Keeps the memory of an email reserved until the answer is sent.
+    /// Keeps the memory reservation for an email's content until the response has been sent.
     pub(crate) fn with_memory(self, memory: Option<AnswerMemory>) -> Self {
         Self { memory, ..self }
     }
@@ -143,15 +144,15 @@ impl Layout {
         let mut response = match body {
             ReplyBody::Complete(response) => response,
             ReplyBody::Page(page) => {
-                let notice = self.notice();
-                if notice.is_some() {
-                    // Remove the cookie, so that the notice is shown only once.
-                    cookies.push((Cookie::Notice, String::new()));
+                let flash_message = self.flash_message();
+                if flash_message.is_some() {
+                    // Remove the cookie, so that the flash message is shown only once.
+                    cookies.push((Cookie::Flash, String::new()));
                 }
-                (page.status, Html(self.document(&page, notice).into_string())).into_response()
+                (page.status, Html(self.document(&page, flash_message).into_string())).into_response()
             }
         };
-        // The browser tries again until the database is back, also without scripts.
+        // The `Refresh` header makes the browser reload every 5 s until the outage is over, even without JavaScript.
         if response.status() == StatusCode::SERVICE_UNAVAILABLE && self.method == Method::GET {
             response.headers_mut().insert(REFRESH, HeaderValue::from_static("5"));
         }
@@ -164,16 +165,16 @@ impl Layout {
         }
     }
 
-    fn notice(&self) -> Option<Markup> {
+    fn flash_message(&self) -> Option<Markup> {
         if headers::is_live_update(&self.request_headers) {
             return None;
         }
-        let (class, text) = Cookie::Notice.read(&self.request_headers)?.split_once('.')?;
+        let (class, text) = Cookie::Flash.read(&self.request_headers)?.split_once('.')?;
         let text = String::from_utf8(URL_SAFE_NO_PAD.decode(text).ok()?).ok()?;
         Some(html! { p.notice.(class) role="status" { (text) } })
     }
 
-    fn document(&self, page: &Page, notice: Option<Markup>) -> Markup {
+    fn document(&self, page: &Page, flash_message: Option<Markup>) -> Markup {
         html! {
             (DOCTYPE)
             html lang="en" {
@@ -196,7 +197,7 @@ impl Layout {
                     }
                     main #main tabindex="-1" {
                         p #outdated .notice.bad role="alert" hidden {}
-                        (notice.unwrap_or_default())
+                        (flash_message.unwrap_or_default())
                         (page.body)
                     }
                     @if self.session.is_some() { (self.footer(page)) }
@@ -208,7 +209,8 @@ impl Layout {
     fn navigation(&self, session: &Session) -> Markup {
         let sign_out = html! {
             span.muted { (session.client) " (" (session.access.scope().as_str()) ")" }
-            // Users of a proxy get no button, since the proxy would sign them in again immediately.
+            // Users who are signed in by an authenticating proxy get no button, since the proxy would sign them in
+            // again immediately.
             @if !session.is_by_proxy { button { "Sign out" } }
         };
         html! {
@@ -237,7 +239,7 @@ impl Layout {
     }
 }
 
-/// The search box is outside the parts that the script updates, so an update keeps what has been typed.
+/// Renders the search box. It is outside the live-updated elements, so an update keeps what the user has typed.
 fn search_box(session: &Session, page: &Page) -> Markup {
     // Hide the box on a 503 page: that page reloads every few seconds, and a search would fail too.
     let is_shown = session.access >= Access::Inspect && page.status != StatusCode::SERVICE_UNAVAILABLE;

@@ -3,6 +3,9 @@
 //! The pages change things only through [`Operator`], so the console and gRPC have the same rules and the same audit
 //! log. All page URLs are in one directory and all links are relative, so any path prefix works.
 //!
+//! A session has an access level, which comes from its client's scopes. From lowest to highest, the levels are
+//! `monitor`, `inspect`, `support` and `operate`.
+//!
 //! To add a page:
 //!
 //! 1. Write it in a file in `pages/`, and link to it in `layout.rs`.
@@ -46,16 +49,17 @@ use request::{PageContext, ParsedRequest};
 pub(crate) use revocation::Revocations;
 use session::{Access, Sessions};
 
-/// The timeout of a page or an action, counted after the session lookup. Common proxies wait for 30 s or more.
+/// The timeout of a page or an action, counted after the session lookup. It is shorter than the 30 s or more that
+/// common reverse proxies wait.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(25);
 
 const STILL_RUNNING: &str = "The action is still running. Its result will appear here.";
 
-/// How long a page waits for a database that is thought to be unreachable.
+/// The timeout of the test query that is made while the database is reported as unreachable.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How many pages are built concurrently under each of the two page semaphores. Pages share database connections and
-/// memory with the sending of email.
+/// The number of permits in each of `message_permits` and `page_permits`. It is small because pages compete with the
+/// sending of email for database connections and memory.
 const MAX_CONCURRENT_PAGES: usize = 2;
 
 /// The console of one process.
@@ -63,8 +67,9 @@ pub(crate) struct Console {
     operator: Operator,
     settings: Reloadable<Settings>,
     sessions: Sessions,
-    /// Separate permits for searches and emails, which can be slow and must not keep the other pages waiting.
+    /// Limits the pages that search or show messages. They can be slow, so they must not use up `page_permits`.
     message_permits: Semaphore,
+    /// Limits the other pages.
     page_permits: Semaphore,
     /// Counting the messages of a filter can hold a connection for seconds, so only one count runs at a time.
     count_permit: Arc<Semaphore>,
@@ -104,7 +109,8 @@ impl Console {
         if input.page == "sign-out" && input.method == Method::POST {
             return sign_in::sign_out(&self, &input).await;
         }
-        // Readiness also reports `Unreachable` when only commits hang, so try a read first.
+        // The database is also reported as `Unreachable` when only commits hang. Pages can still be shown then, so test
+        // it with a read before giving up.
         if process.readiness.database == DatabaseState::Unreachable {
             timeout(PROBE_TIMEOUT, self.store().cluster.dispatchers())
                 .await
@@ -122,10 +128,10 @@ impl Console {
         }
 
         context.input.check_form_token(&context.session.form_token())?;
-        // In a task of its own, so that closing the browser does not abort the action halfway.
+        // The action runs in its own task, so that closing the browser does not abort it halfway.
         match timeout(PAGE_TIMEOUT, tokio::spawn(async move { change(&context).await })).await {
             Ok(result) => result.map_err(|_| PageError::Internal)?,
-            Err(_) => Ok(PageReply::notice("audit", Severity::Warning, STILL_RUNNING)),
+            Err(_) => Ok(PageReply::flash("audit", Severity::Warning, STILL_RUNNING)),
         }
     }
 
@@ -206,6 +212,7 @@ async fn change(context: &PageContext) -> Result<PageReply, PageError> {
         "remove-and-retry" => pages::suppressed::remove_and_retry(context).await,
         _ => Err(PageError::no_such_page()),
     };
+    // The action may have changed the counts, so drop the cached backlog.
     context.operator().backlog.clear();
     reply
 }

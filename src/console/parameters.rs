@@ -6,7 +6,7 @@ use url::form_urlencoded;
 
 use crate::message::MessageId;
 
-/// A parameter of the address bar or of a form, and what is wrong with it.
+/// An invalid query or form parameter, and what is wrong with it.
 #[derive(Debug)]
 pub(super) struct InvalidField {
     pub name: String,
@@ -20,7 +20,7 @@ impl InvalidField {
         Self { name: name.to_owned(), cause: cause.into(), label: None }
     }
 
-    /// Takes the field's label from the names and labels of a form.
+    /// Looks up this field's label in a form's list of (name, label) pairs.
     pub(crate) fn labeled(self, labels: impl IntoIterator<Item = (&'static str, &'static str)>) -> Self {
         Self { label: labels.into_iter().find(|(name, _)| *name == self.name).map(|(_, label)| label), ..self }
     }
@@ -35,7 +35,8 @@ pub(super) fn page_name(request: &Request) -> &str {
     request.uri().path().strip_prefix("/console/").unwrap_or_default()
 }
 
-/// The names and values of a query or form. An empty value counts as not given. No `Debug`: they may hold a key.
+/// The names and values of a query or form. An empty value counts as not given. There is no `Debug`, since a value may
+/// be an API key.
 #[derive(Clone, Default)]
 pub(super) struct Parameters(Vec<(String, String)>);
 
@@ -73,7 +74,7 @@ impl Parameters {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
-    /// The one of `values` that the parameter names, in upper or lower case; `None` if it is not given.
+    /// Returns the entry of `values` that the parameter names, ignoring case; `None` if the parameter is not given.
     pub(crate) fn choice<T: Copy>(
         &self,
         name: &str,
@@ -87,7 +88,8 @@ impl Parameters {
         self.all(name).map(|text| parse_message_id(name, text)).collect()
     }
 
-    /// Refuses any parameter that is not in `names`, so that one that looks like a filter is never silently ignored.
+    /// Refuses any parameter that is not in `names`. Otherwise a user could add what looks like a filter, and it would
+    /// be silently ignored.
     pub(crate) fn allow_only(&self, names: &[&str]) -> Result<(), InvalidField> {
         match self.pairs().find(|(name, _)| !names.contains(name)) {
             Some((name, _)) => Err(InvalidField::new(name, "is not a field of this form")),
@@ -115,12 +117,13 @@ impl Parameters {
 }
 
 fn parse_message_id(name: &str, text: &str) -> Result<MessageId, InvalidField> {
+    // Lists show only the last 12 characters of an ID, and users may paste those.
     let is_short = text.trim_start_matches(['…', '.']).len() == 12;
     let hint = if is_short { ". Lists show only the end of an ID; the page of a message has all of it" } else { "" };
     text.parse().map_err(|error| InvalidField::new(name, format!("is {error}{hint}")))
 }
 
-/// The one of `values` whose name is `text`, in upper or lower case.
+/// Returns the entry of `values` whose name is `text`, ignoring case. `name` is the parameter's name, for the error.
 pub(super) fn choose<T: Copy>(
     name: &str,
     text: &str,

@@ -1,8 +1,9 @@
-//! Rewrites the HTML of an email for its preview: only listed elements and attributes, no links, no remote images.
+//! Sanitizes the HTML of an email for its preview. It keeps only allowlisted elements and attributes, and disables
+//! links and remote images.
 //!
-//! The preview's content security policy blocks scripts and requests, also those of style sheets. It does not block all
-//! connections: browsers open them early for links, frames and `<link rel=preconnect>`, which would tell the sender
-//! that the email was read.
+//! The preview's content security policy already blocks scripts and requests, including requests from style sheets. But
+//! it does not block all connections: browsers connect in advance for links, frames and `<link rel=preconnect>`, which
+//! would tell the sender that the email was read.
 //!
 //! This builds no DOM tree, because that can take quadratic time and memory. It serializes each token again, with all
 //! text escaped, so a browser cannot find an element in the result that is not listed here.
@@ -33,7 +34,8 @@ const ATTRIBUTES: &str = "align alt bgcolor border cellpadding cellspacing class
 /// Elements whose text is not part of the email's body.
 const HIDDEN: &str = "desc iframe noembed script textarea title";
 
-/// The start of the document. It styles links, because browsers do not mark those that have no `href`.
+/// The start of the document. It styles links, because their `href` is removed and browsers would show them as plain
+/// text.
 const START: &str = "<!doctype html><title>Email</title><style>a{color:#00e;text-decoration:underline}</style>";
 
 /// The document of the preview.
@@ -41,7 +43,8 @@ pub(super) fn document(html: &str, attachments: &[Attachment]) -> String {
     let images = attachments.iter().filter_map(|file| Some((file.content_id.as_deref()?, file))).collect();
     let mut writer = Writer { output: START.to_owned(), images, image_bytes_left: MAX_IMAGE_BYTES };
     let mut tokens = Tokenizer::new(&html[..html.floor_char_boundary(HTML_BYTES)]);
-    // The name of the last start tag, until any end tag. A style sheet or hidden element holds only text.
+    // The name of the last start tag; any end tag clears it. No stack is needed, because `style` and the `HIDDEN`
+    // elements are expected to hold only text.
     let mut open_element = String::new();
     while let Some(Ok(token)) = tokens.next() {
         match token {

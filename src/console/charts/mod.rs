@@ -1,4 +1,4 @@
-//! The charts, drawn as SVG. Their styles are in `assets/charts.css`.
+//! Builds the console's charts from statistics, and draws them as SVG. Their styles are in `assets/charts.css`.
 
 mod axis;
 mod chart;
@@ -65,7 +65,8 @@ pub(super) fn render_client(statistics: &ClientStatistics, activity: &ClientActi
     html! { @for chart in charts { (chart.render()) } }
 }
 
-/// Draws the last 7 days. Bounces get a second chart, since they would be invisible on the scale of deliveries.
+/// Draws the delivery events of the last 7 days. Bounces get a second chart, since they would be invisible on the scale
+/// of deliveries.
 pub(super) fn render_deliveries(statistics: &DeliveryStatistics) -> Markup {
     let last = statistics.hours.len().saturating_sub(1);
     let time = TimeAxis::new(statistics.start, DeliveryStatistics::STEP, last, statistics.now);
@@ -82,7 +83,7 @@ pub(super) fn render_deliveries(statistics: &DeliveryStatistics) -> Markup {
     html! { div.charts { @for chart in charts { (chart.render()) } } }
 }
 
-/// The hours before the counting began are gaps, not zeros.
+/// Builds the line for one kind of delivery event. Hours before counting began are drawn as gaps, not as zeros.
 fn delivery_series(
     statistics: &DeliveryStatistics,
     name: &'static str,
@@ -168,6 +169,7 @@ fn count_series<'a>(name: &'a str, class: &str, counts: impl Iterator<Item = u64
     Series { name, class: class.to_owned(), values, summary }
 }
 
+/// The data from which a provider's line in each chart is built.
 struct ProviderLines<'a> {
     name: &'a str,
     class: String,

@@ -1,10 +1,10 @@
-//! The values, paths and texts of charts.
+//! Tests the values, SVG paths and texts of charts.
 
 use time::macros::datetime;
 
 use super::{axis::ValueAxis, chart::paths, *};
 
-/// No traffic until 10:00:15.
+/// Statistics without any traffic, for a period of `hours` that ends at 10:00:15.
 fn empty(hours: u64, step_minutes: u64) -> Statistics {
     let intervals = (hours * 60 / step_minutes) as usize + 1;
     Statistics {

@@ -1,4 +1,4 @@
-//! One address: whether it is suppressed, and its emails.
+//! The page of one email address: whether it is suppressed, and the emails sent to it.
 
 use maud::{Markup, html};
 

@@ -1,8 +1,9 @@
 //! Retries or cancels messages, after showing how many.
 //!
-//! A filter is limited to the messages that were accepted before they were counted. They are counted again when the
-//! operator confirms; if there are more by then, the page asks again. The action then changes at most the confirmed
-//! number. A form is carried out at most once.
+//! A filter selects only messages that were accepted before the count on the confirmation page. The messages are
+//! counted again when the operator confirms, and if the number has grown, the page asks again. The action changes at
+//! most the confirmed number of messages, unless the operator allows more. Submitting the same form twice runs the
+//! action only once.
 
 use std::time::Duration;
 
@@ -44,7 +45,7 @@ impl BulkAction {
     }
 }
 
-/// An action and its messages.
+/// An action and the messages that it applies to.
 struct Plan {
     action: BulkAction,
     selection: Selection,
@@ -80,7 +81,8 @@ pub(crate) async fn run(context: &PageContext, action: BulkAction) -> Result<Pag
     let sessions = &context.console.sessions;
     let form_key = plan.parameters.link(action.verb());
 
-    // Check this first: a second count would wrongly report that nothing was changed.
+    // Check for a duplicate submit before counting again. Otherwise the page could say "Nothing was changed", although
+    // the first submit has made changes.
     if sessions.has_submitted(&context.session, &form_key).await? {
         return Ok(plan.already_submitted().into());
     }
@@ -109,16 +111,16 @@ pub(crate) async fn run(context: &PageContext, action: BulkAction) -> Result<Pag
         );
     }
     let is_complete = changed.messages >= confirmed_count && changed.may_have_been_sent == 0;
-    Ok(PageReply::notice(&plan.back, if is_complete { Severity::Good } else { Severity::Warning }, &text))
+    Ok(PageReply::flash(&plan.back, if is_complete { Severity::Good } else { Severity::Warning }, &text))
 }
 
 impl Plan {
-    /// Reads message IDs, or `all` and a filter. Without either, nothing is selected.
+    /// Reads the selection from the parameters: either message IDs, or `all` and a filter. Fails if neither is given.
     async fn read(context: &PageContext, action: BulkAction) -> Result<Self, PageError> {
         let parameters = context.parameters().without(&["token", "count", "allow_more"]);
         let counted_at = filter::time(&parameters, "counted_at")?.unwrap_or(context.now).truncate_to_millisecond();
         let parameters = parameters.without(&["counted_at"]).with("counted_at", &filter::write_time(counted_at));
-        // Only 1 is valid, because other code tests whether the parameter is present.
+        // Only the value 1 is allowed: other code tests only whether the parameter is present, so 0 would mean true.
         parameters.choice("include_unknown", &["1"], |value| value)?;
         if parameters.choice("all", &["1"], |value| value)?.is_some() {
             return Self::from_filter(context, action, parameters, counted_at).await;
@@ -188,7 +190,8 @@ impl Plan {
         }
     }
 
-    /// `confirmed_before` is set when the page asks again: it is the smaller count that the operator had confirmed.
+    /// Renders the confirmation page. `confirmed_before` is set if the page asks again because the count has grown. It
+    /// is the count that the operator had confirmed.
     fn confirmation_page(
         &self,
         context: &PageContext,

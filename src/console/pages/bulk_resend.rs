@@ -1,7 +1,7 @@
 //! Sends the messages that match a filter again: shows how many, then sends them in steps and shows the progress.
 //!
-//! The form has all the state, so any process can make the next step, and leaving the page stops the action. A form may
-//! be submitted twice, since a recipient gets one copy at most.
+//! A step is one POST request. The form holds all the state, so any process can handle the next step, and leaving the
+//! page stops the action. Submitting a form twice is safe, since each recipient gets at most one copy.
 
 use std::time::Duration;
 
@@ -26,17 +26,18 @@ use crate::{
 
 const PAGE: &str = "resend-all";
 
-/// The time limits for counting, and for one step of sending. A call in progress at the limit is completed.
+/// The time limits for counting, and for one step of sending. A call that is running at the limit is allowed to finish.
 const COUNT_TIME: Duration = Duration::from_secs(10);
 const STEP_TIME: Duration = Duration::from_secs(5);
 
-/// The value of `count` if the time was too short to count all messages.
+/// The value of the form field `count` if counting ran out of time. It means "all messages that match".
 const ALL: &str = "all";
 
 /// The form fields that are not filter conditions, in addition to [`SKIP_FIELDS`].
 const FORM_FIELDS: [&str; 6] = ["token", "counted_at", "count", "not_through", "page", "sent"];
 
-/// Why messages are skipped, and the fields of the form that count them, in the order of [`skip_counts`].
+/// The reasons for skipping a message, and the form fields that count each reason. Both are in the order of
+/// [`skip_counts`].
 const SKIP_REASONS: [&str; 5] = ["already sent again", "delivered", "expired", "sensitive", "for other reasons"];
 const SKIP_FIELDS: [&str; 5] =
     ["skipped_already_sent", "skipped_delivered", "skipped_expired", "skipped_sensitive", "skipped_other"];
@@ -45,7 +46,7 @@ const SKIP_FIELDS: [&str; 5] =
 struct ResendSelection {
     /// The filter parameters, as the message list uses them.
     parameters: Parameters,
-    /// Limited to the messages that were accepted before they were counted.
+    /// The parsed filter, limited to messages that were accepted before `counted_at`.
     filter: Filter,
     counted_at: OffsetDateTime,
 }
@@ -100,7 +101,8 @@ pub(crate) async fn send(context: &PageContext) -> Result<PageReply, PageError> 
     Ok(page.into())
 }
 
-/// Handles page after page until the end, the limit or the time is reached, and adds up the results.
+/// Resends one batch of messages after another, and adds up the results. Stops after the last batch, at the request's
+/// `limit`, or when `time_limit` has passed.
 async fn resend_pages(
     context: &PageContext,
     mut request: BulkResendRequest,
@@ -189,7 +191,7 @@ impl ResendSelection {
         Page::dialog(&title, body)
     }
 
-    /// The page between two steps. The script submits its form automatically.
+    /// The page between two steps. The console's JavaScript submits its form automatically.
     fn progress_page(&self, context: &PageContext, progress: &Progress, next: PageCursor) -> Page {
         let unchanged = context.parameters().without(&["token", "page", "sent"]).without(&SKIP_FIELDS);
         let mut hidden = unchanged.with("page", &next.token()).with("sent", &progress.sent.to_string());
@@ -218,19 +220,20 @@ impl ResendSelection {
     }
 
     fn result_page(&self, progress: &Progress, last_step: &BulkResendPage) -> Page {
-        let is_short = progress.remaining().is_some_and(|remaining| remaining > 0);
-        let severity = if is_short { Severity::Warning } else { Severity::Good };
-        // Link to the copies: they were accepted after the count, and share these fields with the first messages.
+        let is_below_confirmed = progress.remaining().is_some_and(|remaining| remaining > 0);
+        let severity = if is_below_confirmed { Severity::Warning } else { Severity::Good };
+        // Build a filter that finds the copies. They were accepted after `counted_at`, and have the same values in
+        // these fields as their first messages.
         let shared_fields = ["client", "recipient", "recipient_domain", "tag", "correlation_id", "document_type"];
         let copies = Parameters::from_pairs(&shared_fields.map(|name| (name, self.parameters.get(name))));
         let copies = copies.with("accepted_after", &filter::write_time(self.counted_at));
         let body = html! {
             p.notice.(severity.class()) role="status" {
                 @if progress.sent > 0 { "The copies are on their way. " }
-                @if is_short { "That is fewer than you confirmed. " }
+                @if is_below_confirmed { "That is fewer than you confirmed. " }
                 (skipped_text(progress.skipped).unwrap_or_default())
             }
-            @if is_short || last_step.counts.other > 0 { (warnings(last_step)) }
+            @if is_below_confirmed || last_step.counts.other > 0 { (warnings(last_step)) }
             div.buttons {
                 a.button.primary href=(copies.link("messages")) { "Show the copies and later messages" }
                 a.button href=(self.parameters.link(PAGE)) { "Count again" }

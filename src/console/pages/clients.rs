@@ -1,4 +1,4 @@
-//! The emails of each client: a card for the overview, a page for all clients, and a page for each.
+//! Shows how many emails each client sent: as a card on the overview, a page for all clients, and a page per client.
 
 use maud::{Markup, html};
 use time::OffsetDateTime;
@@ -20,7 +20,7 @@ use crate::{
 /// How many clients the overview and the chart show.
 const MAX_BUSIEST_CLIENTS: usize = 5;
 
-/// The counts of a period, ready to be shown.
+/// The clients' email counts over the selected period, ready to be rendered.
 pub(crate) struct ClientsView {
     statistics: ClientStatistics,
     hours: u32,
@@ -119,27 +119,27 @@ impl ClientsView {
         html! {
             tr {
                 td { a href=(page) { (activity.client) } }
-                (figure(activity.total.accepted, &messages.link("messages")))
-                @if self.has_bounces { (figure(activity.total.bounced, &bounced.link("messages"))) }
-                (figure(activity.total.refused, &format!("{page}#refusals")))
+                (count_cell(activity.total.accepted, &messages.link("messages")))
+                @if self.has_bounces { (count_cell(activity.total.bounced, &bounced.link("messages"))) }
+                (count_cell(activity.total.refused, &format!("{page}#refusals")))
             }
         }
     }
 
-    /// The page of that client, or of all if the name is empty.
+    /// The URL of this client's page, or of the page for all clients if the name is empty.
     fn page_link(&self, client: &str) -> String {
         link("clients", &[("client", client), ("hours", &self.hours.to_string())])
     }
 }
 
-/// The filter for a row's messages. No filter can select the row that combines several clients, so that row links to
-/// all messages of the period.
+/// The filter that lists the messages of a table row. One row can combine several clients. No filter selects just those
+/// clients, so that row links to all messages of the period.
 fn message_filter(activity: &ClientActivity, start: OffsetDateTime) -> Parameters {
     let client = if activity.is_real_client() { activity.client.as_str() } else { "" };
     Parameters::from_pairs(&[("client", client), ("accepted_after", &filter::write_time(start))])
 }
 
-fn figure(count: u64, url: &str) -> Markup {
+fn count_cell(count: u64, url: &str) -> Markup {
     html! { td.number { @if count == 0 { span.muted { "0" } } @else { a href=(url) { (format::number(count)) } } } }
 }
 

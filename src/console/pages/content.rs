@@ -1,4 +1,4 @@
-//! The email of a message: its headers and attachments, the preview of HTML and text, and its source.
+//! Shows the content of a message: its headers and attachments, previews of its HTML and text, and its MIME source.
 
 use axum::response::{Html, IntoResponse as _};
 use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
@@ -76,6 +76,7 @@ pub(crate) async fn attachment(context: &PageContext) -> Result<PageReply, PageE
     Ok(PageReply::from(headers::attachment(&file.filename, file.content)).with_memory(Some(memory)))
 }
 
+/// Like [`read`], but refuses a sensitive email.
 async fn read_body(context: &PageContext, id: MessageId) -> Result<MessageContent, PageError> {
     let content = read(context, id).await?;
     if content.message.sensitive { Err(PageError::NotFound(SENSITIVE.to_owned())) } else { Ok(content) }

@@ -1,4 +1,5 @@
-//! The part of the overview on the last 7 days: deliveries, bounces, complaints and wrong addresses.
+//! Renders the overview's section "Last 7 days": deliveries, bounces, complaints and wrong addresses. An address is
+//! wrong if a provider rejected it or it is suppressed.
 
 use maud::{Markup, html};
 
@@ -38,14 +39,14 @@ pub(crate) fn section(deliveries: &Deliveries, backlog: &Backlog) -> Markup {
             }
         }
         div.tiles.figures {
-            @if deliveries.has_events() { @for figure in deliveries.figures { (events(figure)) } }
+            @if deliveries.has_events() { @for figure in deliveries.figures { (event_tile(figure)) } }
             (wrong_addresses(deliveries, backlog))
         }
         @if deliveries.has_events() { (charts::render_deliveries(statistics)) }
     }
 }
 
-fn events(figure: DeliveryFigure) -> Markup {
+fn event_tile(figure: DeliveryFigure) -> Markup {
     let severity = match figure.kind {
         DeliveryEventKind::Delivered if figure.count > 0 => Severity::Good,
         _ => Severity::Neutral,
@@ -82,7 +83,8 @@ fn wrong_addresses(deliveries: &Deliveries, backlog: &Backlog) -> Markup {
     }
 }
 
-/// Formats a rate. Below 1% it has two decimals, because providers act on a complaint rate of 0.1%.
+/// Formats a rate as a percentage. Below 1% it has two decimals, because a complaint rate of just 0.1% already makes
+/// providers take action.
 fn percent(rate: f64) -> String {
     match rate * 100.0 {
         0.0 => "0%".to_owned(),

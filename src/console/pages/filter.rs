@@ -42,10 +42,10 @@ const FIELDS: [(&str, &str, Access); 14] = [
 /// The field that opens a message by ID, for users who have no search box.
 const ID_FIELD: (&str, &str) = ("id", "Message ID");
 
-/// Stands for the three statuses of failed messages.
+/// A value of the `status` filter that selects all three failed statuses.
 pub(crate) const FAILED: &str = "FAILED";
 
-/// Stands for the three statuses of messages that are still to be sent: waiting and scheduled ones.
+/// A value of the `status` filter that selects all three statuses of messages that are still to be sent.
 pub(crate) const QUEUED: &str = "QUEUED";
 
 /// The name and label of each field, for errors.
@@ -74,13 +74,15 @@ pub(crate) async fn read_for_action(context: &PageContext, parameters: &Paramete
     })
 }
 
-/// Refuses parameters that need a higher scope, and unknown ones: a misspelled filter would select too many messages.
+/// Refuses parameters that need a higher access level. Also refuses unknown parameters, since ignoring a misspelled
+/// filter would select too many messages.
 fn check_names(context: &PageContext, parameters: &Parameters) -> Result<(), PageError> {
     for (name, value) in parameters.pairs().filter(|(name, _)| *name != "lane") {
         let (name, _, access) = FIELDS
             .into_iter()
             .find(|(field, ..)| *field == name)
             .ok_or_else(|| PageError::invalid(name, "is not a filter"))?;
+        // A value with `@` may be an address, which needs `Inspect` in any field.
         context.require(if value.contains('@') { Access::Inspect } else { access })?;
         if name != "status" && parameters.all(name).count() > 1 {
             return Err(PageError::invalid(name, "is given more than once"));
@@ -123,7 +125,7 @@ async fn read(context: &PageContext, parameters: &Parameters) -> Result<Filter, 
     Ok(filter)
 }
 
-/// The lane whose number is given. The form has no field for it: it comes from links.
+/// The lane whose ID is in the parameter `lane`. The form has no field for this parameter; only links set it.
 async fn lane(context: &PageContext, parameters: &Parameters) -> Result<Option<Lane>, PageError> {
     if !parameters.has("lane") {
         return Ok(None);
@@ -145,7 +147,7 @@ fn statuses(parameters: &Parameters) -> Result<Vec<Status>, PageError> {
     Ok(Status::ALL.into_iter().filter(|status| is_named(*status, &names)).collect())
 }
 
-/// Whether `names` has the status itself or its group.
+/// Whether `names` contains the status itself, or its group (`FAILED` or `QUEUED`).
 fn is_named(status: Status, names: &[&str]) -> bool {
     let group = if status.is_failed() { FAILED } else { QUEUED };
     names.contains(&status.as_str()) || (!status.is_finished() && names.contains(&group))
@@ -161,7 +163,7 @@ pub(crate) fn time(parameters: &Parameters, name: &str) -> Result<Option<OffsetD
 
 /// Reads RFC 3339. The offset, the seconds and the time of day may be left out.
 fn parse_time(text: &str) -> Option<OffsetDateTime> {
-    // A plus that is typed into the address bar arrives as a space.
+    // The offset may begin with a space: a `+` typed into the browser's address bar is decoded as a space.
     let (date, rest) = text.split_once(['T', ' ']).unwrap_or((text, "00:00"));
     let rest = rest.replace(' ', "+");
     let (clock, offset) = rest.find(['Z', '+', '-']).map_or((rest.as_str(), "Z"), |at| rest.split_at(at));
@@ -207,7 +209,8 @@ fn field(fields: &Fields<'_>, name: &str, label: &str) -> Markup {
     }
 }
 
-/// A time input in UTC. If its value is valid, the script converts the value and the label to the browser's zone.
+/// A time input in UTC. If its value is valid, the console's JavaScript converts the value and the label to the
+/// browser's time zone.
 fn time_field(fields: &Fields<'_>, name: &str, label: &str) -> Markup {
     let label = format!("{label} (UTC)");
     match time(fields.values, name) {
@@ -236,7 +239,7 @@ fn value_text(parameters: &Parameters, name: &str) -> Markup {
     }
 }
 
-/// A valid filter as a description list.
+/// Renders a validated filter as an HTML description list.
 pub(crate) fn describe(parameters: &Parameters, lane: Option<&Lane>) -> Markup {
     html! {
         dl {

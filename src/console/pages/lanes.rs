@@ -1,4 +1,4 @@
-//! The lanes: what waits in each, and pausing and resuming them.
+//! Shows the backlog of each lane, and lets operators pause and resume lanes.
 
 use std::cmp::Reverse;
 
@@ -36,7 +36,7 @@ fn mode_button(context: &PageContext, lane: &Lane) -> Markup {
     }
 }
 
-/// The resume button for the lane of a problem; empty without the scope `operate`.
+/// The resume button for the lane that a problem is about; empty without the scope `operate`.
 pub(crate) fn resume_button(context: &PageContext, lane: &ProblemSubject) -> Markup {
     let [client, chain, priority] =
         [&lane.client, &lane.chain, &lane.priority].map(|name| name.as_deref().unwrap_or_default());
@@ -48,13 +48,13 @@ pub(crate) fn resume_button(context: &PageContext, lane: &ProblemSubject) -> Mar
     }
 }
 
-/// The URL of the list of a lane's messages with this status.
+/// The URL of the message list, filtered by this lane and status. An empty status means any status.
 fn messages_link(lane: &Lane, status: &str) -> String {
     Parameters::from_pairs(&[("status", status), ("lane", &lane.id.to_string())]).link("messages")
 }
 
 /// Says how old the cached counts are, if they are older than a second.
-pub(crate) fn count_time(context: &PageContext, backlog: &Backlog) -> Markup {
+pub(crate) fn count_age(context: &PageContext, backlog: &Backlog) -> Markup {
     html! {
         @if backlog.counted_at < context.now - time::Duration::SECOND {
             small { "Waiting and failed messages were counted " (format::age(backlog.counted_at, context.now)) " ago." }
@@ -84,7 +84,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
                     tbody { @for lane in &lanes { (row(context, lane, backlog.lane(lane.id))) } }
                 }
             }
-            (count_time(context, &backlog))
+            (count_age(context, &backlog))
         }
     };
     Ok(Page::live("Lanes", body).into())
@@ -156,7 +156,7 @@ pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageErro
             (dl_item("Priority", &format::label(lane.priority.as_str())))
             (dl_item("Waiting", &format::count(backlog.lane(lane.id).waiting, "message")))
         }
-        (count_time(context, &backlog))
+        (count_age(context, &backlog))
         p { (effect) " " a href=(messages_link(&lane, "")) { "Show its messages" } }
         (forms::post(&context.session, "lane-mode", &mode_parameters(&lane, mode), buttons))
     };
@@ -168,5 +168,5 @@ pub(crate) async fn set_mode(context: &PageContext) -> Result<PageReply, PageErr
     let name = LaneName { chain: lane.chain.clone(), priority: lane.priority, client: lane.client.clone() };
     context.operator().set_lane_mode(&context.session.actor(), name, mode).await?;
     let state = if mode == LaneMode::Paused { "paused" } else { "active" };
-    Ok(PageReply::notice("lanes", Severity::Good, &format!("The lane of {lane} is {state}.")))
+    Ok(PageReply::flash("lanes", Severity::Good, &format!("The lane of {lane} is {state}.")))
 }

@@ -1,4 +1,4 @@
-//! One message: what has become of it, its history and its recipients. `content.rs` shows the email itself.
+//! The page of one message: its status, history and recipients. `content.rs` shows the email itself.
 
 use maud::{Markup, html};
 
@@ -32,7 +32,8 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
     let may_be_copied = match &content {
         Some(Ok(content)) => !content.message.sensitive,
         Some(Err(PageError::NotFound(_))) => false,
-        // This includes live updates. They change only elements that the page already has, so they add no button.
+        // Other errors and live updates do not tell whether a copy is possible. Assuming so is safe for a live update:
+        // it changes only elements that the page already has, so it cannot add the button.
         _ => true,
     };
     let body = html! {
@@ -55,11 +56,12 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
         @if let Some(content) = &content { (content::section(context, &id, content)) }
     };
     let memory = content.and_then(Result::ok).map(|content| content.memory);
-    // The title leaves out the subject: browsers keep titles in their history, where erasure cannot reach them.
+    // The browser title leaves out the subject: browsers keep titles in their history, where Postrider cannot erase
+    // them.
     Ok(PageReply::from(Page::live("Message", body)).with_memory(memory))
 }
 
-/// The subject and the first recipient, as far as they are stored and may be shown.
+/// The page heading: the subject and the first recipient, if they are stored and the user may see them.
 fn title(context: &PageContext, content: Option<&MessageContent>, recipients: &[Recipient<'_>]) -> Markup {
     let subject = content.map(|content| content.message.email.subject.trim());
     html! {
@@ -75,7 +77,7 @@ fn title(context: &PageContext, content: Option<&MessageContent>, recipients: &[
     }
 }
 
-/// An address as a link to its page, or hidden from the scope `monitor`.
+/// Renders an address as a link to its page. Users with only the scope `monitor` do not see the address.
 fn address(context: &PageContext, address: &EmailAddress) -> Markup {
     let address = address.as_str();
     html! {
@@ -91,13 +93,14 @@ fn summary(context: &PageContext, message: &MessageStatus, recipients: &[Recipie
     let disclosure = if context.may(Access::Inspect) { Disclosure::Full } else { Disclosure::Anonymous };
     let sentence = context.operator().statuses.summary(message, context.now, disclosure);
     let delivery = status::worst_delivery(recipients);
-    // A message counts as sent once one recipient is accepted.
+    // A message counts as sent once one recipient is accepted. If another recipient was rejected, show at least a
+    // warning. (`min` picks the more serious severity.)
     let has_rejected = recipients.iter().any(|recipient| recipient.state == RecipientState::Rejected);
     let severity = Severity::for_message(message.status, delivery);
     let severity = if has_rejected { severity.min(Severity::Warning) } else { severity };
     html! {
         p #summary .notice.(severity.class()) {
-            (format::state(Some(message.status), delivery)) " "
+            (format::state_badge(Some(message.status), delivery)) " "
             (format::with_times(context.hide_if_address(&sentence)))
         }
     }
@@ -247,6 +250,7 @@ fn delivery_entry(context: &PageContext, RecordedEvent { event, received_at, .. 
     }
 }
 
+/// The severity and the headline of a delivery event.
 pub(super) fn delivery_event(event: &DeliveryEvent) -> (Severity, String) {
     let reason = event.bounce.map(|bounce| format!(" ({})", format::label(bounce.reason.as_str()).to_lowercase()));
     let cause = match event.cause {
@@ -258,7 +262,7 @@ pub(super) fn delivery_event(event: &DeliveryEvent) -> (Severity, String) {
     (Severity::for_delivery(event.kind), format::label(event.kind.as_str()) + &reason.unwrap_or_default() + cause)
 }
 
-/// A provider's code and text.
+/// Renders the code and the text of a provider's reply.
 pub(super) fn answer(context: &PageContext, code: &str, detail: &str) -> Markup {
     html! {
         @if !code.is_empty() { span.muted { (context.hide_if_address(code)) } " " }

@@ -1,4 +1,4 @@
-//! One page of a list of messages: finding them, and their table. The pages Messages and Address show it.
+//! Loads one page of a message list, and renders it as a table. The Messages page and the Address page both use it.
 
 use std::time::Duration;
 
@@ -16,7 +16,8 @@ use crate::{
     store::{ListQuery, PageCursor, SearchText, Summary},
 };
 
-/// How long a page keeps searching for more matches. This leaves the last call 0.8 s to finish within 2 s.
+/// After this time, no further query for matches is started. The aim is a page within 2 s, which leaves 0.8 s for the
+/// last query.
 const SEARCH_TIME: Duration = Duration::from_millis(1_200);
 
 /// The messages of one page.
@@ -24,7 +25,9 @@ pub(crate) struct MessageList {
     messages: Vec<Summary>,
     next: Option<PageCursor>,
     search: Option<SearchText>,
+    /// For a search that can be continued: all matches newer than this time have been found.
     searched_back_to: Option<OffsetDateTime>,
+    /// For a finished search: the start of the period that it covered.
     searched_since: Option<OffsetDateTime>,
 }
 
@@ -48,7 +51,8 @@ impl MessageList {
             list.searched_back_to = part.searched_back_to;
             list.searched_since = part.searched_since;
             has_exact_matches |= part.has_exact_matches;
-            // Exact matches are shown as soon as all of them are found. The search for others can be continued.
+            // Return as soon as all exact matches are found, which is when `searched_back_to` is set. The user can
+            // continue the search for partial matches.
             let is_answered = has_exact_matches && list.searched_back_to.is_some();
             if !list.is_incomplete() || is_answered || started_at.elapsed() > SEARCH_TIME {
                 return Ok(list);
@@ -103,7 +107,7 @@ impl MessageList {
         }
     }
 
-    /// Says what a search without a result has looked for, where, and how far back.
+    /// Renders the text for a search without results: what was searched for, in which fields, and how far back.
     fn empty_search(&self, context: &PageContext, search: &SearchText) -> Markup {
         let retention = format::duration(context.settings.retention.finished);
         html! {
@@ -141,7 +145,7 @@ pub(crate) enum Rows {
     Selectable,
 }
 
-/// The position in the parameter `page`.
+/// Parses the pagination cursor in the parameter `page`.
 pub(crate) fn cursor(context: &PageContext) -> Result<Option<PageCursor>, PageError> {
     let Some(token) = context.parameters().all("page").next() else { return Ok(None) };
     let cursor = PageCursor::parse(token).ok_or_else(|| PageError::invalid("page", "is not a page of this list"))?;
@@ -171,7 +175,7 @@ fn row(context: &PageContext, message: &Summary, rows: Rows, search: Option<&Sea
                 }
             }
             td data-label="State" {
-                (format::state(message.status, message.delivery.as_ref().map(|event| event.kind)))
+                (format::state_badge(message.status, message.delivery.as_ref().map(|event| event.kind)))
                 @if message.has_copy { " " small { "Sent again" } }
             }
             @if context.may(Access::Inspect) {
@@ -204,8 +208,8 @@ fn subject(id: &str, subject: Option<&str>) -> Markup {
     }
 }
 
-/// Shows one recipient and counts the rest. It prefers the one that was searched for, then the one whose delivery state
-/// is shown, then one at the filtered domain, then the first.
+/// Shows one recipient and counts the rest. The order of preference is: the recipient that was searched for, the
+/// recipient whose delivery state is shown, a recipient at the filtered domain, and the first recipient.
 fn recipients(context: &PageContext, message: &Summary, search: Option<&SearchText>) -> Markup {
     let recipients = &message.recipients;
     let with_event = message.delivery.as_ref().and_then(|event| recipients.get(event.find_recipient(recipients)?));
@@ -229,7 +233,8 @@ fn find_by_parameter<'a>(context: &PageContext, name: &str, recipients: &'a [Str
     recipients.iter().find(|recipient| recipient.to_lowercase().contains(&text))
 }
 
-/// Why a sent message has bounced or is delayed, else how its last attempt ended.
+/// Renders the column "Last answer": the delivery event if a sent message has bounced or is delayed, and otherwise the
+/// outcome of the last attempt.
 fn last_answer(context: &PageContext, message: &Summary) -> Markup {
     if message.status == Some(Status::SuccessSent)
         && let Some(event) = &message.delivery

@@ -1,4 +1,4 @@
-//! The page Messages: the result of a search, the filters, and the buttons that act on many messages.
+//! The Messages page: search results, filters, and the buttons for bulk actions.
 
 use http::StatusCode;
 use maud::{Markup, html};
@@ -21,7 +21,8 @@ use crate::{
     store::{ListQuery, SearchText},
 };
 
-/// The links above the list, each with its parameters `status` and `delivery`. The filters have the other states.
+/// The tabs above the list: the text of each, and its values for the parameters `status` and `delivery`. Other states
+/// can be selected in the filter form.
 const STATES: [(&str, &str, &str); 6] = [
     ("All", "", ""),
     ("Bounced", "", "BOUNCED"),
@@ -43,7 +44,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
     let body = html! {
         div.heading {
             h1 { @if values.has("search") { "Search results" } @else { "Messages" } }
-            (states(values))
+            (state_tabs(values))
         }
         (filter::form(context, &Fields { values, invalid: invalid.as_ref() }))
         (results)
@@ -59,13 +60,13 @@ async fn named_message(context: &PageContext) -> Result<Option<MessageId>, PageE
     }
     let Ok(id) = parameters.get("search").parse() else { return Ok(None) };
     match context.operator().message(id).await {
-        // An idempotency key or a correlation ID can have the form of a message ID.
+        // The text may be an idempotency key or a correlation ID that looks like a message ID, so search for it.
         Err(operator::Error::NotFound(_)) if context.may(Access::Inspect) => Ok(None),
         found => Ok(Some(found?.id)),
     }
 }
 
-fn states(parameters: &Parameters) -> Markup {
+fn state_tabs(parameters: &Parameters) -> Markup {
     let others = parameters.without(&["status", "delivery", "page", "id"]);
     let has_value = |name, value: &str| parameters.get(name).eq_ignore_ascii_case(value);
     html! {
@@ -111,8 +112,8 @@ fn searched_address(query: &ListQuery) -> Option<EmailAddress> {
     EmailAddress::parse(query.filter.recipient.as_deref()?).ok()
 }
 
-/// A bulk resend accepts no search. A search for a complete address becomes a recipient filter; any other search gets
-/// no button.
+/// The button for a bulk resend, which takes only a filter and no search text. A search for a complete address is
+/// turned into a recipient filter; any other search gets no button.
 fn resend_button(context: &PageContext, query: &ListQuery) -> Markup {
     let parameters = context.parameters().without(&["page", "search"]);
     let filter = match query.search.as_ref().map(SearchText::address) {

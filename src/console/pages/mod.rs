@@ -24,5 +24,5 @@ pub(crate) mod suppressed;
 pub(crate) mod suppressions;
 pub(crate) mod webhooks;
 
-/// The rows on one page of a list.
+/// The number of rows on one page of a list.
 const PAGE_SIZE: usize = 50;

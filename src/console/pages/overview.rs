@@ -1,5 +1,5 @@
-//! The overview: first what needs attention, then the last 7 days, the messages by status, and the activity with the
-//! emails of each client.
+//! The overview page. It shows, in this order: problems, the delivery events of the last 7 days, the number of messages
+//! in each status, and charts of recent activity.
 
 use maud::{Markup, html};
 
@@ -17,7 +17,7 @@ use crate::{
     store::Backlog,
 };
 
-/// The statuses that have a tile even without messages.
+/// The statuses whose tile is shown even if their count is zero.
 const ALWAYS_SHOWN: [Status; 2] = [Status::NotYetSent, Status::SuccessSent];
 
 pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
@@ -32,7 +32,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
     let body = html! {
         h1 { "Overview" }
         section #problems .stack data-live {
-            (problems::list(context, &providers, &problems)) (lanes::count_time(context, &backlog))
+            (problems::list(context, &providers, &problems)) (lanes::count_age(context, &backlog))
         }
         section #deliveries .stack data-live { (deliveries::section(&week, &backlog)) }
         section #statuses .stack data-live { (statuses(context, &counts, &backlog)) }
@@ -68,7 +68,8 @@ fn statuses(context: &PageContext, counts: &[(Status, u64)], backlog: &Backlog) 
 }
 
 fn tile_severity(status: Status, count: u64, backlog: &Backlog) -> Severity {
-    // Do not highlight the tile if all its messages failed only because of wrong addresses.
+    // Do not highlight the tile if all its messages failed only because of wrong addresses. `backlog.failed` lists only
+    // the messages that failed for other reasons.
     let has_only_wrong_addresses =
         status == Status::FailedNotRetryable && backlog.failed.iter().all(|group| group.status != status);
     if count == 0 || has_only_wrong_addresses { Severity::Neutral } else { Severity::for_status(status) }

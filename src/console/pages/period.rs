@@ -1,13 +1,13 @@
-//! The period of the charts on a page, and the links that change it.
+//! Reads the time period that a page's charts cover, and renders the links that change it.
 
 use maud::{Markup, html};
 
 use crate::console::{error::PageError, format, parameters::Parameters, request::PageContext};
 
-/// The periods in hours. The first is the default.
+/// The selectable periods, each as a parameter value and as a number of hours. The first is the default.
 const PERIODS: [(&str, u32); 3] = [("1", 1), ("6", 6), ("24", 24)];
 
-/// The period that the request has chosen.
+/// The period selected by the parameter `hours`.
 pub(crate) fn hours(context: &PageContext) -> Result<u32, PageError> {
     let (_, hours) = context.parameters().choice("hours", &PERIODS, |(value, _)| value)?.unwrap_or(PERIODS[0]);
     Ok(hours)

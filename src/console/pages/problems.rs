@@ -41,7 +41,7 @@ pub(crate) fn list(context: &PageContext, providers: &[ProviderView], problems: 
                 @for kind in problems.chunk_by(|one, other| is_same_kind(one, other)) {
                     @let (listed, rest) = kind.split_at(kind.len().min(MAX_PER_KIND));
                     @for problem in listed { (entry(context, problem)) }
-                    (more(rest))
+                    (overflow_entry(rest))
                 }
             }
         }
@@ -54,7 +54,8 @@ fn color(problem: &Problem) -> Severity {
     if is_lost || problem.severity == problem::Severity::Critical { Severity::Bad } else { Severity::Warning }
 }
 
-/// Whether two problems are grouped together. Each message status has its own group, so that none hides another.
+/// Whether two problems belong in the same group. Problems about different message statuses are in different groups, so
+/// that `MAX_PER_KIND` cannot hide a status completely.
 fn is_same_kind(one: &Problem, other: &Problem) -> bool {
     one.code == other.code && one.severity == other.severity && one.subject.status == other.subject.status
 }
@@ -74,6 +75,7 @@ fn entry(context: &PageContext, problem: &Problem) -> Markup {
                     small { "Since " (format::time_and_age(since, context.now)) }
                 }
                 p.next-step {
+                    // Every second part was between backticks, and is shown as code.
                     @for (index, part) in problem.next_step.split('`').enumerate() {
                         @if index % 2 == 1 { code { (part) } } @else { (part) }
                     }
@@ -85,7 +87,7 @@ fn entry(context: &PageContext, problem: &Problem) -> Markup {
 }
 
 /// Counts the problems of one kind that are not shown, and links to their list if there is one.
-fn more(rest: &[&Problem]) -> Markup {
+fn overflow_entry(rest: &[&Problem]) -> Markup {
     let Some(first) = rest.first() else { return Markup::default() };
     let status = first.subject.status.as_deref();
     let (noun, list) = match first.code {
@@ -146,7 +148,7 @@ fn retry_and_cancel(context: &PageContext, problem: &Problem, selected: &Paramet
     let all = selected.clone().with("all", "1");
     let retry = all.clone().with("include_unknown", if is_unknown { "1" } else { "" });
     html! {
-        // No filter selects exactly the messages without an outcome.
+        // Problems about messages that have no last outcome get no buttons: no filter selects exactly those messages.
         @if context.may(Access::Operate) && problem.subject.outcome.is_some() {
             @if is_retryable { a.button href=(retry.link("retry")) { "Retry…" } }
             @if !is_unknown { a.button href=(all.link("cancel")) { "Cancel…" } }

@@ -1,4 +1,4 @@
-//! Whether providers work: what their cards say about it, and the page that tests one.
+//! Shows whether providers work: the check results on each provider's card, and the page that tests a provider.
 
 use http::StatusCode;
 use maud::{Markup, html};
@@ -19,7 +19,8 @@ use crate::{
     store::FailedAttempt,
 };
 
-/// A problem as sentences, with the provider's reply for those who may see it.
+/// Describes a provider's problem in sentences. The provider's reply is hidden from users with only the scope
+/// `monitor`.
 pub(crate) fn problem_text(context: &PageContext, problem: &ProviderProblem) -> String {
     let summary = format::capitalized(&problem.summary);
     match context.hide_from_monitor(problem.reply.trim_end_matches('.')) {

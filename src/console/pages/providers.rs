@@ -1,4 +1,5 @@
-//! The providers: their state, limits and charts, and turning them on and off.
+//! The Providers page. It shows each provider's state, limits and charts, and lets operators turn a provider on or off,
+//! or drain it. A draining provider gets only messages that it has deferred or may have accepted.
 
 use maud::{Markup, html};
 
@@ -148,7 +149,7 @@ fn limits(settings: &config::Provider) -> Markup {
     }
 }
 
-/// "east (weight 3) or west (weight 1), then relay".
+/// Describes the order of a chain, for example "east (weight 3) or west (weight 1), then relay".
 fn order(chain: &config::Chain) -> String {
     chain.positions().iter().map(position_text).collect::<Vec<_>>().join(", then ")
 }
@@ -184,7 +185,7 @@ fn buttons(context: &PageContext, view: &ProviderView) -> Markup {
     }
 }
 
-/// The text of the button that clears the problems of a provider that is on; `None` if there are none.
+/// The label of the button that resets the health of a provider that is on; `None` if there is nothing to reset.
 fn reset_button_text(state: Availability) -> Option<&'static str> {
     match state {
         Availability::Unavailable | Availability::PartlyAvailable => Some("End the cooldown"),
@@ -210,7 +211,7 @@ fn read_mode(context: &PageContext) -> Result<(&str, ProviderMode), PageError> {
     Ok((context.parameters().get("provider"), mode.ok_or_else(|| PageError::invalid("mode", "is missing"))?))
 }
 
-/// Shows which providers would be left in each chain.
+/// The confirmation page for turning off or draining a provider. It shows which providers would be left in each chain.
 pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     let (name, mode) = read_mode(context)?;
     let views = context.operator().provider_views().await?;
@@ -247,25 +248,25 @@ pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageErro
 
 pub(crate) async fn set_mode(context: &PageContext) -> Result<PageReply, PageError> {
     let (name, mode) = read_mode(context)?;
-    // These buttons set the mode `on` to end a cooldown. On a stale page, that must not undo another operator's `off`
-    // or `drain`.
-    let ends_cooldown = context.parameters().has("only_if_on");
-    if ends_cooldown {
+    // The reset buttons (see `reset_button_text`) work by setting the mode `on` again. If the page was stale, that must
+    // not undo another operator's `off` or `drain`.
+    let is_reset = context.parameters().has("only_if_on");
+    if is_reset {
         let views = context.operator().provider_views().await?;
         if views.iter().any(|view| view.provider.name == name && view.provider.mode != ProviderMode::On) {
             let text = format!("Nothing was changed: somebody has turned off or drained provider {name} meanwhile.");
-            return Ok(PageReply::notice("providers", Severity::Warning, &text));
+            return Ok(PageReply::flash("providers", Severity::Warning, &text));
         }
     }
 
     context.operator().set_provider_mode(&context.session.actor(), name, mode).await?;
-    if ends_cooldown {
+    if is_reset {
         let text = format!(
             "The problems of provider {name} are cleared. The next emails test it. Until they succeed, others may \
              still go to the next provider."
         );
-        return Ok(PageReply::notice("providers", Severity::Neutral, &text));
+        return Ok(PageReply::flash("providers", Severity::Neutral, &text));
     }
     let state = if mode == ProviderMode::Drain { "draining" } else { mode.as_str() };
-    Ok(PageReply::notice("providers", Severity::Good, &format!("Provider {name} is {state}.")))
+    Ok(PageReply::flash("providers", Severity::Good, &format!("Provider {name} is {state}.")))
 }

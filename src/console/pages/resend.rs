@@ -40,7 +40,7 @@ struct ResendForm<'a> {
     /// The suppression entries of the recipients, and of the other address if one was entered.
     suppressions: Vec<SuppressionEntry>,
     provider_choice: Markup,
-    /// Why the last form submit sent nothing, or why the next one would be refused.
+    /// Why the last submit of the form sent nothing, or why the next submit would be refused.
     form_error: Option<FormError>,
 }
 
@@ -69,7 +69,8 @@ pub(crate) async fn send(context: &PageContext) -> Result<PageReply, PageError> 
         };
         let request = ResendRequest {
             idempotency_key: parameters.get("key").to_owned(),
-            // Only entries that the page has shown are removed, not those of an address that was entered afterwards.
+            // Remove suppressions only if the operator has seen them: the other address must not have been changed
+            // since the page was rendered.
             remove_suppression: parameters.get("remove") == removal_value(parameters),
             not_through: not_through(parameters),
             dry_run: false,
@@ -78,7 +79,7 @@ pub(crate) async fn send(context: &PageContext) -> Result<PageReply, PageError> 
         context.operator().resend(&context.session.actor(), request).await
     };
     let (status, form_error) = match resend.await {
-        Ok(resent) => return Ok(notice(&resent)),
+        Ok(resent) => return Ok(redirect_to_copy(&resent)),
         Err(operator::Error::Resend(ResendRefusal::NeedsOperate)) => {
             return Err(PageError::ScopeMissing(Access::Operate));
         }
@@ -95,6 +96,8 @@ async fn page(context: &PageContext, mut form_error: Option<FormError>) -> Resul
     let operator = context.operator();
     let parameters = context.parameters();
     let first = operator.message(content::message_id(context)?).await?;
+    // Keep the operator's selection. Otherwise, if exactly one of several recipients did not get the email, preselect
+    // that recipient.
     let selected = match &ResendPlan::new(&first, None).not_reached[..] {
         _ if parameters.has("recipient") => selected_recipient(parameters).ok().flatten(),
         [only] if first.recipients.len() > 1 => Some(only.clone()),
@@ -133,7 +136,8 @@ fn dry_run(context: &PageContext, id: MessageId, to: Option<EmailAddress>) -> Re
     }
 }
 
-/// The field `not_through`, whose first option has the text `default`. With a single provider there is no choice.
+/// Renders the dropdown `not_through`, which names a provider that the copy must avoid. `default` is the text of its
+/// first option. With a single provider there is no dropdown.
 pub(super) async fn provider_choice(context: &PageContext, default: &str) -> Result<Markup, PageError> {
     let providers = context.store().cluster.provider_states().await?;
     let selected_name = context.parameters().get("not_through");
@@ -152,12 +156,12 @@ pub(super) async fn provider_choice(context: &PageContext, default: &str) -> Res
     })
 }
 
-/// The provider that is selected in [`provider_choice`].
+/// The provider to avoid, as selected in [`provider_choice`].
 pub(super) fn not_through(parameters: &Parameters) -> Option<ProviderName> {
     parameters.all("not_through").next().map(ProviderName::new)
 }
 
-/// The recipient of the first message that is selected; `None` for all.
+/// The selected recipient of the first message; `None` for all recipients.
 fn selected_recipient(parameters: &Parameters) -> Result<Option<EmailAddress>, operator::Error> {
     let text = parameters.get("recipient");
     if text.is_empty() || text == ALL {
@@ -166,7 +170,7 @@ fn selected_recipient(parameters: &Parameters) -> Result<Option<EmailAddress>, o
     input::address("recipient", text).map(Some)
 }
 
-/// The address that was entered. It takes precedence over the selection.
+/// The address entered under "Send to another address instead". It takes precedence over the selected recipient.
 fn other_address(parameters: &Parameters) -> Result<Option<EmailAddress>, operator::Error> {
     if !parameters.has("to") {
         return Ok(None);
@@ -189,7 +193,7 @@ fn sentence(text: &str) -> String {
 }
 
 /// Redirects to the copy, with a flash message about the result.
-fn notice(resent: &ResendResult) -> PageReply {
+fn redirect_to_copy(resent: &ResendResult) -> PageReply {
     let mut text = "The email is being sent again. This is the copy.".to_owned();
     if !resent.suppressions.is_empty() {
         text += &format!(" Removed {}.", format::count(resent.suppressions.len() as u64, "suppression"));
@@ -201,7 +205,7 @@ fn notice(resent: &ResendResult) -> PageReply {
         text += &format!(" {}", sentence(warning));
     }
     let severity = if resent.plan.warnings.is_empty() { Severity::Good } else { Severity::Neutral };
-    PageReply::notice(&resent.copy.map_or_else(|| "messages".to_owned(), message_page), severity, &text)
+    PageReply::flash(&resent.copy.map_or_else(|| "messages".to_owned(), message_page), severity, &text)
 }
 
 fn refusal_page(id: MessageId, refusal: &ResendRefusal) -> Page {
@@ -279,7 +283,7 @@ impl ResendForm<'_> {
         }
     }
 
-    /// The address, and what became of the first message for it.
+    /// Renders a recipient's address, with a badge that says whether the first message reached it.
     fn recipient(&self, recipient: &Recipient<'_>) -> Markup {
         let (severity, state) = match (recipient.delivery.map(|event| event.kind), recipient.state) {
             (Some(DeliveryEventKind::Delivered), _) => (Severity::Good, "Delivered".to_owned()),

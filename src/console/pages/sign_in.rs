@@ -19,7 +19,7 @@ pub(crate) fn redirect(input: &ParsedRequest) -> PageReply {
     match (&input.method, input.page.as_str()) {
         (_, "sign-out") => PageReply::redirect("sign-in"),
         (&Method::POST, _) => {
-            PageReply::notice("sign-in", Severity::Warning, "Your session has ended. Nothing was changed.")
+            PageReply::flash("sign-in", Severity::Warning, "Your session has ended. Nothing was changed.")
         }
         (_, page) => {
             PageReply::redirect(&link("sign-in", &[("next", input.parameters.link(page).trim_start_matches("./"))]))
@@ -27,7 +27,8 @@ pub(crate) fn redirect(input: &ParsedRequest) -> PageReply {
     }
 }
 
-/// Shows the form, or checks the key. The user of a proxy needs no form.
+/// Handles the sign-in page: shows the form, or checks the submitted key. A user who comes through an authenticating
+/// proxy is signed in without the form.
 pub(crate) async fn answer(console: &Console, input: &ParsedRequest) -> Result<PageReply, PageError> {
     let next = PageReply::redirect(&safe_return_url(input.parameters.get("next")));
     let has_key_in_link = console.settings.get().console.allows_key_in_link && input.parameters.has("key");
@@ -53,7 +54,7 @@ pub(crate) async fn sign_out(console: &Console, input: &ParsedRequest) -> Result
         Ok(()) => (Severity::Good, "You are signed out."),
         Err(_) => (Severity::Warning, "This browser is signed out, but the database could not record that."),
     };
-    Ok(PageReply::notice("sign-in", severity, text).with_cookie(Cookie::Session, String::new()))
+    Ok(PageReply::flash("sign-in", severity, text).with_cookie(Cookie::Session, String::new()))
 }
 
 fn proxy_refusal() -> PageReply {
@@ -68,7 +69,7 @@ fn proxy_refusal() -> PageReply {
 }
 
 fn form(console: &Console, input: &ParsedRequest, status: StatusCode) -> PageReply {
-    // Forms in several tabs share one token.
+    // Reuse the CSRF token from the cookie, so that sign-in forms in other tabs stay valid.
     let token = Cookie::SignIn.read(&input.headers).filter(|token| token.is_ascii());
     let token = token.map_or_else(random_token, str::to_owned);
     // Browsers send `Sec-Fetch-Site` only over HTTPS or to localhost.

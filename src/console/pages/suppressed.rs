@@ -1,5 +1,5 @@
-//! A failed message with suppressed recipients: the warning that its retry fails again, and the action that removes
-//! them from the list and retries it.
+//! Handles a failed message whose recipients are suppressed. It warns that a retry would fail again, and offers an
+//! action that removes the recipients from the suppression list and retries the message.
 
 use http::StatusCode;
 use maud::{Markup, html};
@@ -24,7 +24,7 @@ use crate::{
 
 const PAGE: &str = "remove-and-retry";
 
-/// The notice on the page of a message that has failed for a suppressed recipient.
+/// The banner on the page of a message that has failed because a recipient was suppressed.
 pub(crate) async fn notice(context: &PageContext, message: &MessageStatus) -> Result<Markup, PageError> {
     let applies = message.status.is_failed() && status::recipients(message).iter().any(Recipient::is_suppressed);
     if !applies || !context.may(Access::Inspect) {
@@ -60,7 +60,8 @@ fn warning(context: &PageContext, message: &MessageStatus, suppressed: &Suppress
                     }
                     (entries(suppressed))
                 }
-                // A retry of an unknown outcome needs a confirmation of its own.
+                // No shortcut if the outcome is unknown: retrying may send a duplicate, so it needs its own
+                // confirmation.
                 @if context.may(Access::Operate) && message.status != Status::FailedOutcomeUnknown {
                     a.button href=(link(PAGE, &[("id", &message.id.to_string())])) { "Remove from the list and retry…" }
                 }
@@ -115,16 +116,16 @@ pub(crate) async fn remove_and_retry(context: &PageContext) -> Result<PageReply,
     let retried = if is_retried { "Retried the message." } else { "The message's status had changed meanwhile." };
     let text = format!("Removed {}. {retried}{warnings}", format::count(count, "suppression"));
     let severity = if is_retried && warnings.is_empty() { Severity::Good } else { Severity::Warning };
-    Ok(PageReply::notice(&link("message", &[("id", &message.id.to_string())]), severity, &text))
+    Ok(PageReply::flash(&link("message", &[("id", &message.id.to_string())]), severity, &text))
 }
 
-/// The message and its suppressed recipients. Fails unless it has some and can be retried, so a form that is submitted
-/// twice acts once.
+/// Loads the message and its suppressed recipients. Fails if the message cannot be retried or has no suppressed
+/// recipients, so submitting the form a second time does nothing.
 async fn find(context: &PageContext) -> Result<(MessageStatus, SuppressedOnRetry), PageError> {
     let operator = context.operator();
     let message = operator.message(content::message_id(context)?).await?;
-    let count = BulkRequest { dry_run: true, ..retry_request(message.id) };
-    if operator.retry(&context.session.actor(), count).await?.messages == 0 {
+    let dry_run = BulkRequest { dry_run: true, ..retry_request(message.id) };
+    if operator.retry(&context.session.actor(), dry_run).await?.messages == 0 {
         return Err(PageError::invalid("id", "is not a failed message that can be retried. Nothing was changed"));
     }
     let suppressed = operator.suppressed_on_retry(&message).await?;

@@ -118,7 +118,7 @@ fn client(entry: &SuppressionEntry) -> &str {
     entry.client.as_ref().map_or("All clients", ClientId::as_str)
 }
 
-/// The client as a parameter, which is empty for all clients.
+/// The entry's client as a URL parameter. It is empty if the entry applies to all clients.
 fn client_name(entry: &SuppressionEntry) -> &str {
     entry.client.as_ref().map_or("", ClientId::as_str)
 }
@@ -148,19 +148,20 @@ pub(crate) fn add_form(context: &PageContext, invalid: Option<&InvalidField>) ->
 pub(crate) async fn add(context: &PageContext) -> Result<PageReply, PageError> {
     let list = link("suppressions", &[("address", context.parameters().get("address"))]);
     Ok(match add_entry(context).await {
-        Ok(true) => PageReply::notice(&list, Severity::Good, "The address is suppressed."),
-        Ok(false) => PageReply::notice(&list, Severity::Neutral, "The address was already suppressed."),
+        Ok(true) => PageReply::flash(&list, Severity::Good, "The address is suppressed."),
+        Ok(false) => PageReply::flash(&list, Severity::Neutral, "The address was already suppressed."),
         Err(error) => {
             add_form(context, Some(&error.into_field()?.labeled(LABELS))).with_status(StatusCode::BAD_REQUEST).into()
         }
     })
 }
 
-/// Returns `false` if the address was on the list before.
+/// Adds the address to the suppression list. Returns `false` if it was already there.
 async fn add_entry(context: &PageContext) -> Result<bool, PageError> {
     context.parameters().allow_only(&["token", "address", "client", "detail"])?;
     let [address, client, detail] = ["address", "client", "detail"].map(|name| context.parameters().get(name));
-    // An entry for a misspelled client would stop no email. Without clients in the settings, any name can be right.
+    // Refuse an unknown client, since an entry for a misspelled name would stop no email. If the settings list no
+    // clients, any name is allowed.
     let clients = &context.settings.clients;
     if !(client.is_empty() || clients.is_empty() || clients.contains_key(client)) {
         return Err(PageError::invalid("client", "is not a client in the settings"));
@@ -233,7 +234,7 @@ pub(crate) async fn remove(context: &PageContext) -> Result<PageReply, PageError
     let severity = if warnings.is_empty() { Severity::Good } else { Severity::Warning };
     let text = format!("Removed {}.{warnings}", format::count(removed.count, "suppression"));
     let list = link("suppressions", &[("address", parameters.get("address"))]);
-    Ok(PageReply::notice(&return_url(parameters, &list), severity, &text))
+    Ok(PageReply::flash(&return_url(parameters, &list), severity, &text))
 }
 
 fn return_url(parameters: &Parameters, default: &str) -> String {

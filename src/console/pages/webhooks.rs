@@ -1,4 +1,4 @@
-//! The webhooks that have failed, and retrying them.
+//! Lists the webhook requests that have failed, and lets operators retry them.
 
 use http::StatusCode;
 use maud::{Markup, html};
@@ -116,13 +116,13 @@ fn read_client(context: &PageContext) -> Result<ClientId, PageError> {
         .ok_or_else(|| PageError::invalid("client", "is missing"))
 }
 
-/// Asks before all failed webhooks of a client are retried.
+/// The confirmation page for retrying all failed webhooks of a client.
 pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["client"])?;
     let client = read_client(context)?;
     let Some(failed) = context.store().webhooks.count_failed(Some(&client)).await? else {
         let text = format!("Client {client} has no failed webhook.");
-        return Ok(PageReply::notice("webhooks", Severity::Neutral, &text));
+        return Ok(PageReply::flash("webhooks", Severity::Neutral, &text));
     };
     let action = format!("Retry {}", count_text(&failed).to_lowercase());
     let buttons = forms::confirm_buttons("primary", &action, "webhooks");
@@ -148,8 +148,8 @@ pub(crate) async fn retry(context: &PageContext) -> Result<PageReply, PageError>
     let count = context.operator().retry_webhooks(&context.session.actor(), &client, event).await?;
     if count == 0 {
         let text = "Nothing was retried: it was accepted or retried meanwhile, or is being posted.";
-        return Ok(PageReply::notice("webhooks", Severity::Warning, text));
+        return Ok(PageReply::flash("webhooks", Severity::Warning, text));
     }
     let text = format!("Queued {} of client {client} again.", format::count(count as u64, "webhook"));
-    Ok(PageReply::notice("webhooks", Severity::Good, &text))
+    Ok(PageReply::flash("webhooks", Severity::Good, &text))
 }
