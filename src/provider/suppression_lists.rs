@@ -1,4 +1,4 @@
-//! The suppression lists that providers keep themselves.
+//! Removes addresses from the providers' own suppression lists, the lists of addresses that they refuse to send to.
 
 use std::sync::Arc;
 
@@ -12,7 +12,8 @@ use crate::{delivery::ProviderName, message::EmailAddress};
 pub struct ProviderLists(pub Vec<Arc<dyn Provider>>);
 
 impl ProviderLists {
-    /// Removes an address at all providers concurrently. Providers without a list have no result.
+    /// Removes an address from the lists of all providers concurrently. Providers without a list are left out of the
+    /// result.
     pub async fn remove(&self, address: &EmailAddress, sender_domain: Option<&str>) -> Vec<(ProviderName, Removal)> {
         let mut removals = Vec::new();
         for provider in &self.0 {

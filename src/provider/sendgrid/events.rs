@@ -16,12 +16,13 @@ use crate::{
     },
 };
 
+/// Reads SendGrid's events. Holds the public keys; a request must be signed with one of them.
 pub(in crate::provider) struct SendgridEvents(Vec<UnparsedPublicKey<Vec<u8>>>);
 
 impl SendgridEvents {
     pub(in crate::provider) fn new(settings: &ProviderEvents) -> Self {
-        let points = settings.public_points().into_iter();
-        Self(points.map(|point| UnparsedPublicKey::new(&ECDSA_P256_SHA256_ASN1, point)).collect())
+        let public_keys = settings.public_points().into_iter();
+        Self(public_keys.map(|point| UnparsedPublicKey::new(&ECDSA_P256_SHA256_ASN1, point)).collect())
     }
 
     fn verify(&self, request: &EventRequest<'_>) -> Result<(), EventRefusal> {
@@ -56,6 +57,7 @@ struct SendgridEvent {
     timestamp: Option<f64>,
     sg_event_id: Option<String>,
     sg_message_id: Option<String>,
+    /// Our message ID, which we send as a custom argument and SendGrid returns in its events.
     postrider_id: Option<String>,
     /// The Message-ID of the email.
     #[serde(rename = "smtp-id")]
@@ -68,7 +70,8 @@ struct SendgridEvent {
 
 impl SendgridEvent {
     fn convert(self) -> Option<RawEvent> {
-        // A bounce that SendGrid gets by email has neither our custom argument nor SendGrid's ID.
+        // An asynchronous bounce, which SendGrid receives later by email, has neither `postrider_id` nor SendGrid's ID.
+        // Only its Message-ID identifies the message.
         let is_async_bounce = self.event == "bounce" && self.sg_message_id.as_deref().is_none_or(str::is_empty);
         let id_in_header = self.smtp_id.as_deref().filter(|_| is_async_bounce).and_then(our_id);
         let kind = self.kind()?;
@@ -110,6 +113,7 @@ impl SendgridEvent {
                     _ => BounceReason::Other,
                 },
             }),
+            // SendGrid did not send the email. Neither of its usual reasons proves that the address does not exist:
             // "Bounced Address" does not say why the earlier email bounced, and "Invalid" may be an address that only
             // SendGrid cannot send to.
             "dropped" => Reported::ClassifiedBounce(permanent(match self.reason.as_deref() {

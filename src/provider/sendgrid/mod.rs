@@ -55,7 +55,7 @@ impl Api for Sendgrid {
         let (message, email) = (&request.message, &request.message.email);
         let mut contents = JsonAttachments::new();
         let attachments: Result<Vec<Value>, UnsupportedMessage> =
-            email.attachments.iter().map(|attachment| file(attachment, &mut contents)).collect();
+            email.attachments.iter().map(|attachment| attachment_json(attachment, &mut contents)).collect();
         let personalization = fields::object([
             ("to", mailboxes(context.mailboxes(List::To, email))),
             ("cc", mailboxes(context.mailboxes(List::Cc, email))),
@@ -164,7 +164,7 @@ fn categories(tags: &[String]) -> Value {
     tags.iter().map(|tag| fields::ascii_tag(tag)).filter(|tag| unique.insert(tag.clone())).collect()
 }
 
-fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Result<Value, UnsupportedMessage> {
+fn attachment_json(attachment: &Attachment, contents: &mut JsonAttachments) -> Result<Value, UnsupportedMessage> {
     if attachment.content.is_empty() {
         return Err(UnsupportedMessage::new("attachment", "empty attachments are not accepted"));
     }
@@ -179,8 +179,8 @@ fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Result<Value
 }
 
 /// Encodes a file name in ASCII, without the characters that SendGrid refuses. SendGrid puts the name between quotes
-/// unchanged. Mail programs decode a single encoded word (RFC 2047) there, a form that Gmail sends too. They disagree
-/// about several encoded words, so this is always one, however long.
+/// unchanged. Mail programs decode a single encoded word (RFC 2047) there, a form that Gmail sends too. They handle
+/// several encoded words inconsistently, so the name is always a single encoded word, however long it is.
 fn ascii_filename(name: &str) -> String {
     let is_plain = name.is_ascii() && !name.contains([';', ',']);
     if is_plain { name.to_owned() } else { format!("=?utf-8?B?{}?=", BASE64_STANDARD.encode(name)) }
@@ -219,13 +219,13 @@ fn read_error(error: &Value) -> SendGridError {
     }
 }
 
-/// Rejects the named recipients if all errors are about recipients. Other providers may accept the message if there are
-/// other errors.
+/// Classifies a 400 response. Recipients that an error names are rejected. If there are also errors about something
+/// else, the remaining recipients are declined, so that another provider may try them.
 fn classify_bad_request(context: &RequestContext<'_>, errors: &[SendGridError]) -> Classification {
     let mut named = Vec::new();
     let mut has_other_errors = false;
     for error in errors {
-        match recipients(context, error) {
+        match recipients_named_by(context, error) {
             Some(indexes) => named.extend(indexes),
             None => has_other_errors = true,
         }
@@ -240,7 +240,7 @@ fn classify_bad_request(context: &RequestContext<'_>, errors: &[SendGridError]) 
 
 /// The recipients that an error is about, by its field (`personalizations.0.to.1.email`) or its text; `None` if it is
 /// about something else.
-fn recipients(context: &RequestContext<'_>, error: &SendGridError) -> Option<Vec<RecipientIndex>> {
+fn recipients_named_by(context: &RequestContext<'_>, error: &SendGridError) -> Option<Vec<RecipientIndex>> {
     let mut segments = error.field.split('.');
     if segments.next() != Some("personalizations") || fields::mentions_a_limit(&error.message.to_lowercase()) {
         return None;
@@ -253,7 +253,7 @@ fn recipients(context: &RequestContext<'_>, error: &SendGridError) -> Option<Vec
         _ => return None,
     };
     let position: Option<usize> = segments.next().and_then(|segment| segment.parse().ok());
-    // An invalid name, for example, is no reason to reject the recipient.
+    // Only an error about the address rejects the recipient. An invalid display name, for example, does not.
     if segments.next().is_some_and(|segment| segment != "email") {
         return None;
     }

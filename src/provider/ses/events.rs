@@ -1,4 +1,7 @@
-//! The events of Amazon SES, inside SNS messages: those of a configuration set, and the notifications of an identity.
+//! Reads the delivery events of Amazon SES, which arrive inside Amazon SNS messages.
+//!
+//! SES has two similar formats, and both are read: the events of a configuration set (a named group of sending
+//! options), and the notifications of an identity (a verified address or domain).
 
 use futures_util::future::BoxFuture;
 use serde::Deserialize;
@@ -58,7 +61,8 @@ struct Tags {
     postrider_id: Vec<String>,
 }
 
-/// The object that is named after the type of the event. Each type has some of these fields.
+/// The details of an event. Their JSON key depends on the event type (`bounce`, `delivery`, …), and each type sets only
+/// some of these fields.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct Details {
@@ -111,7 +115,8 @@ impl SesEvent {
         match kind {
             Reported::Delivered => details.recipients.into_iter().map(for_address).collect(),
             _ if event_type == "Reject" => mail.destination.into_iter().map(for_address).collect(),
-            // SES lists all recipients at the domain that the complaint came from.
+            // SES lists all recipients at the domain that the complaint came from. Unless there is exactly one, we
+            // cannot tell who complained, so the event names no recipient.
             Reported::Complained if details.affected.len() != 1 => vec![event],
             _ => details.affected.into_iter().filter_map(|recipient| recipient.into_event(event.clone())).collect(),
         }
@@ -153,7 +158,8 @@ impl AffectedRecipient {
     }
 }
 
-/// Whether the bounce has the type that SES also uses for automatic replies. Those have no status and no server reply.
+/// Whether the bounce has the type that SES also uses for automatic replies. An automatic reply, such as an
+/// out-of-office message, has no status code and no server reply.
 pub(in crate::provider) fn may_be_automatic_reply(bounce_type: &str, sub_type: &str) -> bool {
     (bounce_type, sub_type) == ("Transient", "General")
 }
@@ -164,7 +170,8 @@ pub(in crate::provider) fn bounce_kind(bounce_type: &str, sub_type: &str) -> Rep
         "General" | "NoEmail" if permanent => BounceReason::NoSuchAddress,
         "MailboxFull" => BounceReason::MailboxFull,
         "MessageTooLarge" | "ContentRejected" | "AttachmentRejected" => BounceReason::Content,
-        // The other permanent types are emails that SES did not send. It gives them the status 5.1.1 all the same.
+        // The other permanent types are emails that SES did not send. SES still gives them the status 5.1.1 (no such
+        // mailbox), so the status must not be used to classify them.
         _ if permanent => return Reported::ClassifiedBounce(Bounce { permanent, reason: BounceReason::Other }),
         _ => BounceReason::Other,
     };

@@ -1,8 +1,10 @@
-//! Finds out whose identity Amazon SES refuses, over its API or over SMTP.
+//! Finds out which identity a refusal from Amazon SES is about, over its API or over SMTP. An identity is an address or
+//! a domain that must be verified at SES.
 //!
-//! SES checks the addresses in From, Sender and Return-Path, and in the sandbox the recipients too. It uses the same
-//! text for all of them (<https://docs.aws.amazon.com/ses/latest/dg/troubleshoot-smtp.html>). So does IAM for an
-//! identity that the policy does not name.
+//! SES checks the addresses in From, Sender and Return-Path, and also the recipients while the account is in the SES
+//! sandbox (not approved for production). It uses the same error text for all of them
+//! (<https://docs.aws.amazon.com/ses/latest/dg/troubleshoot-smtp.html>). AWS IAM also uses a single error text for any
+//! identity that the access policy does not allow.
 
 use crate::provider::http_api::request_context::contains_address;
 
@@ -19,7 +21,7 @@ pub(in crate::provider) enum RefusedIdentity {
     Sender,
     /// A recipient that is not verified: the account is in the sandbox.
     UnverifiedRecipient,
-    /// Some other identity, which other emails of this sender may not use.
+    /// Some other identity. The sender's other emails might not use it, so the refusal applies only to this email.
     Other,
 }
 
@@ -33,6 +35,7 @@ impl RefusedIdentity {
         let refusal = refusal.to_lowercase();
         let unverified = refusal.split_once(NOT_VERIFIED).map(|(_, identities)| identities);
         let identities = unverified.or_else(|| denied_identity(&refusal))?;
+        // Every address or domain contains a dot. A wildcard such as `*` names no identity.
         if !identities.trim_end_matches('.').contains('.') {
             return None;
         }
@@ -52,7 +55,7 @@ fn denied_identity(refusal: &str) -> Option<&str> {
     Some(rest.split_whitespace().next()?.trim_end_matches(['\'', '`', '"', '.']))
 }
 
-/// Whether one of the identities is the domain of the address, or a domain above it.
+/// Whether one of the identities is the domain of the address, or a parent of that domain.
 fn names_domain_of(identities: &str, address: &str) -> bool {
     let domain = format!(".{}", address.rsplit('@').next().unwrap_or_default().to_lowercase());
     let mut identities = identities.split([' ', ',']).map(|word| word.trim_end_matches('.'));

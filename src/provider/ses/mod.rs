@@ -1,7 +1,8 @@
 //! The adapter of kind `ses`: the API of Amazon SES, version 2, with raw MIME
 //! (<https://docs.aws.amazon.com/ses/latest/APIReference-V2/API_SendEmail.html>).
 //!
-//! With MIME the envelope is separate, and the content is the same as over SMTP. SES replaces our Message-ID.
+//! Raw MIME lets us pass the envelope recipients separately from the headers, and send the same content as over SMTP.
+//! SES replaces our Message-ID.
 
 pub(super) mod events;
 pub(super) mod identity;
@@ -37,7 +38,7 @@ use crate::{
     outbound::{ApiResponse, Request, SettingsError, body::JsonAttachments, parse_url, proxy::require_https},
 };
 
-/// Error types for unknown or unauthorized credentials.
+/// The AWS error types that mean that our credentials are unknown or not authorized.
 const CREDENTIAL_ERRORS: [&str; 14] = [
     "AccessDenied",
     "AccessDeniedException",
@@ -55,7 +56,8 @@ const CREDENTIAL_ERRORS: [&str; 14] = [
     "UnrecognizedClientException",
 ];
 
-/// The backoff after a denied check. AWS logs each denied call, and many accounts raise an alarm for it.
+/// How long to wait for the next check after AWS has denied access to one. AWS logs each denied call, and many accounts
+/// raise an alarm for it.
 const BACKOFF_AFTER_DENIAL: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// File extensions that Amazon SES refuses (<https://docs.aws.amazon.com/ses/latest/dg/mime-types.html>).
@@ -239,7 +241,7 @@ impl Api for Ses {
             return Some(Classification::accepted(fields::provider_id(&json["MessageId"])));
         };
         let message = json["message"].as_str().or(json["Message"].as_str()).unwrap_or_default();
-        let classification = by_type(context, response, &kind, &message.to_lowercase());
+        let classification = classify_error(context, response, &kind, &message.to_lowercase());
         Some(classification.with_text(fields::plain_code(&kind.into()), message))
     }
 
@@ -294,13 +296,18 @@ fn error_type(response: &ApiResponse) -> Option<String> {
     Some(name.rsplit('#').next().unwrap_or_default().trim().to_owned())
 }
 
-fn by_type(context: &RequestContext<'_>, response: &ApiResponse, kind: &str, lowercase: &str) -> Classification {
-    if let Some(classification) = by_identity(context, lowercase) {
+fn classify_error(
+    context: &RequestContext<'_>,
+    response: &ApiResponse,
+    kind: &str,
+    lowercase_text: &str,
+) -> Classification {
+    if let Some(classification) = classify_refused_identity(context, lowercase_text) {
         return classification;
     }
     match kind {
-        _ if lowercase.contains("daily message quota") => Classification::new(OutcomeClass::QuotaUsedUp),
-        _ if lowercase.contains("maximum sending rate") => Classification::new(OutcomeClass::Throttled),
+        _ if lowercase_text.contains("daily message quota") => Classification::new(OutcomeClass::QuotaUsedUp),
+        _ if lowercase_text.contains("maximum sending rate") => Classification::new(OutcomeClass::Throttled),
         "TooManyRequestsException" | "Throttling" | "ThrottlingException" => {
             Classification::new(OutcomeClass::Throttled)
         }
@@ -311,25 +318,26 @@ fn by_type(context: &RequestContext<'_>, response: &ApiResponse, kind: &str, low
         kind if CREDENTIAL_ERRORS.contains(&kind) => Classification::misconfigured(HealthCause::CREDENTIALS_REFUSED),
         "MailFromDomainNotVerifiedException" => Classification::sender_not_verified(),
         "MessageRejected"
-            if lowercase.contains("identities failed the check") || lowercase.contains("not verified") =>
+            if lowercase_text.contains("identities failed the check") || lowercase_text.contains("not verified") =>
         {
             Classification::sender_not_verified()
         }
         // Every other provider would find the virus too.
-        "MessageRejected" if lowercase.contains("virus") => Classification::new(OutcomeClass::MessageRejected),
-        "BadRequestException" => bad_request(context, lowercase),
+        "MessageRejected" if lowercase_text.contains("virus") => Classification::new(OutcomeClass::MessageRejected),
+        "BadRequestException" => classify_bad_request(context, lowercase_text),
         // The configuration set or the URL of the API does not exist.
         "NotFoundException" => Classification::new(OutcomeClass::Misconfigured).about(OutcomeScope::Provider),
-        // An accepted message has no error type.
+        // A success status together with an error type is contradictory, so it is treated as a server error.
         _ if (200..300).contains(&response.status) => classify::server_error(context.unknown_outcome),
-        // An unknown type, or a rejection without a known reason, says nothing about other providers.
+        // An unknown type, or a rejection without a known reason, does not show that other providers would refuse the
+        // message too.
         _ => classify::by_status(context.unknown_outcome, response),
     }
 }
 
-fn by_identity(context: &RequestContext<'_>, lowercase: &str) -> Option<Classification> {
+fn classify_refused_identity(context: &RequestContext<'_>, lowercase_text: &str) -> Option<Classification> {
     let recipients = context.recipients.iter().map(|(_, address)| *address);
-    Some(match RefusedIdentity::find(lowercase, &[context.sender], recipients)? {
+    Some(match RefusedIdentity::find(lowercase_text, &[context.sender], recipients)? {
         RefusedIdentity::Sender => Classification::sender_not_verified(),
         RefusedIdentity::UnverifiedRecipient => Classification::misconfigured(HealthCause::ACCOUNT_IN_SANDBOX),
         RefusedIdentity::Other => Classification::only_this_email(),
@@ -356,9 +364,9 @@ fn account_problem(account: &Value) -> Option<CheckFinding> {
     None
 }
 
-fn bad_request(context: &RequestContext<'_>, lowercase: &str) -> Classification {
-    // JavaMail checks addresses at SES and reports "Domain starts with dot" or "Local address contains control or
-    // whitespace".
+fn classify_bad_request(context: &RequestContext<'_>, lowercase_text: &str) -> Classification {
+    // SES validates addresses with the JavaMail library, which reports errors such as "Domain starts with dot" or
+    // "Local address contains control or whitespace".
     const ADDRESS_ERRORS: &[&str] = &[
         "illegal address",
         "invalid address",
@@ -367,10 +375,10 @@ fn bad_request(context: &RequestContext<'_>, lowercase: &str) -> Classification 
         "domain starts",
         "domain contains",
     ];
-    let named = context.named_in(lowercase);
+    let named = context.named_in(lowercase_text);
     // The invalid address may be the sender's or a `reply_to`.
-    let is_about_other_address = named.is_empty() && lowercase.replace("'@domain'", "").contains('@');
-    if ADDRESS_ERRORS.iter().any(|phrase| lowercase.contains(phrase)) && !is_about_other_address {
+    let is_about_other_address = named.is_empty() && lowercase_text.replace("'@domain'", "").contains('@');
+    if ADDRESS_ERRORS.iter().any(|phrase| lowercase_text.contains(phrase)) && !is_about_other_address {
         Classification::recipients_refused(context, named)
     } else {
         Classification::new(OutcomeClass::Declined)

@@ -33,7 +33,7 @@ use crate::{
     },
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::provider::events::sns";
 
 /// The timeout of a request to SNS. SNS itself waits 15 s for our answer.
@@ -42,13 +42,13 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const CACHED_CERTIFICATES: usize = 32;
 
 pub(super) struct SnsEndpoint {
-    /// The origin of SNS for each accepted topic.
+    /// For each accepted topic ARN, the URL origin (scheme, host and port) of SNS in the topic's region.
     topics: HashMap<String, Origin>,
     client: Client,
     /// The cached signing certificates, most recent first.
     certificates: Mutex<VecDeque<(Url, CertificateDer<'static>)>>,
-    /// Held during a download, so that a burst of messages causes only one, and forged messages cause only one at a
-    /// time.
+    /// Held during a download, so that a burst of messages downloads a certificate only once, and forged messages
+    /// cannot cause concurrent downloads.
     downloading: tokio::sync::Mutex<()>,
 }
 
@@ -92,12 +92,12 @@ impl SnsEndpoint {
         let message: SnsMessage = serde_json::from_slice(request.body).map_err(|_| unsigned)?;
         let origin = self.topics.get(&message.topic_arn).ok_or(Unauthenticated("TopicArn: not in events.topics"))?;
         check_age(request, rfc3339(&message.timestamp).map(OffsetDateTime::unix_timestamp))?;
-        let url = url_at(origin, &message.signing_cert_url).filter(is_certificate_url);
+        let url = parse_url_at_origin(origin, &message.signing_cert_url).filter(is_certificate_url);
         let url = url.ok_or(Unauthenticated("SigningCertURL: not a certificate of SNS in the topic's region"))?;
         message.verify(&self.certificate(url).await?).ok_or(WRONG_SIGNATURE)?;
 
         if message.r#type == "SubscriptionConfirmation" {
-            let url = message.subscribe_url.as_deref().and_then(|url| url_at(origin, url));
+            let url = message.subscribe_url.as_deref().and_then(|url| parse_url_at_origin(origin, url));
             let url = url.ok_or(Unauthenticated("SubscribeURL: not at SNS in the topic's region"))?;
             self.get(url).await.ok_or(Unavailable("SubscribeURL: SNS did not accept the confirmation"))?;
             let (provider, topic) = (request.provider, &message.topic_arn);
@@ -144,7 +144,7 @@ impl SnsEndpoint {
     }
 }
 
-fn url_at(origin: &Origin, text: &str) -> Option<Url> {
+fn parse_url_at_origin(origin: &Origin, text: &str) -> Option<Url> {
     Url::parse(text).ok().filter(|url| url.origin() == *origin && url.username().is_empty() && url.password().is_none())
 }
 
@@ -168,7 +168,8 @@ impl SnsMessage {
         certificate.verify_signature(&algorithm, self.signed_text().as_bytes(), &signature).ok()
     }
 
-    /// The name and the value of each field that is present, each on a line, in the order of the names.
+    /// Builds the text that SNS signs: for each field that is present, in alphabetical order, a line with its name and
+    /// a line with its value.
     fn signed_text(&self) -> String {
         let fields = [
             ("Message", Some(&self.message)),
@@ -190,7 +191,8 @@ impl SnsMessage {
     }
 }
 
-/// RSA for webpki, which has no algorithm with SHA-1. SNS uses SHA-1 unless a topic is set to signature version 2.
+/// An RSA signature algorithm for the `webpki` crate, whose own algorithms do not support SHA-1. SNS uses SHA-1 unless
+/// a topic is set to signature version 2.
 #[derive(Debug)]
 struct Rsa(&'static RsaParameters);
 

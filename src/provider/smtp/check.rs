@@ -20,14 +20,15 @@ impl SmtpProvider {
         let SmtpTimeouts { connect, command, data } = self.timeouts;
         let timeouts = StageTimeouts { connect, command, data, deadline: Instant::now() + CHECK_TIMEOUT };
         let completed_commands = self.pool.completed_commands();
-        let running = self.pool.count_check();
+        let running_check = self.pool.count_check();
         let mut opened = self.server.open_for_check(&timeouts).await;
+        // Connections that have sent QUIT still count toward the server's limit, so retry once they are closed.
         if opened.as_ref().is_err_and(may_be_connection_limit) && self.pool.wait_for_quitting(timeouts.deadline).await {
             opened = self.server.open_for_check(&timeouts).await;
         }
         let (step, finding) = match opened {
             Ok(mut session) => {
-                running.record_accepted();
+                running_check.record_accepted();
                 let finding = match self.server.username() {
                     Some(username) => CheckFinding::passed(format!("logged in as {username}")),
                     None => check_without_login(&mut session, &timeouts).await,
@@ -37,7 +38,8 @@ impl SmtpProvider {
             }
             Err(failure) => {
                 // Let the sends that wait for this check continue immediately.
-                drop(running);
+                drop(running_check);
+                // If the server still serves our other connections, it is not down: we have reached its limit.
                 let is_connection_limit = may_be_connection_limit(&failure)
                     && (self.pool.has_idle()
                         || self.pool.other_checks_work(completed_commands, timeouts.deadline).await
@@ -54,25 +56,25 @@ impl SmtpProvider {
     }
 }
 
-/// Finds out whether a server takes emails although the settings have no login.
+/// For a provider without a configured login, finds out whether the server requires one.
 ///
 /// A server that requires a login or STARTTLS answers MAIL with 530 (RFC 4954, section 6; RFC 3207, section 4). Some
-/// refuse only the recipient, so any other reply proves nothing.
+/// servers refuse only later, at RCPT, so any other reply proves nothing.
 async fn check_without_login(session: &mut ClientSession, timeouts: &StageTimeouts) -> CheckFinding {
-    if !session.extensions.may_require_more() {
+    if !session.extensions.offers_auth_or_starttls() {
         return CheckFinding::passed("none is set, and the server offers none");
     }
     match session.execute(Stage::Mail, "MAIL FROM:<>\r\n", timeouts).await {
         Err(failure) if matches!(&failure.cause, Cause::Reply(reply) if reply.code == 530) => {
             let cause = HealthCause::new("server requires a login or TLS");
-            // The server may treat the sender of an email differently, so an email must still be tried.
+            // The check used an empty sender. The server may accept a real one, so emails must still be tried.
             CheckFinding::failed(reply_line(&classify(&failure).verdict), ProviderSignal::Refusing, Some(cause))
         }
         _ => CheckFinding::inconclusive("none is set; only an email can tell whether the server requires one"),
     }
 }
 
-/// The step at which a session could not be opened, and what that means.
+/// Returns the name of the step at which opening the session failed, and the finding to report for it.
 fn classify_failure(failure: &SmtpFailure) -> (&'static str, CheckFinding) {
     let step = match (&failure.cause, failure.stage) {
         (Cause::Local(LocalRefusal::NoToken(reason)), _) => {

@@ -1,13 +1,13 @@
-//! What the failure of an SMTP session means for the message and for the provider.
+//! Classifies the failure of an SMTP session into a verdict for the recipients and a signal about the provider.
 //!
 //! [`super::refusal_reason`] finds the reason of a reply; this module combines it with the stage. A server may report a
-//! problem with our account, sender, address, rate or quota in reply to any command, and another provider may then
+//! problem with our account, sender, IP address, rate or quota in reply to any command, and another provider may then
 //! accept the message. So a refusal rejects a message or a recipient only if it names that as the reason.
 
 use super::{
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     refusal_reason::{RefusalReason, normalized_text},
-    reply::Reply,
+    reply::{ADDRESS_SUBJECT, Reply},
 };
 use crate::{
     delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
@@ -34,7 +34,7 @@ impl ClassifiedReply {
     pub(super) fn for_identity(self, identity: RefusedIdentity) -> Self {
         let ((class, scope, signal), cause) = match identity {
             RefusedIdentity::Sender => (SENDER_DOMAIN, Some(HealthCause::SENDER_NOT_VERIFIED)),
-            RefusedIdentity::UnverifiedRecipient => (REFUSING, Some(HealthCause::ACCOUNT_IN_SANDBOX)),
+            RefusedIdentity::UnverifiedRecipient => (AMBIGUOUS_REFUSAL, Some(HealthCause::ACCOUNT_IN_SANDBOX)),
             RefusedIdentity::Other => (DECLINED, None),
         };
         Self { verdict: Verdict { class, scope, ..self.verdict }, signal, cause }
@@ -57,7 +57,7 @@ const RECIPIENT_DECLINED: SmtpClassification =
 const DEFERRED: SmtpClassification =
     (OutcomeClass::Deferred, OutcomeScope::RecipientAtProvider, ProviderSignal::Healthy);
 /// Deferred for an unknown reason.
-const DEFERRING: SmtpClassification =
+const DEFERRED_UNEXPLAINED: SmtpClassification =
     (OutcomeClass::Deferred, OutcomeScope::RecipientAtProvider, ProviderSignal::Deferring);
 const UNAVAILABLE: SmtpClassification = (OutcomeClass::Unavailable, OutcomeScope::Provider, FAILING);
 const CONNECTION_LIMIT: SmtpClassification =
@@ -66,7 +66,8 @@ const THROTTLED: SmtpClassification = (OutcomeClass::Throttled, OutcomeScope::Pr
 const QUOTA: SmtpClassification = (OutcomeClass::QuotaUsedUp, OutcomeScope::Account, COOLDOWN);
 const ACCOUNT: SmtpClassification = (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Misconfigured);
 /// Refused because of our account or because of the message: the reply does not say which.
-const REFUSING: SmtpClassification = (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Refusing);
+const AMBIGUOUS_REFUSAL: SmtpClassification =
+    (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Refusing);
 const SENDER_DOMAIN: SmtpClassification =
     (OutcomeClass::Misconfigured, OutcomeScope::SenderDomain, ProviderSignal::MisconfiguredForSenderDomain);
 const UNKNOWN: SmtpClassification = (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, FAILING);
@@ -92,6 +93,7 @@ fn classify_reply(stage: Stage, reply: &Reply) -> ClassifiedReply {
     let reason = RefusalReason::find(reply);
     let classification = classify_by_reason(stage, reply, reason);
     let general = ClassifiedReply::new(classification, &reply.code_text(), &reply.text());
+    // The enhanced code x.7.1 means "delivery not authorized, message refused".
     let is_spam =
         classification == DECLINED && (reason == Some(RefusalReason::Content) || reply.enhanced == Some((7, 1)));
     ClassifiedReply {
@@ -114,12 +116,13 @@ pub(super) fn may_be_connection_limit(failure: &SmtpFailure) -> bool {
             _ => false,
         },
         Cause::Lost(loss) => matches!(loss, ConnectionLoss::Connect(_) | ConnectionLoss::Eof | ConnectionLoss::Reset),
-        // The server may refuse in clear text at the beginning of TLS.
+        // A server at its limit may send a clear-text refusal instead of the TLS handshake.
         Cause::Local(refusal) => matches!(refusal, LocalRefusal::BadTls { cause: None, .. }),
     }
 }
 
-/// The meaning of a connection that was refused because of the connection limit. `others` is how many are open.
+/// Classifies a connection that was refused because of the server's connection limit. `others` is the number of our
+/// other connections to it.
 pub(super) fn connection_limit_reached(failure: &SmtpFailure, others: usize) -> ClassifiedReply {
     let verdict =
         Verdict { class: OutcomeClass::Throttled, scope: OutcomeScope::Provider, ..classify(failure).verdict };
@@ -135,6 +138,7 @@ pub(super) fn is_envelope_full(reply: &Reply) -> bool {
     if !matches!(reply.code, 452 | 552) {
         return false;
     }
+    // The enhanced code x.5.3 means "too many recipients".
     if reply.enhanced == Some((5, 3)) {
         return true;
     }
@@ -168,6 +172,7 @@ fn classify_loss(stage: Stage, loss: ConnectionLoss) -> SmtpClassification {
 }
 
 fn classify_local_refusal(refusal: &LocalRefusal) -> ClassifiedReply {
+    // These own the formatted texts that `detail` borrows.
     let (unconvertible, blocked);
     let (classification, code, detail) = match refusal {
         LocalRefusal::NoStartTls => (ACCOUNT, "tls", "the server does not offer STARTTLS, which is required"),
@@ -236,7 +241,7 @@ fn classify_by_reason(stage: Stage, reply: &Reply, reason: Option<RefusalReason>
         }
         (Some(RefusalReason::Sender), _) => SENDER_DOMAIN,
         (Some(RefusalReason::Account(_)), _) => ACCOUNT,
-        (Some(RefusalReason::Access(_)), _) => REFUSING,
+        (Some(RefusalReason::Access(_)), _) => AMBIGUOUS_REFUSAL,
         (Some(RefusalReason::SomeAccount), Stage::Mail | Stage::Data | Stage::Body | Stage::FinalDot) => ACCOUNT,
         (Some(RefusalReason::Size), _) => DECLINED,
         _ if reply.is_temporary() => classify_temporary(stage, reply, reason),
@@ -244,7 +249,7 @@ fn classify_by_reason(stage: Stage, reply: &Reply, reason: Option<RefusalReason>
     }
 }
 
-/// A 4yz reply to a message, if it is not about our account or sender.
+/// Classifies a temporary (4xx) refusal of MAIL or a later command that is not about our account or sender.
 fn classify_temporary(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> SmtpClassification {
     match reason {
         Some(RefusalReason::Greylisting | RefusalReason::Recipient | RefusalReason::SomeAccount) => DEFERRED,
@@ -253,24 +258,25 @@ fn classify_temporary(stage: Stage, reply: &Reply, reason: Option<RefusalReason>
         Some(RefusalReason::Outage) => UNAVAILABLE,
         _ if reply.code == 421 && matches!(stage, Stage::Mail | Stage::Rcpt | Stage::Data) => THROTTLED,
         _ if stage == Stage::Mail && reply.enhanced.is_none() => UNAVAILABLE,
-        _ => DEFERRING,
+        _ => DEFERRED_UNEXPLAINED,
     }
 }
 
-/// A 5yz reply to a message, if it is not about our account or sender.
+/// Classifies a permanent (5xx) refusal of MAIL or a later command that is not about our account or sender.
 fn classify_permanent(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> SmtpClassification {
     match (reason, stage) {
         // After the content, a block list may be about a link in it.
         (Some(RefusalReason::BlockList), Stage::Body | Stage::FinalDot) => DECLINED,
-        (Some(RefusalReason::ClientAddress | RefusalReason::BlockList), _) => REFUSING,
+        (Some(RefusalReason::ClientAddress | RefusalReason::BlockList), _) => AMBIGUOUS_REFUSAL,
         // The server has not seen the content yet, so it must regard us, this sender or this recipient as a source of
         // spam.
-        (Some(RefusalReason::Content), Stage::Mail | Stage::Rcpt) => REFUSING,
+        (Some(RefusalReason::Content), Stage::Mail | Stage::Rcpt) => AMBIGUOUS_REFUSAL,
+        // These codes mean that authentication is required or has failed (RFC 4954, section 6).
         _ if matches!(reply.code, 530 | 534 | 535 | 538) => ACCOUNT,
-        // Another connection would get the same reply: the server has a problem.
+        // 503 means "bad sequence of commands". Another connection would get the same reply, so the server is at fault.
         _ if reply.code == 503 => UNAVAILABLE,
         // A refusal that says "try again" is transient, so it is not about the recipient or the content.
-        (None, _) if normalized_text(reply).contains("try again") => REFUSING,
+        (None, _) if normalized_text(reply).contains("try again") => AMBIGUOUS_REFUSAL,
         (_, Stage::Mail) => classify_refused_mail(reply, reason),
         (Some(RefusalReason::Recipient | RefusalReason::SomeAccount), Stage::Rcpt | Stage::FinalDot) => {
             RECIPIENT_REJECTED
@@ -287,7 +293,8 @@ fn classify_refused_mail(reply: &Reply, reason: Option<RefusalReason>) -> SmtpCl
     const SENDER: [&str; 3] = ["sender", "mail from", "originator"];
     let text = normalized_text(reply);
     let is_policy = matches!(reply.code, 550 | 553) && reply.enhanced == Some((7, 1));
-    let is_about_address = reason == Some(RefusalReason::Recipient) || reply.is_about(1) || reply.code == 553;
+    let is_about_address =
+        reason == Some(RefusalReason::Recipient) || reply.has_subject(ADDRESS_SUBJECT) || reply.code == 553;
     if is_policy || is_about_address || SENDER.iter().any(|word| text.contains(word)) {
         SENDER_DOMAIN
     } else {
@@ -295,8 +302,9 @@ fn classify_refused_mail(reply: &Reply, reason: Option<RefusalReason>) -> SmtpCl
     }
 }
 
-/// Whether a refused RCPT is about the mailbox. These codes mean that (RFC 5321, section 4.2.3) if the text has at most
-/// two words. An unrecognized sentence may be about anything, so another provider is tried.
+/// Whether a refused RCPT is about the mailbox. The codes below normally are (RFC 5321, section 4.2.3), but we rely on
+/// that only if the text has at most two words. A longer text that no rule recognizes may be about anything, so another
+/// provider is tried.
 fn is_about_mailbox(reply: &Reply) -> bool {
     const POLICY: [&str; 8] = ["denied", "block", "polic", "prohibit", "refuse", "reject", "allowed", "banned"];
     let text = normalized_text(reply);

@@ -30,6 +30,7 @@ pub(super) struct SmtpServer {
     security: Security,
     hello_name: ClientId,
     account: Option<Account>,
+    /// Stops further logins after the server has refused one, because many servers ban repeated failures.
     pub(super) logins: LoginGate,
 }
 
@@ -41,6 +42,7 @@ struct Account {
 
 enum Secret {
     Password(SecretString),
+    /// OAuth access tokens, fetched from a token server and cached.
     Tokens(Arc<CredentialCache<TokenServer>>),
 }
 
@@ -96,7 +98,8 @@ impl SmtpServer {
         self.account.as_ref().map(|account| account.username.as_str())
     }
 
-    /// The steps of [`open`](Self::open) before the login, as a check shows them if they pass.
+    /// Lists the steps of [`open`](Self::open) before the login. Each has a name, and the text that a check shows if
+    /// the step passes.
     pub(super) fn steps(&self) -> Vec<(&'static str, String)> {
         let mut steps = Vec::new();
         if matches!(self.account, Some(Account { secret: Secret::Tokens(_), .. })) {
@@ -114,24 +117,24 @@ impl SmtpServer {
         steps
     }
 
-    /// Opens a session that is ready for MAIL. After a refused login it fails without a connection.
+    /// Opens a session that is ready for MAIL. If an earlier login was refused, it fails without connecting.
     pub(super) async fn open(&self, timeouts: &StageTimeouts) -> Result<ClientSession, SmtpFailure> {
-        self.open_for(self.logins.attempt_for_email(), timeouts).await
+        self.open_through_login_gate(self.logins.attempt_for_email(), timeouts).await
     }
 
     /// Opens a session for a check. Unlike `open`, it retries a refused login.
     pub(super) async fn open_for_check(&self, timeouts: &StageTimeouts) -> Result<ClientSession, SmtpFailure> {
-        self.open_for(self.logins.attempt_for_check(), timeouts).await
+        self.open_through_login_gate(self.logins.attempt_for_check(), timeouts).await
     }
 
-    async fn open_for(
+    async fn open_through_login_gate(
         &self,
         mut attempt: LoginAttempt<'_>,
         timeouts: &StageTimeouts,
     ) -> Result<ClientSession, SmtpFailure> {
         let Some(account) = &self.account else { return self.connect(timeouts).await };
-        require_allowed(&attempt)?;
-        let opened = self.open_with(account, &mut attempt, timeouts).await;
+        require_login_allowed(&attempt)?;
+        let opened = self.open_with_account(account, &mut attempt, timeouts).await;
         match &opened {
             Ok(_) => attempt.record_accepted(),
             Err(SmtpFailure { stage: Stage::Auth, cause: Cause::Reply(reply) }) if !reply.is_temporary() => {
@@ -142,7 +145,7 @@ impl SmtpServer {
         opened
     }
 
-    async fn open_with(
+    async fn open_with_account(
         &self,
         account: &Account,
         attempt: &mut LoginAttempt<'_>,
@@ -150,39 +153,42 @@ impl SmtpServer {
     ) -> Result<ClientSession, SmtpFailure> {
         let tokens = match &account.secret {
             Secret::Password(password) => {
-                return self.open_as(account.login(LoginSecret::Password(password)), attempt, timeouts).await;
+                return self
+                    .connect_and_log_in(account.login(LoginSecret::Password(password)), attempt, timeouts)
+                    .await;
             }
             Secret::Tokens(tokens) => tokens,
         };
-        let mut is_renewed = false;
+        let mut is_token_renewed = false;
         loop {
             let token = token(tokens, timeouts).await?;
             let login = account.login(LoginSecret::Token(&token, &self.host, self.port));
-            match self.open_as(login, attempt, timeouts).await {
-                // The token may have been revoked. A second refusal with another token means that the account is
-                // refused.
+            match self.connect_and_log_in(login, attempt, timeouts).await {
+                // The token may have been revoked. Retry once with a fresh token. If that is refused too, the account
+                // itself is refused.
                 Err(failure) if failure.refuses_credentials() => {
                     tokens.forget(&token);
-                    if is_renewed {
+                    if is_token_renewed {
                         return Err(failure);
                     }
-                    is_renewed = true;
+                    is_token_renewed = true;
                 }
                 result => return result,
             }
         }
     }
 
-    async fn open_as(
+    async fn connect_and_log_in(
         &self,
         login: ClientLogin<'_>,
         attempt: &mut LoginAttempt<'_>,
         timeouts: &StageTimeouts,
     ) -> Result<ClientSession, SmtpFailure> {
         let mut session = self.connect(timeouts).await?;
+        // Unless a login has succeeded recently, only one login runs at a time.
         let turn = timeout_at(timeouts.until(Stage::Auth), attempt.wait_for_turn()).await;
         turn.map_err(|_| SmtpFailure::lost(Stage::Auth, ConnectionLoss::Timeout))?;
-        require_allowed(attempt)?;
+        require_login_allowed(attempt)?;
         session.authenticate(&login, timeouts).await.map_err(|failure| login.redact_secret(failure))?;
         Ok(session)
     }
@@ -242,7 +248,7 @@ impl Tls {
     }
 }
 
-fn require_allowed(attempt: &LoginAttempt<'_>) -> Result<(), SmtpFailure> {
+fn require_login_allowed(attempt: &LoginAttempt<'_>) -> Result<(), SmtpFailure> {
     match attempt.denial_reason() {
         Some(reason) => Err(SmtpFailure::local(Stage::Auth, LocalRefusal::LoginBlocked(reason))),
         None => Ok(()),

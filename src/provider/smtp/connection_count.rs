@@ -1,4 +1,6 @@
 //! Counts the connections to an SMTP server.
+//!
+//! When the server refuses a connection, these counts help to tell its connection limit from an outage.
 
 use std::collections::BTreeSet;
 
@@ -8,8 +10,9 @@ use tokio::sync::watch;
 pub(super) struct ConnectionCounts {
     /// The sequence numbers of the connections that are open or being opened.
     pub(super) all: BTreeSet<u64>,
+    /// The sequence number of the next connection.
     pub(super) next: u64,
-    /// How many have sent QUIT and wait for the reply: the server still counts them.
+    /// How many connections have sent QUIT and wait for the reply. They still count toward the server's limit.
     pub(super) quitting: usize,
     /// How many commands the server has completed, over all connections.
     pub(super) completed_commands: u64,
@@ -54,7 +57,8 @@ impl Drop for ConnectionGuard {
 pub(super) struct RunningCheck(pub(super) watch::Sender<ConnectionCounts>);
 
 impl RunningCheck {
-    /// Call this when the server has accepted the session.
+    /// Records that the server accepted the check's session. This counts as a completed command, since it shows that
+    /// the server works.
     pub(super) fn record_accepted(&self) {
         self.0.send_modify(|connections| connections.completed_commands += 1);
     }

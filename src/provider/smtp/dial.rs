@@ -26,16 +26,16 @@ use crate::{
 /// The longest response of a proxy, in bytes.
 const MAX_RESPONSE_BYTES: usize = 8 * 1024;
 
-/// How the server is reached.
+/// Opens connections to one SMTP server.
 pub(super) struct Dialer {
-    /// Without the square brackets of an IPv6 address.
+    /// The host name or IP address. An IPv6 address has no square brackets.
     host: String,
     port: u16,
     tunnel: Option<Tunnel>,
 }
 
-/// A CONNECT tunnel through a proxy. The one in hyper-util would drop an SMTP greeting that arrives together with the
-/// proxy's response.
+/// A CONNECT tunnel through a proxy. We do not use the tunnel of the `hyper-util` crate, because it would drop an SMTP
+/// greeting that arrives together with the proxy's response.
 struct Tunnel {
     proxy: Proxy,
     /// Set if the proxy's URL is https.
@@ -60,7 +60,7 @@ impl Dialer {
                 .map_err(|loss| SmtpFailure::lost(Stage::Connect, loss));
         };
         let opened = timeout_at(deadline, Box::pin(tunnel.open(&self.host, self.port, deadline))).await;
-        let opened = opened.unwrap_or_else(|_| Err(no_answer(ConnectionLoss::Timeout)));
+        let opened = opened.unwrap_or_else(|_| Err(proxy_unreachable(ConnectionLoss::Timeout)));
         opened.map_err(|failure| SmtpFailure::local(Stage::Connect, LocalRefusal::Proxy(failure)))
     }
 }
@@ -79,12 +79,13 @@ impl Tunnel {
     async fn open(&self, host: &str, port: u16, deadline: Instant) -> Result<ClientStream, ProxyFailure> {
         let url = &self.proxy.url;
         let proxy_host = without_brackets(url.host_str().unwrap_or_default());
-        let mut stream =
-            connect(proxy_host, url.port_or_known_default().unwrap_or_default(), deadline).await.map_err(no_answer)?;
+        let mut stream = connect(proxy_host, url.port_or_known_default().unwrap_or_default(), deadline)
+            .await
+            .map_err(proxy_unreachable)?;
         if let Some((connector, name)) = &self.tls {
             stream = stream.secure(connector, name.clone()).await.map_err(failed_handshake)?;
         }
-        stream.write(&self.request(host, port)[..]).await.map_err(no_answer)?;
+        stream.write(&self.request(host, port)[..]).await.map_err(proxy_unreachable)?;
         match read_status(&mut stream).await? {
             200..300 => Ok(stream.into_tunnel()),
             407 => Err(ProxyFailure::CredentialsRefused),
@@ -107,7 +108,7 @@ impl Tunnel {
 async fn read_status(stream: &mut ClientStream) -> Result<u16, ProxyFailure> {
     let mut head = Vec::new();
     while head.len() < MAX_RESPONSE_BYTES {
-        head.push(stream.read_byte().await.map_err(no_answer)?);
+        head.push(stream.read_byte().await.map_err(proxy_unreachable)?);
         if head.ends_with(b"\n") {
             let mut headers = [EMPTY_HEADER; 64];
             let mut response = Response::new(&mut headers);
@@ -118,11 +119,12 @@ async fn read_status(stream: &mut ClientStream) -> Result<u16, ProxyFailure> {
             }
         }
     }
-    Err(no_answer(ConnectionLoss::InvalidReply))
+    Err(proxy_unreachable(ConnectionLoss::InvalidReply))
 }
 
-fn no_answer(loss: ConnectionLoss) -> ProxyFailure {
-    ProxyFailure::Unreachable(loss.describe(Stage::Connect).1)
+fn proxy_unreachable(loss: ConnectionLoss) -> ProxyFailure {
+    let (_code, text) = loss.describe(Stage::Connect);
+    ProxyFailure::Unreachable(text)
 }
 
 fn failed_handshake(error: io::Error) -> ProxyFailure {
@@ -136,8 +138,8 @@ pub(super) fn without_brackets(host: &str) -> &str {
     host.trim_start_matches('[').trim_end_matches(']')
 }
 
-/// Connects to the first of the host's addresses that responds. Each gets an equal share of the time left, so that one
-/// that drops packets does not use it all.
+/// Connects to the first of the host's addresses that responds. Each address gets an equal share of the remaining time,
+/// so that an address that drops packets does not use it all.
 async fn connect(host: &str, port: u16, deadline: Instant) -> Result<ClientStream, ConnectionLoss> {
     let addresses: Vec<_> = match timeout_at(deadline, lookup_host((host, port))).await {
         Err(_) => return Err(ConnectionLoss::Timeout),

@@ -22,7 +22,7 @@ use crate::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Field<'a> {
     name: &'a [u8],
-    /// The text after the colon, folds included, without the last line end.
+    /// The text after the colon, including continuation lines, without the last line end.
     value: &'a [u8],
 }
 
@@ -35,6 +35,7 @@ impl Field<'_> {
 /// The header and the body of a message, without the empty line between them.
 fn split(content: &[u8]) -> (&[u8], &[u8]) {
     let end = header_section::find(content).len();
+    // `end` is the position of CRLF CRLF. The first CRLF ends the header's last line; the second is the empty line.
     if end == content.len() { (content, &[]) } else { (&content[..end + 2], &content[end + 4..]) }
 }
 
@@ -75,7 +76,7 @@ fn collapse_whitespace<'a>(text: impl Iterator<Item = &'a u8>, out: &mut Vec<u8>
 /// The SHA-256 of the body in canonical form.
 fn body_hash(body: &[u8]) -> [u8; 32] {
     let mut hash = sha256::Hasher::default();
-    // Empty lines at the end do not count, so they are added only before another line.
+    // Empty lines at the end do not count, so empty lines are hashed only once a non-empty line follows.
     let mut empty_lines = 0;
     let mut relaxed = Vec::new();
     let mut rest = body;
@@ -110,11 +111,11 @@ fn relax_line<'a>(line: &'a [u8], relaxed: &'a mut Vec<u8>) -> &'a [u8] {
     relaxed
 }
 
-/// The fields to oversign: they are listed once more than they occur. So nobody can add another one, which mail
-/// programs might show in place of the signed one (RFC 6376, section 8.15).
+/// The header fields to oversign: the signature lists each once more than it occurs. Adding a second From, for example,
+/// which mail programs might show instead of the signed one, then breaks the signature (RFC 6376, section 8.15).
 const OVERSIGNED_HEADERS: [&str; 6] = ["from", "to", "cc", "reply-to", "subject", "date"];
 
-/// The longest line of a list or of base64, in characters.
+/// The line length, in characters, at which the list of field names and the base64 signature are folded.
 const MAX_LINE_CHARS: usize = 72;
 
 pub(super) struct Keys(Vec<Key>);
@@ -122,7 +123,8 @@ pub(super) struct Keys(Vec<Key>);
 struct Key {
     domain: String,
     selector: String,
-    signed: BTreeSet<String>,
+    /// The lowercase names of the header fields to sign.
+    signed_headers: BTreeSet<String>,
     algorithm: Algorithm,
     signer: Box<dyn Signer>,
 }
@@ -138,8 +140,8 @@ impl Keys {
         settings.iter().map(|(name, dkim)| Key::read(name, dkim)).collect::<Result<_, _>>().map(Self)
     }
 
-    /// The signature fields for a rendered message, to be put before it: one for each key whose domain is the sender's
-    /// or a parent of it. The result depends only on the arguments.
+    /// Returns the DKIM-Signature fields to prepend to a rendered message. Each key signs if its domain is the sender's
+    /// domain or a parent of it. The result depends only on the arguments.
     pub(super) fn sign(
         &self,
         sender: &EmailAddress,
@@ -168,14 +170,14 @@ impl Key {
         Ok(Self {
             domain: settings.domain.trim_end_matches('.').to_ascii_lowercase(),
             selector: settings.selector.clone(),
-            signed: settings.headers.iter().map(|name| name.to_ascii_lowercase()).collect(),
+            signed_headers: settings.headers.iter().map(|name| name.to_ascii_lowercase()).collect(),
             algorithm,
             signer,
         })
     }
 
-    /// Whether the sender's domain is the key's or below it, so that the signature is aligned (RFC 7489, section
-    /// 3.1.1).
+    /// Whether the sender's domain is the key's domain or a subdomain of it, so that the signature is aligned (RFC
+    /// 7489, section 3.1.1).
     fn is_aligned_with(&self, domain: &str) -> bool {
         let domain = domain.to_ascii_lowercase();
         let prefix = domain.strip_suffix(self.domain.as_str());
@@ -217,7 +219,7 @@ impl Key {
     /// section 5.4.2). `None` is the extra entry that oversigns a field of [`OVERSIGNED_HEADERS`].
     fn fields_to_sign<'a>(&self, fields: &'a [Field<'a>]) -> Vec<(String, Option<&'a Field<'a>>)> {
         let mut chosen = Vec::new();
-        for name in &self.signed {
+        for name in &self.signed_headers {
             let mut occurrences: Vec<_> = fields.iter().filter(|field| field.has_name(name)).map(Some).collect();
             occurrences.reverse();
             if OVERSIGNED_HEADERS.contains(&name.as_str()) {

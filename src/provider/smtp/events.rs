@@ -1,8 +1,9 @@
-//! The events of an SMTP provider: bounces and complaints that come as email, or the JSON of a gateway.
+//! Reads the delivery events of an SMTP provider. They are bounce and complaint emails that the operator's mail server
+//! posts to us, or JSON in the format of the HTTP gateway.
 //!
 //! The signature of the request proves only that our mail server received the email; anyone may have written it. So an
-//! event counts only for an address that its message was sent to. Either the return path proves that, or the stored
-//! message must.
+//! event counts only for an address that its message was sent to. A VERP return path (see `verp.rs`) can prove that.
+//! Other events are passed on as unverified, to be compared with the recipients of the stored message.
 
 use futures_util::future::BoxFuture;
 
@@ -66,17 +67,18 @@ impl EventSource for SmtpEvents {
     }
 }
 
-/// Finds our VERP return path. A bounce is sent to it; a feedback report goes to another address and quotes it.
+/// Finds our VERP return path. A bounce is sent to it; a complaint (feedback report) goes to another address and quotes
+/// it.
 fn return_path(email: &ReportEmail) -> Option<ReturnPath> {
     let sent_to = ["x-original-to", "delivered-to", "envelope-to", "to"].map(|name| email.headers.all(name));
     let quoted = email.feedback.all("original-mail-from").chain(email.returned.all("return-path"));
     sent_to.into_iter().flatten().chain(quoted).find_map(ReturnPath::find)
 }
 
-/// Finds our message ID in the returned email. A MIME email has it in X-Postrider-Id, since the client chose its
-/// Message-ID.
+/// Finds our message ID in the returned email, which is the copy of our email that a bounce or complaint quotes. A MIME
+/// email has it in X-Postrider-Id, since the client chose its Message-ID.
 fn returned_id(email: &ReportEmail) -> Option<MessageId> {
-    // Lines of the bounce's text that follow the header may have been read as a part of it.
+    // Take only the first word: text that follows the header in the bounce may have been parsed as part of its value.
     let in_our_header =
         email.returned.get("x-postrider-id").and_then(|value| value.split_whitespace().next()?.parse().ok());
     // Only the last reference is the returned email. The earlier ones are that email's own references.

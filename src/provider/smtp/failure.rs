@@ -1,5 +1,5 @@
-//! How an SMTP session can fail: the stage and the cause. [`super::classify`](mod@super::classify) decides what that
-//! means.
+//! Describes the failure of an SMTP session by its stage and its cause. [`super::classify`](mod@super::classify) turns
+//! a failure into a verdict and a signal.
 
 use std::io;
 
@@ -24,13 +24,19 @@ pub(super) enum Stage {
     Data,
     /// The content is being sent, but not yet the final dot.
     Body,
-    /// The final dot may have been sent.
+    /// The final dot, which ends the content, may have been sent. From here on the server may have the message.
     FinalDot,
 }
 
 impl Stage {
-    /// The names for traces and for error messages.
-    pub(super) fn names(self) -> (&'static str, &'static str) {
+    /// The name of the stage in traces.
+    pub(super) fn trace_name(self) -> &'static str {
+        let (trace_name, _) = self.names();
+        trace_name
+    }
+
+    /// Returns the name of the stage in traces, and its name in error messages.
+    fn names(self) -> (&'static str, &'static str) {
         match self {
             Stage::Connect => ("smtp.connect", "the connection"),
             Stage::Banner => ("smtp.greeting", "the greeting"),
@@ -72,7 +78,7 @@ pub(super) enum ConnectionLoss {
     InvalidReply,
 }
 
-/// Why we did not continue.
+/// Why Postrider itself, rather than the server, gave up on a session, a message or a recipient.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum LocalRefusal {
     NoStartTls,
@@ -88,7 +94,7 @@ pub(super) enum LocalRefusal {
     NoMechanism,
     /// The credentials would go to another machine without TLS.
     ClearText,
-    /// The login is not tried, for this reason.
+    /// The login is not tried, to avoid a ban after refused logins. Holds the reason.
     LoginBlocked(String),
     NoToken(CredentialError),
     Proxy(ProxyFailure),
@@ -128,8 +134,8 @@ impl SmtpFailure {
         self.stage == Stage::Auth && matches!(&self.cause, Cause::Reply(reply) if reply.code == 535)
     }
 
-    /// Whether the failure, on a pooled connection, only means that the connection had gone stale. Nothing was sent,
-    /// and another connection may work.
+    /// Whether the failure only means that a pooled connection became unusable while it was idle. Nothing was sent, and
+    /// another connection may work.
     pub(super) fn is_stale(&self) -> bool {
         self.stage == Stage::Mail
             && match &self.cause {
@@ -143,7 +149,7 @@ impl SmtpFailure {
 }
 
 impl ConnectionLoss {
-    /// The code and the text of the verdict.
+    /// Returns the code and the text that describe this loss in a verdict.
     pub(super) fn describe(self, stage: Stage) -> (&'static str, String) {
         let (_, at) = stage.names();
         match self {

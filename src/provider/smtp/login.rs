@@ -1,4 +1,4 @@
-//! Authentication by AUTH, with a password or an access token.
+//! Logs in to an SMTP server with the AUTH command, using a password or an OAuth access token.
 
 use std::fmt::Display;
 
@@ -40,7 +40,8 @@ impl ClientLogin<'_> {
         let Cause::Reply(reply) = &mut failure.cause else { return failure };
         let (LoginSecret::Password(secret) | LoginSecret::Token(secret, ..)) = self.secret;
         let secret = secret.expose_secret();
-        // The base64 of a token depends on how many bytes are before it.
+        // Base64 encodes groups of three bytes, so the encoded secret depends on its offset. The prefixes cover all
+        // three offsets, and the format of AUTH PLAIN.
         let prefixes = ["", " ", "  ", &format!("\0{}\0", self.username)];
         let encoded = prefixes.map(|prefix| BASE64_STANDARD.encode(format!("{prefix}{secret}")));
         let secrets: Vec<String> = encoded.into_iter().chain([secret.to_owned()]).collect();
@@ -82,7 +83,8 @@ impl ClientSession {
                     .map_err(|_| auth_refusal(LocalRefusal::NoMechanism))?;
                 self.execute(Stage::Auth, command, timeouts).await?;
             }
-            // The prompts are not standardized, but their order is. lettre recognizes only some of them.
+            // Servers word the prompts differently, and lettre recognizes only some wordings. So we ignore the text and
+            // rely on the order: first the user name, then the password.
             (SmtpAuth::Login, LoginSecret::Password(password)) => {
                 self.expect_prompt("AUTH LOGIN\r\n", timeouts).await?;
                 self.expect_prompt(encoded_line(login.username), timeouts).await?;
@@ -103,9 +105,10 @@ impl ClientSession {
         Ok(())
     }
 
-    /// Authenticates with a token. A server that refuses it first sends the reason as a prompt, and refuses AUTH after
-    /// a response: an empty one for XOAUTH2 (<https://developers.google.com/workspace/gmail/imap/xoauth2-protocol>), a
-    /// single byte for OAUTHBEARER (RFC 7628, section 3.2.3).
+    /// Authenticates with a token. A server that refuses the token first sends the reason as a prompt (334). It sends
+    /// the final refusal only after our `acknowledgement`, which is empty for XOAUTH2
+    /// (<https://developers.google.com/workspace/gmail/imap/xoauth2-protocol>) and a single byte for OAUTHBEARER (RFC
+    /// 7628, section 3.2.3).
     async fn send_token(
         &mut self,
         mechanism: &str,

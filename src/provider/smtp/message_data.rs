@@ -1,4 +1,4 @@
-//! A message ready for SMTP, checked so that no part of it can end a command or the content early.
+//! Prepares a message for SMTP, and checks that no part of it can end a command or the content early.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ pub(super) struct MessageData {
     signatures: String,
     /// The dot-stuffed content. All lines end with CRLF.
     content: Bytes,
-    /// Whether SMTPUTF8 is needed for every recipient.
+    /// Whether the sender or the headers need SMTPUTF8, regardless of the recipients' addresses.
     pub(super) needs_smtputf8: bool,
     /// The repairs of a MIME email.
     pub(super) repairs: Repairs,
@@ -50,17 +50,18 @@ impl MessageData {
         let from = message.email.envelope_sender();
         let has_eight_bit = !signatures.is_ascii() || !content.is_ascii();
         // Only an original can have 8-bit bytes in its body: the bodies of other emails are encoded.
-        let is_body_only =
+        let is_eight_bit_only_in_body =
             message.email.original().is_some_and(|original| original.requirement == Requirement::EightBitBody);
-        let needs_smtputf8 = !from.is_ascii() || (has_eight_bit && !is_body_only);
-        let from = path(from).ok_or(LocalRefusal::UnsafeContent)?;
+        let needs_smtputf8 = !from.is_ascii() || (has_eight_bit && !is_eight_bit_only_in_body);
+        let from = command_address(from).ok_or(LocalRefusal::UnsafeContent)?;
         let size = signatures.len() + content.len();
         let content = dot_stuff(content);
         let repairs = Repairs::new();
         Ok(Self { from, size, has_eight_bit, signatures, content, needs_smtputf8, repairs, message })
     }
 
-    /// All that is sent after DATA, with the final dot. The parts are not copied into one buffer.
+    /// Returns the bytes to send after DATA: the signatures, the content and the final dot. The parts are not copied
+    /// into one buffer.
     pub(super) fn wire_form(&self) -> impl Buf {
         let is_line_ended = self.content.is_empty() || self.content.ends_with(b"\r\n");
         let end = if is_line_ended { ".\r\n" } else { "\r\n.\r\n" };
@@ -69,7 +70,7 @@ impl MessageData {
 
     /// The recipient's address for RCPT; `None` if it cannot be written in a command.
     pub(super) fn recipient(&self, index: RecipientIndex) -> Option<Address> {
-        path(&self.message.email.recipient(index)?.address)
+        command_address(&self.message.email.recipient(index)?.address)
     }
 
     /// Whose identity Amazon SES refuses, if the refusal names one.
@@ -106,9 +107,10 @@ fn dot_stuff(content: Bytes) -> Bytes {
     stuffed.into()
 }
 
-/// The address for a command. It is already parsed. This second check makes sure that no character can end the path or
-/// the line, since other messages on the connection depend on it.
-fn path(address: &EmailAddress) -> Option<Address> {
+/// Converts an address for MAIL or RCPT; `None` if one of its characters could end the address or the command line. The
+/// address was already validated when it was parsed. We check again because an injected command would also affect other
+/// messages on the connection.
+fn command_address(address: &EmailAddress) -> Option<Address> {
     let (local, domain) = (address.local(), address.domain());
     let is_quoted = local.len() >= 2 && local.starts_with('"') && local.ends_with('"');
     let is_local_safe = !local.contains(char::is_control) && (is_quoted || !local.contains(PATH_DELIMITERS));
@@ -119,8 +121,8 @@ fn path(address: &EmailAddress) -> Option<Address> {
     Some(Address::new_dangerous(local, domain))
 }
 
-/// Whether there is a CR or LF that is not part of a CRLF. Servers disagree on whether it ends a line, so one server's
-/// content may be a second message for another (SMTP smuggling).
+/// Whether there is a CR or LF that is not part of a CRLF. Servers disagree on whether it ends a line, so text that one
+/// server treats as content may be a second message to the next server (SMTP smuggling).
 fn has_bare_line_end(content: &[u8]) -> bool {
     let pairs = content.iter().zip(content.get(1..).unwrap_or_default());
     // Unlike `any`, `fold` does not stop early, so the compiler can use vector instructions.

@@ -1,11 +1,12 @@
 //! The adapter of kind `smtp`: sends messages to an SMTP server.
 //!
-//! We use lettre's addresses, commands and mechanisms, but not its transport or its pool. Its pool takes back a
-//! connection whose send was dropped halfway, after which each message gets the reply to the previous one. Its errors
-//! do not tell the stage of a failure, which decides whether the message may have been sent. And it has no pipelining.
+//! We use the addresses, commands and AUTH mechanisms of the `lettre` crate, but not its transport or its pool. Its
+//! pool reuses a connection even if the future of a send was dropped halfway, and each later message then reads the
+//! reply that was meant for the previous message. Its errors do not tell the stage of a failure, which decides whether
+//! the message may have been sent. And it has no pipelining.
 //!
-//! Here a send owns its `ClientSession`. A session returns to the pool only if every command has its reply, so a send
-//! that is dropped closes the connection.
+//! Here a send owns its `ClientSession`. A session returns to the pool only if every command has its reply, so dropping
+//! the future of a send closes the connection.
 
 mod check;
 mod classify;
@@ -130,14 +131,15 @@ impl SmtpProvider {
     async fn prepare_and_deliver(&self, mut request: SendRequest) -> Outcome {
         let message = match self.prepare(&mut request, &self.capabilities).await {
             Ok(message) => message,
-            Err(classified) => return outcome_of(&request.recipients, &classified),
+            Err(classified) => return uniform_outcome(&request.recipients, &classified),
         };
         let SmtpTimeouts { connect, command, data } = self.timeouts;
         let timeouts = StageTimeouts { connect, command, data, deadline: request.deadline };
         self.deliver(&mut request, message, &timeouts).await
     }
 
-    /// The message in the form for a server with these capabilities.
+    /// Renders and signs the message. For a MIME email, chooses the original or the converted form, depending on the
+    /// server's capabilities.
     async fn prepare(
         &self,
         request: &mut SendRequest,
@@ -162,12 +164,12 @@ impl SmtpProvider {
             Outcome { verdicts: Vec::new(), provider_message_id: None, signal: ProviderSignal::Neutral, cause: None };
         let mut remaining = request.recipients.clone();
         while !remaining.is_empty() {
-            let part = match self.deliver_part(request, &mut message, &remaining, timeouts).await {
+            let part = match self.deliver_envelope(request, &mut message, &remaining, timeouts).await {
                 Ok(transaction) => {
                     remaining = transaction.remaining;
                     transaction.outcome
                 }
-                Err(classified) => outcome_of(&std::mem::take(&mut remaining), &classified),
+                Err(classified) => uniform_outcome(&std::mem::take(&mut remaining), &classified),
             };
             outcome.verdicts.extend(part.verdicts);
             if priority(part.signal) > priority(outcome.signal) {
@@ -181,7 +183,7 @@ impl SmtpProvider {
 
     /// Sends one envelope. If a connection from the pool turns out to be closed, nothing was sent, and another one is
     /// used. If the server does not support this form of a MIME email, `message` is replaced by one that it supports.
-    async fn deliver_part(
+    async fn deliver_envelope(
         &self,
         request: &mut SendRequest,
         message: &mut MessageData,
@@ -197,7 +199,7 @@ impl SmtpProvider {
                 None => Box::pin(self.open(timeouts)).await?,
             };
 
-            let originals = Some(session.extensions.originals());
+            let originals = Some(session.extensions.mime_support());
             let smtputf8 = session.extensions.smtputf8;
             let capabilities = Capabilities { originals, smtputf8, ..self.capabilities };
             let email = &request.message.email;
@@ -230,8 +232,9 @@ impl SmtpProvider {
     /// Opens a connection.
     ///
     /// The server may refuse it because of its connection limit. If one of our connections belongs to a check or has
-    /// just sent QUIT, this waits until it is closed and tries again. After that, a refusal counts as the connection
-    /// limit if the server still works on other connections, whatever its text says, and as an outage if not.
+    /// just sent QUIT, this waits until it is closed and tries again. If the server refuses again, its text often does
+    /// not say why. The refusal then counts as the connection limit if the server still works on our other connections,
+    /// and otherwise as an outage.
     async fn open(&self, timeouts: &StageTimeouts) -> Result<ClientSession, ClassifiedReply> {
         let completed_commands = self.pool.completed_commands();
         let connection_guard = self.pool.count_connection();
@@ -262,6 +265,6 @@ fn classify_local(refusal: LocalRefusal) -> ClassifiedReply {
     classify(&SmtpFailure::local(Stage::Connect, refusal))
 }
 
-fn outcome_of(recipients: &[RecipientIndex], classified: &ClassifiedReply) -> Outcome {
+fn uniform_outcome(recipients: &[RecipientIndex], classified: &ClassifiedReply) -> Outcome {
     Outcome::uniform(recipients, &classified.verdict, classified.signal).with_cause(classified.cause.clone())
 }

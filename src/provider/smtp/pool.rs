@@ -17,7 +17,8 @@ use super::{
     session::{ClientSession, QUIT_TIMEOUT},
 };
 
-/// The connection pool of one provider. Its callers limit how many connections are in use, and so how many are idle.
+/// The connection pool of one provider. It has no size limit of its own: its callers limit the concurrent sends, which
+/// also limits the idle connections.
 pub(super) struct SessionPool {
     idle_sessions: Mutex<IdleSessions>,
     idle_timeout: Duration,
@@ -30,7 +31,7 @@ pub(super) struct SessionPool {
 
 #[derive(Default)]
 struct IdleSessions {
-    /// The one used last is at the end.
+    /// The most recently used session is at the end.
     idle: Vec<Idle>,
     /// Whether a task is running that closes expired sessions.
     has_cleanup_task: bool,
@@ -38,6 +39,7 @@ struct IdleSessions {
 
 struct Idle {
     session: ClientSession,
+    /// When the session expires and must be closed.
     until: Instant,
 }
 
@@ -84,6 +86,7 @@ impl SessionPool {
         let mut connections = self.connections.subscribe();
         let next = connections.borrow().next;
         let decided = connections.wait_for(|counts| {
+            // Only connections that existed when the wait began count; they have numbers below `next`.
             let are_others_closed = counts.all.first().is_none_or(|first| *first >= next);
             counts.completed_commands > completed_before || are_others_closed
         });
@@ -97,7 +100,7 @@ impl SessionPool {
         if connections.borrow_and_update().quitting == 0 {
             return false;
         }
-        // All that have sent QUIT so far are closed within `QUIT_TIMEOUT`. Do not wait for those that send it later.
+        // Connections that have already sent QUIT are closed within `QUIT_TIMEOUT`. Do not wait for later QUITs.
         let until = deadline.min(Instant::now() + QUIT_TIMEOUT);
         drop(timeout_at(until, connections.wait_for(|connections| connections.quitting == 0)).await);
         Instant::now() < deadline
@@ -114,7 +117,8 @@ impl SessionPool {
         self.connections.borrow().checks_ended
     }
 
-    /// Waits for running checks. Returns whether any ran since `ended_before` and the deadline has not passed.
+    /// Waits for running checks. `ended_before` is an earlier value of `checks_ended()`. Returns `true` if a check has
+    /// run since then, and the wait ended before the deadline.
     pub(super) async fn wait_for_checks(&self, ended_before: u64, deadline: Instant) -> bool {
         let mut connections = self.connections.subscribe();
         // Checks that begin later are not awaited.
@@ -180,7 +184,7 @@ impl SessionPool {
     }
 }
 
-/// Closes expired sessions until no idle one is left.
+/// Closes idle sessions as they expire. Ends when the pool has no idle sessions left.
 async fn clean_up(pool: Weak<SessionPool>) {
     while let Some(next) = pool.upgrade().and_then(|pool| pool.close_expired()) {
         sleep_until(next).await;

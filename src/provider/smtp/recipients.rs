@@ -1,4 +1,4 @@
-//! The recipients of one envelope, and the result for each.
+//! Tracks the recipients of one envelope (one SMTP transaction), and the result for each of them.
 
 use lettre::transport::smtp::commands::Rcpt;
 
@@ -14,7 +14,8 @@ use crate::{
     message::RecipientIndex,
 };
 
-/// The most recipients of one envelope. Every server must accept as many (RFC 5321, section 4.5.3.1.8).
+/// The maximum number of recipients in one envelope. Every server must accept at least this many (RFC 5321, section
+/// 4.5.3.1.8).
 const MAX_RECIPIENTS: usize = 100;
 
 /// The result of an envelope.
@@ -47,7 +48,7 @@ impl Envelope {
         let mut offered = 0;
         let mut states = Vec::with_capacity(recipients.len());
         for &recipient in recipients {
-            let state = match command(message, recipient, extensions) {
+            let state = match rcpt_command(message, recipient, extensions) {
                 Err(refusal) => State::RefusedLocally(classify(&SmtpFailure::local(Stage::Rcpt, refusal))),
                 Ok(_) if offered == MAX_RECIPIENTS => State::OverLimit,
                 Ok(command) => {
@@ -100,11 +101,11 @@ impl Envelope {
         self.finish(None)
     }
 
-    /// The result after the content: `classified` is for all accepted recipients. Those refused by a full envelope get
-    /// another one.
+    /// Builds the result after DATA or the content was answered. `classified` applies to all recipients whose RCPT was
+    /// accepted. Recipients that did not fit into this envelope get another envelope.
     ///
     /// A server that refuses a recipient only after the content does not say which one, so the message goes to the next
-    /// provider, which may name it.
+    /// provider, which may say which recipient it refuses.
     pub(super) fn finish_sent(self, mut classified: ClassifiedReply, message_id: Option<String>) -> TransactionResult {
         let accepted = self.0.iter().filter(|(_, state)| matches!(state, State::Accepted)).count();
         if classified.verdict.class == OutcomeClass::RecipientRejected && accepted > 1 {
@@ -121,8 +122,8 @@ impl Envelope {
         self.finish_except(|state| matches!(state, State::Refused(_) | State::RefusedLocally(_)), failure)
     }
 
-    /// The replies do not match our commands, so it is unknown which recipients they were about. All get the same
-    /// verdict, and none of them has the content.
+    /// The replies do not match our commands, so it is unknown which recipients they were about. All recipients that we
+    /// did not refuse ourselves get the verdict of the failure. The content was not sent.
     pub(super) fn finish_mismatched(self, failure: &SmtpFailure) -> TransactionResult {
         self.finish_except(|state| matches!(state, State::RefusedLocally(_)), failure)
     }
@@ -137,7 +138,8 @@ impl Envelope {
         self.finish(Some(&classify(failure)))
     }
 
-    /// The result with this reply for the accepted recipients, if there are any.
+    /// Builds the result. Recipients whose RCPT was accepted get the verdict of `classified`, which is `None` if the
+    /// server accepted no recipient.
     fn finish(self, classified: Option<&ClassifiedReply>) -> TransactionResult {
         let (mut refused, mut accepted, mut remaining) = (Vec::new(), Vec::new(), Vec::new());
         for (recipient, state) in self.0 {
@@ -167,7 +169,11 @@ impl Envelope {
     }
 }
 
-fn command(message: &MessageData, recipient: RecipientIndex, extensions: &Extensions) -> Result<String, LocalRefusal> {
+fn rcpt_command(
+    message: &MessageData,
+    recipient: RecipientIndex,
+    extensions: &Extensions,
+) -> Result<String, LocalRefusal> {
     if message.has_non_ascii(&[recipient]) && !extensions.smtputf8 {
         return Err(LocalRefusal::NeedsSmtpUtf8);
     }

@@ -6,8 +6,8 @@
 
 mod rules;
 
-use self::rules::{ACCOUNT_MAY_NOT_SEND, RESTRICTION_LISTS, RULES, Rule};
-use super::reply::Reply;
+use self::rules::{ACCOUNT_MAY_NOT_SEND, POSTFIX_PREFIXES, RULES, Rule};
+use super::reply::{Reply, SYSTEM_SUBJECT};
 use crate::delivery::HealthCause;
 
 /// The reason of a refusal.
@@ -19,9 +19,10 @@ pub(in crate::provider) enum RefusalReason {
     Rate,
     /// We have sent too many messages this day or hour.
     Quota,
-    /// Our account, or how we authenticate, with the cause for operators.
+    /// Our account may not send, or our authentication is refused. Holds the cause that operators see.
     Account(&'static str),
-    /// The server refuses to send for us, at least this message. Holds the cause for operators.
+    /// The server denies us access, for example to relaying. That may apply to this message only, or to all. Holds the
+    /// cause that operators see.
     Access(&'static str),
     /// The reply names an account. In reply to RCPT that is the recipient's, otherwise ours.
     SomeAccount,
@@ -48,8 +49,9 @@ impl RefusalReason {
     /// Finds the reason, if the reply has a known one.
     pub(in crate::provider) fn find(reply: &Reply) -> Option<Self> {
         let text = normalized_text(reply);
-        // Postfix's prefix names a reason, which the rest of the text may overrule.
-        for (prefix, prefix_reason) in RESTRICTION_LISTS {
+        // Postfix begins a refusal with a prefix such as "Recipient address rejected". The prefix suggests a reason,
+        // but the rest of the text may overrule it.
+        for (prefix, prefix_reason) in POSTFIX_PREFIXES {
             if let Some((before, after)) = text.split_once(prefix) {
                 return match Self::by_rules(reply, &format!("{before}{after}")) {
                     Some(reason) if reason.outweighs(prefix_reason, reply) => Some(reason),
@@ -64,7 +66,7 @@ impl RefusalReason {
         RULES.iter().find(|rule| rule.matches(reply, text)).map(|rule| rule.reason)
     }
 
-    /// The reason for operators.
+    /// Describes the reason in the words that operators see.
     pub(super) fn cause(self) -> HealthCause {
         HealthCause::new(match self {
             RefusalReason::Connections => "too many connections",
@@ -91,16 +93,18 @@ impl RefusalReason {
             | RefusalReason::Rate
             | RefusalReason::Quota
             | RefusalReason::Size => true,
-            // Postfix's recipient restriction list may contain any kind of restriction, and usually does.
+            // Administrators usually put all kinds of checks into Postfix's recipient restrictions, so the recipient
+            // prefix says little about the reason.
             RefusalReason::Account(_)
             | RefusalReason::Access(_)
             | RefusalReason::ClientAddress
             | RefusalReason::BlockList
             | RefusalReason::Sender
             | RefusalReason::Content => prefix_reason == RefusalReason::Recipient,
-            // A policy service that does not respond (4.3.5), but not a recipient's domain (5.4.1).
-            RefusalReason::Outage => reply.is_about(3),
-            // These are about the named address.
+            // A system error, such as a policy service that does not respond (4.3.5), overrules the prefix. A network
+            // code (5.4.1) does not, since it may be about the recipient's domain.
+            RefusalReason::Outage => reply.has_subject(SYSTEM_SUBJECT),
+            // These reasons are about the address that the prefix names.
             RefusalReason::Recipient | RefusalReason::SomeAccount | RefusalReason::Form => false,
         }
     }
@@ -137,8 +141,8 @@ pub(in crate::provider) fn contains_phrase(text: &str, phrase: &str) -> bool {
 /// The text that RFC 5321 (section 4.2.3) gives for 550. Some servers write it before the reason of every refusal.
 const TEXT_OF_550: &str = "requested action not taken: mailbox unavailable";
 
-/// The text in lowercase, without addresses and links, which may contain any words, and without a general sentence
-/// before the reason.
+/// Returns the reply's text in lowercase, for matching phrases. Removes addresses and links, since they may contain any
+/// words. Also removes [`TEXT_OF_550`] if a more specific reason follows it.
 pub(in crate::provider) fn normalized_text(reply: &Reply) -> String {
     let text = reply.text().to_ascii_lowercase();
     let mut plain = String::with_capacity(text.len());

@@ -1,11 +1,18 @@
 //! Parses the replies of an SMTP server.
 
+/// The subject of enhanced codes that are about an address (x.1.x).
+pub(super) const ADDRESS_SUBJECT: u16 = 1;
+
+/// The subject of enhanced codes that are about the mail system (x.3.x).
+pub(super) const SYSTEM_SUBJECT: u16 = 3;
+
 /// A complete reply (RFC 5321, section 4.2).
 #[derive(Clone, PartialEq, Eq)]
 pub(in crate::provider) struct Reply {
     pub(in crate::provider) code: u16,
-    /// The subject and the detail of the enhanced code (RFC 2034, RFC 3463), if its class is the first digit of `code`.
-    /// Subjects: 1 address, 2 mailbox, 3 system, 4 network, 5 protocol, 6 content, 7 policy.
+    /// The last two numbers of the enhanced status code `class.subject.detail` (RFC 2034, RFC 3463). `None` if the
+    /// reply has no such code, or its class differs from the first digit of `code`. Subjects: 1 address, 2 mailbox, 3
+    /// system, 4 network, 5 protocol, 6 content, 7 policy.
     pub(in crate::provider) enhanced: Option<(u16, u16)>,
     /// The text of each line, without the codes.
     pub(in crate::provider) lines: Vec<String>,
@@ -27,7 +34,7 @@ impl Reply {
         while let Some(end) = memchr::memchr(b'\n', rest) {
             let line = String::from_utf8_lossy(&rest[..end]);
             rest = &rest[end + 1..];
-            let (line_code, is_last, text) = split(line.trim_end_matches('\r')).ok_or(InvalidReply)?;
+            let (line_code, is_last, text) = split_line(line.trim_end_matches('\r')).ok_or(InvalidReply)?;
             if *code.get_or_insert(line_code) != line_code {
                 return Err(InvalidReply);
             }
@@ -79,7 +86,8 @@ impl Reply {
         self.code / 100 == 4
     }
 
-    pub(super) fn is_about(&self, subject: u16) -> bool {
+    /// Whether the reply has an enhanced code with this subject (its middle number).
+    pub(super) fn has_subject(&self, subject: u16) -> bool {
         self.enhanced.is_some_and(|(reply_subject, _)| reply_subject == subject)
     }
 
@@ -93,6 +101,7 @@ impl Reply {
         let after_queued_as = words.windows(3).find(|window| starts_with_words(window, "queued", "as"));
         let before_accepted = words.windows(3).find(|window| starts_with_words(&window[1..], "message", "accepted"));
         let after_id = words.iter().find_map(|word| word.strip_prefix("id="));
+        // The IDs of Amazon SES are long. The minimum length rules out an ordinary word after "Ok".
         let after_ok = match words.as_slice() {
             [ok, id] if ok.eq_ignore_ascii_case("ok") && id.len() >= 16 => Some(*id),
             _ => None,
@@ -123,7 +132,7 @@ fn split_enhanced(text: &str, class: u16) -> Option<((u16, u16), &str)> {
 }
 
 /// The parts of a line: the code, whether it is the last line, and the text.
-fn split(line: &str) -> Option<(u16, bool, &str)> {
+fn split_line(line: &str) -> Option<(u16, bool, &str)> {
     let code = line.get(..3).filter(|code| code.bytes().all(|byte| byte.is_ascii_digit()))?;
     let code = code.parse().ok().filter(|code| (200..600).contains(code))?;
     match line.as_bytes().get(3) {

@@ -30,9 +30,10 @@ pub(super) struct ClientSession {
     pub(super) extensions: Extensions,
     /// Whether MAIL was accepted and its transaction has not ended.
     pub(super) transaction_open: bool,
+    /// How many messages were sent in this session.
     pub(super) messages: u32,
-    /// How many replies are outstanding. It is increased before a command is written, so that a session whose send was
-    /// dropped is never reused.
+    /// How many replies are outstanding. It is increased before a command is written, so that the session is never
+    /// reused if the future is dropped in the middle of a command.
     pub(super) pending_replies: usize,
     /// Whether the session cannot be used any more: a reply was lost or invalid, or the server is closing the
     /// connection.
@@ -151,8 +152,9 @@ impl ClientSession {
     pub(super) async fn read_reply(&mut self, stage: Stage, timeouts: &StageTimeouts) -> Result<Reply, SmtpFailure> {
         match timeout_at(timeouts.until(stage), self.stream.reply()).await {
             Ok(Ok(reply)) => {
-                telemetry::record_stage(stage.names().0, reply.code);
+                telemetry::record_stage(stage.trace_name(), reply.code);
                 self.pending_replies = self.pending_replies.saturating_sub(1);
+                // 421 means that the server is closing the connection.
                 self.is_unusable |= reply.code == 421;
                 if !reply.is_refusal()
                     && let Some(guard) = &self.connection_guard
@@ -254,8 +256,8 @@ impl Extensions {
         extensions
     }
 
-    /// The highest requirement of an original MIME email that this server meets.
-    pub(super) fn originals(&self) -> Requirement {
+    /// The MIME content that the server accepts: only 7-bit, also 8-bit bodies, or also UTF-8 headers.
+    pub(super) fn mime_support(&self) -> Requirement {
         if !self.eight_bit {
             // SMTPUTF8 is valid only together with 8BITMIME (RFC 6531, section 3.1).
             Requirement::SevenBit
@@ -274,8 +276,8 @@ impl Extensions {
         }
     }
 
-    /// Whether a login or STARTTLS is offered, which the server may also require.
-    pub(super) fn may_require_more(&self) -> bool {
+    /// Whether the server offers AUTH or STARTTLS. If it does, it may also require them.
+    pub(super) fn offers_auth_or_starttls(&self) -> bool {
         self.starttls || !self.mechanisms.is_empty()
     }
 

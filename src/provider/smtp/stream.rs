@@ -20,20 +20,20 @@ use super::{
 /// The timeout of each stage.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct StageTimeouts {
-    /// For the connection, and for TLS.
+    /// The timeout for connecting, and for the TLS handshake.
     pub(super) connect: Duration,
-    /// For the reply to a command.
+    /// The timeout for the reply to a command.
     pub(super) command: Duration,
-    /// For the reply to the final dot.
+    /// The timeout for the reply to the final dot.
     pub(super) data: Duration,
     /// The deadline of the whole send attempt.
     pub(super) deadline: Instant,
 }
 
 impl StageTimeouts {
-    /// The end of a stage that begins now. RFC 5321, section 4.5.3.2, asks for 5 minutes for the greeting and most
-    /// commands, 2 for DATA, 3 for each block of the content and 10 after the final dot. The timeouts for DATA and the
-    /// content keep that proportion to `command`.
+    /// Returns the deadline of a stage that begins now. RFC 5321, section 4.5.3.2, asks for 5 minutes for the greeting
+    /// and most commands, 2 for DATA, 3 for each block of the content and 10 after the final dot. The timeouts for DATA
+    /// and the content keep that proportion to `command`.
     pub(super) fn until(&self, stage: Stage) -> Instant {
         let timeout = match stage {
             Stage::Connect | Stage::Tls => self.connect,
@@ -49,6 +49,7 @@ impl StageTimeouts {
 /// The longest reply, in bytes, so that a server that never ends a line cannot use up memory.
 const MAX_REPLY_BYTES: usize = 64 * 1024;
 
+/// How much buffer space is reserved before each read, in bytes.
 const READ_BYTES: usize = 4 * 1024;
 
 trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -58,7 +59,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 pub(super) struct ClientStream {
     stream: Box<dyn Stream>,
     is_private: bool,
-    /// Received bytes that belong to no reply yet.
+    /// Received bytes that have not been parsed into a reply yet.
     received: BytesMut,
     /// How the connection ended, if [`ClientStream::is_quiet`] noticed it.
     end: Option<ConnectionLoss>,
@@ -92,7 +93,8 @@ impl ClientStream {
         self.stream.read_u8().await.map_err(|error| ConnectionLoss::from_io(&error))
     }
 
-    /// Writes all bytes. After an error the last byte was not sent, so the server cannot have it.
+    /// Writes all bytes. If this fails, at least the last byte was not sent, so the server cannot have received the
+    /// complete data.
     pub(super) async fn write(&mut self, mut bytes: impl Buf) -> Result<(), ConnectionLoss> {
         self.stream.write_all_buf(&mut bytes).await.map_err(|error| ConnectionLoss::from_io(&error))?;
         self.stream.flush().await.map_err(|error| ConnectionLoss::from_io(&error))

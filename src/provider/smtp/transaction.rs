@@ -25,7 +25,7 @@ use super::{
 };
 use crate::message::RecipientIndex;
 
-/// How many bytes of the content are written at a time, each time with the timeout for a block.
+/// How many bytes of the content are written at a time, with a separate timeout for each block.
 const BLOCK_BYTES: usize = 64 * 1024;
 
 /// How long to wait for the reason when a server closes the connection during the content.
@@ -55,12 +55,14 @@ impl ClientSession {
         }
         if self.extensions.pipelining {
             let commands = format!("{mail}{}{Data}", rcpt.concat());
+            // Expect one reply for each RCPT, one for MAIL and one for DATA.
             self.write(Stage::Mail, commands.as_bytes(), rcpt.len() + 2, timeouts).await?;
         }
 
         let reply = self.reply_to(Stage::Mail, &mail, timeouts).await?;
         if let Err(failure) = self.require_success(Stage::Mail, reply) {
-            // A 354 after the refusal means that the server has a transaction open after all. Do not reuse the session.
+            // If the pipelined DATA gets 354 ("send the content") although MAIL was refused, the server has a
+            // transaction open after all. Do not reuse the session.
             let last = self.read_pending_replies(Stage::Mail, timeouts).await?;
             self.is_unusable |= last.is_some_and(|last| last.code == 354);
             return Err(failure);
@@ -68,7 +70,7 @@ impl ClientSession {
         self.transaction_open = true;
 
         if let Err(failure) = self.offer_recipients(&mut envelope, timeouts).await {
-            if self.mismatches_replies(&failure) {
+            if self.may_have_mismatched_replies(&failure) {
                 return Ok(envelope.finish_mismatched(&failure));
             }
             return Ok(envelope.finish_failed(&failure));
@@ -85,7 +87,7 @@ impl ClientSession {
             Err(failure) if failure.stage != Stage::Data => {
                 envelope.finish_sent(classify_content(message, &failure), None)
             }
-            Err(failure) if self.mismatches_replies(&failure) => envelope.finish_mismatched(&failure),
+            Err(failure) if self.may_have_mismatched_replies(&failure) => envelope.finish_mismatched(&failure),
             Err(failure) => match self.reset(timeouts).await {
                 Ok(()) => envelope.finish_sent(classify(&failure), None),
                 Err(mismatch) => envelope.finish_mismatched(&mismatch),
@@ -206,9 +208,10 @@ impl ClientSession {
         }
         let reply = timeout(RESET_TIMEOUT, self.send(Stage::Data, Rset, timeouts)).await;
         self.is_unusable |= !matches!(&reply, Ok(Ok(reply)) if reply.is_success());
+        // The transaction has ended only if RSET succeeded.
         self.transaction_open = self.is_unusable;
         let is_mismatched = match &reply {
-            // A server that does not know RSET uses these codes.
+            // These refusals are plausible replies to RSET: 421 (closing), 500 and 502 (unknown command).
             Ok(Ok(reply)) => !reply.is_success() && !matches!(reply.code, 421 | 500 | 502),
             Ok(Err(failure)) => matches!(failure.cause, Cause::Lost(ConnectionLoss::InvalidReply)),
             Err(_) => false,
@@ -222,7 +225,7 @@ impl ClientSession {
     /// Whether the failure leaves it unknown which commands the earlier replies belong to. With pipelining this
     /// includes a timeout, since any reply may have been for a later command. If the connection was closed, the earlier
     /// replies were in order.
-    fn mismatches_replies(&self, failure: &SmtpFailure) -> bool {
+    fn may_have_mismatched_replies(&self, failure: &SmtpFailure) -> bool {
         match failure.cause {
             Cause::Lost(ConnectionLoss::InvalidReply) => true,
             Cause::Lost(ConnectionLoss::Timeout) => self.extensions.pipelining,
@@ -241,15 +244,15 @@ impl ClientSession {
         while self.pending_replies > 0 && !self.is_unusable {
             last = match self.read_reply(stage, timeouts).await {
                 Ok(reply) => Some(reply),
-                Err(failure) if self.mismatches_replies(&failure) => return Err(failure),
+                Err(failure) if self.may_have_mismatched_replies(&failure) => return Err(failure),
                 Err(_) => None,
             };
         }
         Ok(last)
     }
 
-    /// Ends a transaction without an accepted recipient. If the server asks for the content anyway, it gets an empty
-    /// one (RFC 2920, section 3.1), which is delivered to nobody.
+    /// Ends a transaction without an accepted recipient. If the server asks for the content anyway, we send empty
+    /// content (RFC 2920, section 3.1), which is delivered to nobody.
     async fn end_without_recipient(&mut self, timeouts: &StageTimeouts) -> Result<(), SmtpFailure> {
         let last = self.read_pending_replies(Stage::Data, timeouts).await?;
         if last.is_some_and(|last| last.code == 354) && self.is_in_sync() {

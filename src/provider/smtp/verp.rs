@@ -1,8 +1,8 @@
 //! Variable envelope return paths (VERP): an envelope sender that identifies the message when a bounce is sent to it.
 //!
 //! The form is `MAILBOX+<ID><MAC>@DOMAIN`, in hexadecimal, since some servers change the case of addresses. The MAC
-//! covers the ID and the first recipient. Every recipient can read the return path, so a MAC of the ID alone would let
-//! them report a bounce of any address.
+//! (message authentication code) is a truncated HMAC of the message ID and the first recipient. Every recipient can
+//! read the return path, so a MAC of the ID alone would let them report a bounce of any address.
 
 use lettre::Address;
 use ring::hmac;
@@ -53,6 +53,7 @@ impl ReturnPath {
     /// Finds a return path in the value of a header.
     pub(super) fn find(value: &str) -> Option<Self> {
         let (_, extension) = value.rsplit_once('@')?.0.rsplit_once('+')?;
+        // The ID is a UUID of 32 hexadecimal digits. The local part of the address may be quoted.
         let (id, mac) = extension.trim_end_matches('"').split_at_checked(32)?;
         Some(Self { id: id.parse().ok()?, mac: hex::decode(mac).ok()?.try_into().ok()? })
     }

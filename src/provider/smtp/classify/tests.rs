@@ -100,7 +100,7 @@ fn a_refused_sender_is_about_the_sender_domain_or_the_message_at_this_provider()
         (Mail, "452 4.3.1 insufficient storage", UNAVAILABLE),
         (Mail, "451 local error", UNAVAILABLE),
         (Mail, "450 4.7.1 greylisted", DEFERRED),
-        (Mail, "450 4.7.1 not now", DEFERRING),
+        (Mail, "450 4.7.1 not now", DEFERRED_UNEXPLAINED),
         (Mail, "450 4.2.1 mailbox busy", DEFERRED),
         (Mail, "454 4.7.0 Throttling failure: Maximum sending rate exceeded.", THROTTLED),
     ]);
@@ -134,27 +134,27 @@ fn a_refused_recipient_is_rejected_only_if_the_refusal_is_about_it() {
         (Rcpt, "552 over quota", RECIPIENT_REJECTED),
         (Rcpt, "550 5.1.1 unable to relay, no such user", RECIPIENT_REJECTED),
         (Rcpt, "553 no", RECIPIENT_REJECTED),
-        (Rcpt, "554 5.7.1 Relay access denied", REFUSING),
-        (Rcpt, "550 relay not permitted", REFUSING),
+        (Rcpt, "554 5.7.1 Relay access denied", AMBIGUOUS_REFUSAL),
+        (Rcpt, "550 relay not permitted", AMBIGUOUS_REFUSAL),
         (Rcpt, "554 5.7.1 <joe@relay.example>: Recipient address rejected: Access denied", RECIPIENT_REJECTED),
         (Rcpt, "554 joe@relay.example access denied", RECIPIENT_DECLINED),
-        (Rcpt, "554 5.7.1 <joe@shop.example>: Relay access denied", REFUSING),
+        (Rcpt, "554 5.7.1 <joe@shop.example>: Relay access denied", AMBIGUOUS_REFUSAL),
         (Rcpt, "451 Temporary local problem - please try later", UNAVAILABLE),
         (Rcpt, "451 4.7.1 greylisted, a local problem of yours", DEFERRED),
-        (Rcpt, "450 4.7.1 <joe@daily.example>: over the limit", DEFERRING),
-        (Rcpt, "550 5.7.54 SMTP; Unable to relay recipient in non-accepted domain", REFUSING),
+        (Rcpt, "450 4.7.1 <joe@daily.example>: over the limit", DEFERRED_UNEXPLAINED),
+        (Rcpt, "550 5.7.54 SMTP; Unable to relay recipient in non-accepted domain", AMBIGUOUS_REFUSAL),
         (Rcpt, "530 5.7.0 authentication required", ACCOUNT),
-        (Rcpt, "554 5.7.1 Service unavailable; Client host [192.0.2.1] blocked", REFUSING),
+        (Rcpt, "554 5.7.1 Service unavailable; Client host [192.0.2.1] blocked", AMBIGUOUS_REFUSAL),
         (Rcpt, "553 5.7.1 Sender address rejected: not owned by user", SENDER_DOMAIN),
         (Rcpt, "550 5.1.8 Sender address rejected: domain not found", SENDER_DOMAIN),
         (Rcpt, "550 5.1.0 <shop@example.com>: Sender address rejected: User unknown in local table", SENDER_DOMAIN),
         (Rcpt, "550-Verification failed for <shop@example.com>\r\n550 Sender verify failed", SENDER_DOMAIN),
         (Rcpt, "550 5.1.0 Address rejected", RECIPIENT_REJECTED),
-        (Rcpt, "550 5.7.606 Access denied, banned sending IP [192.0.2.1]", REFUSING),
-        (Rcpt, "550 192.0.2.1 blocked using a list of dynamic addresses", REFUSING),
+        (Rcpt, "550 5.7.606 Access denied, banned sending IP [192.0.2.1]", AMBIGUOUS_REFUSAL),
+        (Rcpt, "550 192.0.2.1 blocked using a list of dynamic addresses", AMBIGUOUS_REFUSAL),
         (Rcpt, "550 Authentication is required to send from here", ACCOUNT),
         (Rcpt, "552 5.3.4 message too big", DECLINED),
-        (Rcpt, "454 4.7.1 <to@there.example>: Relay access denied", REFUSING),
+        (Rcpt, "454 4.7.1 <to@there.example>: Relay access denied", AMBIGUOUS_REFUSAL),
         (Rcpt, "450 4.7.1 rejected for now: greylisted, a mail relay comes again", DEFERRED),
         (Rcpt, "450 4.2.0 greylisted", DEFERRED),
         (Rcpt, "451 4.7.1 greylisted", DEFERRED),
@@ -162,14 +162,14 @@ fn a_refused_recipient_is_rejected_only_if_the_refusal_is_about_it() {
         (Rcpt, "452 4.5.3 too many recipients", DEFERRED),
         (Rcpt, "552 too many recipients", DEFERRED),
         (Rcpt, "450 4.1.1 unverified", DEFERRED),
-        (Rcpt, "450 later", DEFERRING),
+        (Rcpt, "450 later", DEFERRED_UNEXPLAINED),
         (Rcpt, "451 4.3.0 mail server temporarily rejected message", UNAVAILABLE),
         (Rcpt, "451 4.4.3 name server timeout", UNAVAILABLE),
         (Rcpt, "421 too many errors", THROTTLED),
         (Rcpt, "454 Daily message quota exceeded", QUOTA),
         (Rcpt, "550 5.4.5 Daily user sending limit exceeded", QUOTA),
         (Rcpt, "503 5.5.1 need MAIL", UNAVAILABLE),
-        (Rcpt, "554 5.7.0 Blocked - see https://ipcheck.example/?ip=192.0.2.1", REFUSING),
+        (Rcpt, "554 5.7.0 Blocked - see https://ipcheck.example/?ip=192.0.2.1", AMBIGUOUS_REFUSAL),
         (Rcpt, "550 This address no longer accepts mail because of too much spam", RECIPIENT_REJECTED),
         (Rcpt, "550 5.7.1 This mailbox was closed due to abuse", RECIPIENT_REJECTED),
         (Rcpt, "550 5.7.1 joe@there.example is on the suppression list of your account", RECIPIENT_REJECTED),
@@ -194,7 +194,7 @@ fn refusals_of_one_message_are_distinguished_from_those_of_our_account() {
         (FinalDot, "554 Blacklisted URL in message", DECLINED),
         (FinalDot, "552 5.7.0 Attachment type blocked - see our policy", DECLINED),
         (FinalDot, "554 Message rejected: Address blacklisted.", DECLINED),
-        (FinalDot, "550 5.7.606 Access denied, banned sending IP [192.0.2.1]", REFUSING),
+        (FinalDot, "550 5.7.606 Access denied, banned sending IP [192.0.2.1]", AMBIGUOUS_REFUSAL),
         (FinalDot, "403 You are not authorized to send from that email address", SENDER_DOMAIN),
         (FinalDot, "451 4.7.1 Your sending privileges are temporarily restricted", ACCOUNT),
         (Banner, "421 #4.4.5 Too many TLS sessions at this time", CONNECTION_LIMIT),
@@ -204,12 +204,12 @@ fn refusals_of_one_message_are_distinguished_from_those_of_our_account() {
 }
 
 #[test]
-fn a_refused_content_is_about_the_message_here_or_everywhere() {
+fn refused_content_is_declined_by_this_provider_or_rejected_for_all() {
     for stage in [Body, FinalDot] {
         check(&[
             (stage, "421 4.4.2 timeout", UNAVAILABLE),
-            (stage, "421 closing", DEFERRING),
-            (stage, "450 later", DEFERRING),
+            (stage, "421 closing", DEFERRED_UNEXPLAINED),
+            (stage, "450 later", DEFERRED_UNEXPLAINED),
             (stage, "451 4.7.1 greylisted", DEFERRED),
             (stage, "452 4.2.2 full", DEFERRED),
             (stage, "451 4.3.0 queue error", UNAVAILABLE),
@@ -236,7 +236,7 @@ fn a_refused_content_is_about_the_message_here_or_everywhere() {
         (Data, "554 5.5.1 no valid recipients", DECLINED),
         (Data, "554 5.7.0 limit exceeded", QUOTA),
         (Data, "451 4.3.0 queue error", UNAVAILABLE),
-        (Data, "450 later", DEFERRING),
+        (Data, "450 later", DEFERRED_UNEXPLAINED),
         (Data, "421 closing", THROTTLED),
     ]);
 }
@@ -328,7 +328,7 @@ fn a_full_envelope_is_distinguished_from_a_full_mailbox() {
     }
 }
 
-/// Replies that providers and mail servers document or are known to send about us, at the commands where they do.
+/// Real replies of providers and mail servers that are about our account, sender, IP address or limits.
 #[test]
 fn reasons_that_concern_us_are_recognized_at_every_command() {
     let at_every_command = [
@@ -356,13 +356,13 @@ fn reasons_that_concern_us_are_recognized_at_every_command() {
         ("554 5.2.252 SendAsDenied; user@outlook.com not allowed to send as shop@example.com", SENDER_DOMAIN),
         ("550 5.7.501 Service unavailable. Spam abuse detected from IP range. Contact support", ACCOUNT),
         ("550 5.7.705 Access denied, tenant has exceeded threshold", ACCOUNT),
-        ("550 5.7.708 Service unavailable. Access denied, traffic not accepted from this IP.", REFUSING),
+        ("550 5.7.708 Service unavailable. Access denied, traffic not accepted from this IP.", AMBIGUOUS_REFUSAL),
         ("550 5.7.30 Basic authentication is not supported for Client Submission.", ACCOUNT),
         ("530 5.7.57 Client not authenticated to send mail.", ACCOUNT),
         // Gmail and its relay.
         ("550 5.4.5 Daily SMTP relay sending limit exceeded for user.", QUOTA),
         ("450 4.2.1 Peak SMTP relay limit exceeded for customer.", QUOTA),
-        ("550 5.7.0 Mail relay denied [192.0.2.1].", REFUSING),
+        ("550 5.7.0 Mail relay denied [192.0.2.1].", AMBIGUOUS_REFUSAL),
         ("550 5.7.1 Invalid credentials for relay [192.0.2.1].", ACCOUNT),
         ("421 4.7.28 Our system has detected an unusual rate of unsolicited mail", THROTTLED),
         // SendGrid, Mailgun, Brevo, Zoho, SMTP2GO.
@@ -376,7 +376,7 @@ fn reasons_that_concern_us_are_recognized_at_every_command() {
         ("550 5.7.1 Domain shop.example is not allowed to send: The domain is unverified", SENDER_DOMAIN),
         ("421 Domain shop.example is not allowed to send: recipient limit exceeded, try again after 9 minutes", QUOTA),
         ("550 Please activate your Mailgun account.", ACCOUNT),
-        ("525 5.7.1 Unauthorized IP address", REFUSING),
+        ("525 5.7.1 Unauthorized IP address", AMBIGUOUS_REFUSAL),
         ("553 Relaying disallowed as shop@example.com", SENDER_DOMAIN),
         ("550 5.4.6 Unusual sending activity detected. Please try after sometime", THROTTLED),
         ("550 From header sender domain not verified", SENDER_DOMAIN),
@@ -386,17 +386,17 @@ fn reasons_that_concern_us_are_recognized_at_every_command() {
         ("421 4.7.0 mail.example.com Error: too many connections from 192.0.2.10", CONNECTION_LIMIT),
         ("553 5.7.1 <shop@example.com>: Sender address rejected: not owned by user shop", SENDER_DOMAIN),
         ("450 4.1.8 <shop@example.com>: Sender address rejected: Domain not found", SENDER_DOMAIN),
-        ("554 5.7.1 <ada@example.org>: Relay access denied", REFUSING),
+        ("554 5.7.1 <ada@example.org>: Relay access denied", AMBIGUOUS_REFUSAL),
         ("421 4.3.2 Connection rate limit exceeded.", THROTTLED),
         ("421 4.3.2 Too many open connections.", CONNECTION_LIMIT),
-        ("553 sorry, that domain isn't in my list of allowed rcpthosts (#5.7.1)", REFUSING),
+        ("553 sorry, that domain isn't in my list of allowed rcpthosts (#5.7.1)", AMBIGUOUS_REFUSAL),
         ("550 Domain shop.example has exceeded the max emails per hour (200/200 (100%)) allowed.", QUOTA),
         // Mimecast and others.
         ("550 Rejected by header based manually Blocked Senders - block for manual block", SENDER_DOMAIN),
         ("550 SPF Sender Invalid - envelope rejected", SENDER_DOMAIN),
         ("550 Exceeding outbound thread limit", CONNECTION_LIMIT),
         ("554 5.7.1 Your account has been suspended", ACCOUNT),
-        ("554 5.7.1 Service unavailable; Client host [192.0.2.1] blocked using zen.spamhaus.org", REFUSING),
+        ("554 5.7.1 Service unavailable; Client host [192.0.2.1] blocked using zen.spamhaus.org", AMBIGUOUS_REFUSAL),
     ];
     for stage in [Mail, Rcpt, Data, FinalDot] {
         for (line, expected) in at_every_command {
@@ -419,7 +419,7 @@ fn a_refusal_that_names_an_address_is_classified_by_its_reason() {
         (Rcpt, "554 5.7.1 <a@b.example>: Recipient address rejected: You have exceeded your Outmail quota", QUOTA),
         (Rcpt, "554 5.7.1 <a@b.example>: Recipient address rejected: Policy Rejection- Quota Exceeded.", QUOTA),
         (Rcpt, "450 4.7.1 <a@b.example>: Recipient address rejected: Sending rate exceeded", THROTTLED),
-        (Rcpt, "554 5.7.1 <a@b.example>: Recipient address rejected: This ip has been blacklisted", REFUSING),
+        (Rcpt, "554 5.7.1 <a@b.example>: Recipient address rejected: This ip has been blacklisted", AMBIGUOUS_REFUSAL),
         (Rcpt, "550 5.7.1 <a@b.example>: Recipient address rejected: SPF fail - not authorized", SENDER_DOMAIN),
         (Rcpt, "451 4.3.5 <a@b.example>: Recipient address rejected: Server configuration problem", UNAVAILABLE),
         (Rcpt, "550 5.1.1 <a@b.example>: Recipient address rejected: User unknown", RECIPIENT_REJECTED),
@@ -430,14 +430,14 @@ fn a_refusal_that_names_an_address_is_classified_by_its_reason() {
         (Rcpt, "554 5.7.1 <shop@b.example>: Sender address rejected: domain blacklisted", SENDER_DOMAIN),
         (Rcpt, "554 5.7.1 <shop@b.example>: Sender address rejected: this account is disabled", SENDER_DOMAIN),
         (Rcpt, "554 5.7.1 <unknown[192.0.2.1]>: Client host rejected: You have exceeded your quota", QUOTA),
-        (Rcpt, "554 5.7.1 <unknown[192.0.2.1]>: Client host rejected: Access denied", REFUSING),
-        (Rcpt, "504 5.5.2 <shop>: Helo command rejected: need fully-qualified hostname", REFUSING),
+        (Rcpt, "554 5.7.1 <unknown[192.0.2.1]>: Client host rejected: Access denied", AMBIGUOUS_REFUSAL),
+        (Rcpt, "504 5.5.2 <shop>: Helo command rejected: need fully-qualified hostname", AMBIGUOUS_REFUSAL),
     ]);
 }
 
-/// Whose account, quota, domain or address a refusal means, wherever and with whatever code it comes.
+/// The text decides whose account, quota, domain or address a refusal is about, regardless of the stage and the code.
 #[test]
-fn a_refusal_is_about_whom_it_names() {
+fn a_refusal_is_attributed_to_the_party_that_its_text_names() {
     check(&[
         // Our account.
         (FinalDot, "550 5.2.253 Sender throttled due to continuous invalid license errors", ACCOUNT),
@@ -469,12 +469,16 @@ fn a_refusal_that_may_be_about_us_or_about_the_message_is_unclear() {
         (
             Rcpt,
             "550-Requested action not taken: mailbox unavailable\r\n550 Failure sending mail. Try again later",
-            REFUSING,
+            AMBIGUOUS_REFUSAL,
         ),
-        (Rcpt, "550-Callout verification failed:\r\n550 550 Blocked - sender IP has poor reputation", REFUSING),
-        (Rcpt, "550 5.7.1 Free accounts are for test purposes only", REFUSING),
-        (FinalDot, "554 Transaction failed. Try again later.", REFUSING),
-        (Mail, "554 5.7.1 you send spam", REFUSING),
+        (
+            Rcpt,
+            "550-Callout verification failed:\r\n550 550 Blocked - sender IP has poor reputation",
+            AMBIGUOUS_REFUSAL,
+        ),
+        (Rcpt, "550 5.7.1 Free accounts are for test purposes only", AMBIGUOUS_REFUSAL),
+        (FinalDot, "554 Transaction failed. Try again later.", AMBIGUOUS_REFUSAL),
+        (Mail, "554 5.7.1 you send spam", AMBIGUOUS_REFUSAL),
     ]);
 }
 
@@ -489,7 +493,7 @@ fn an_outage_is_distinguished_from_greylisting_and_from_unknown_reasons() {
             (stage, "451 4.7.1 Greylisting in action, please come back in 00:05:00", DEFERRED),
             (stage, "450 4.2.1 The user you are trying to contact is receiving mail too quickly.", DEFERRED),
             (stage, "432 4.3.2 STOREDRV.Deliver; recipient thread limit exceeded", DEFERRED),
-            (stage, "450 4.7.0 come back later", DEFERRING),
+            (stage, "450 4.7.0 come back later", DEFERRED_UNEXPLAINED),
         ]);
     }
 }
@@ -506,7 +510,7 @@ fn a_spam_refusal_is_marked_as_about_the_content() {
         (FinalDot, "552 5.3.4 too big", DECLINED, false),
         // The server has not seen the message yet.
         (Rcpt, "550 5.7.1 policy", RECIPIENT_DECLINED, false),
-        (Rcpt, "554 5.7.1 blocked as a source of spam", REFUSING, false),
+        (Rcpt, "554 5.7.1 blocked as a source of spam", AMBIGUOUS_REFUSAL, false),
     ];
     for (stage, line, expected, is_about_content) in table {
         let actual = classify(&SmtpFailure::reply(stage, reply(line)));

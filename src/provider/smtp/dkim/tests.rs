@@ -44,7 +44,7 @@ fn a_key_signs_for_its_domain_and_subdomains() {
 }
 
 #[test]
-fn visible_headers_are_oversigned_and_those_of_relays_are_not_signed() {
+fn visible_headers_are_oversigned_and_relay_headers_are_not_signed() {
     let signature = sign(&keys(&["shop.example"]), "a@shop.example");
     let names = signature.split("h=").nth(1).and_then(|rest| rest.split(';').next()).expect("names");
     let names: Vec<&str> = names.split(':').map(str::trim).collect();
@@ -85,6 +85,7 @@ fn a_key_that_cannot_sign_is_refused() {
 #[test]
 fn ed25519_signs_the_hash() {
     let seed = BASE64_STANDARD.decode("nWGxne/9WmC6hEr0kuwsxERJxWl7MmkZcDusAxyuf2A=").expect("base64");
+    // The fixed PKCS #8 prefix of an Ed25519 private key. The 32 bytes of the seed follow it.
     let mut pkcs8 =
         vec![0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20];
     pkcs8.extend(seed);

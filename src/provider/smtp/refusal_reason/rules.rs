@@ -11,7 +11,8 @@ use super::RefusalReason;
 /// How to recognize a reason.
 pub(super) struct Rule {
     pub(super) reason: RefusalReason,
-    /// Enhanced codes without their class: the subject and a range of details.
+    /// Enhanced status codes (`class.subject.detail`, RFC 3463) without their class: the subject and a range of
+    /// details. For example, `(1, 7..=8)` matches 5.1.7 and 4.1.8.
     pub(super) codes: &'static [(u16, RangeInclusive<u16>)],
     /// Lowercase phrases. `*` matches any text between two parts, `_` one optional word.
     pub(super) phrases: &'static [&'static str],
@@ -24,14 +25,14 @@ pub(super) const RULES: &[Rule] = &[
         codes: &[],
         phrases: &["greylist", "graylist", "grey list", "gray list", "grey-list", "gray-list"],
     },
-    // These use codes for mailboxes or addresses, but are about us.
+    // These replies have codes for mailboxes or addresses, but are about our quota or our sender.
     Rule {
         reason: RefusalReason::Quota,
         codes: &[(1, 90..=90), (7, 232..=233)],
         phrases: &["submissionquota", "smtp relay limit", "smtp relay sending limit"],
     },
     Rule { reason: RefusalReason::Sender, codes: &[(1, 7..=8), (2, 252..=252)], phrases: &[] },
-    // These use words for spam or accounts, but are about a recipient.
+    // These replies mention spam or accounts, but are about a recipient.
     Rule {
         reason: RefusalReason::Recipient,
         codes: &[],
@@ -47,7 +48,7 @@ pub(super) const RULES: &[Rule] = &[
             "spamtrap",
         ],
     },
-    // These use words for blocked addresses, but are about the message.
+    // These replies may mention block lists or IP addresses, but are about the message.
     Rule {
         reason: RefusalReason::Content,
         codes: &[],
@@ -79,7 +80,7 @@ pub(super) const RULES: &[Rule] = &[
             "large batches",
         ],
     },
-    // These use codes for mailboxes or words for rates, but are about our account.
+    // These replies may have codes for mailboxes or mention rates, but are about our account.
     Rule {
         reason: RefusalReason::Account(ACCOUNT_MAY_NOT_SEND),
         codes: &[],
@@ -95,8 +96,8 @@ pub(super) const RULES: &[Rule] = &[
     },
     Rule {
         reason: RefusalReason::Recipient,
-        // 2.121 and 2.122: Exchange Online, for recipients that get too much. 7.124 and 7.133 to 7.136: Exchange
-        // Online, for recipients that accept only some senders.
+        // 2.121 and 2.122: Exchange Online, for recipients that receive too many emails. 7.124 and 7.133 to 7.136:
+        // Exchange Online, for recipients that accept only some senders.
         codes: &[(1, 1..=999), (2, 1..=4), (2, 121..=122), (7, 124..=124), (7, 133..=136)],
         phrases: &["storedrv.deliver", "send to this", "send to the"],
     },
@@ -440,9 +441,10 @@ pub(super) const RULES: &[Rule] = &[
     },
 ];
 
-/// The prefixes that Postfix writes before the reason of a refusal, even that of a policy service. The prefix depends
-/// on the restriction list, and names an address that may have nothing to do with the reason.
-pub(super) const RESTRICTION_LISTS: [(&str, RefusalReason); 4] = [
+/// The prefixes that Postfix writes before the reason of a refusal, even if the reason comes from an external policy
+/// service. The prefix depends on which of Postfix's lists of checks (restrictions) refused, and names an address that
+/// may have nothing to do with the reason.
+pub(super) const POSTFIX_PREFIXES: [(&str, RefusalReason); 4] = [
     ("recipient address rejected", RefusalReason::Recipient),
     ("sender address rejected", RefusalReason::Sender),
     ("client host rejected", RefusalReason::ClientAddress),
