@@ -1,5 +1,5 @@
-//! What the readiness of a process depends on. `app/readiness.rs` checks it; gRPC health, `/readyz` and the console
-//! show it.
+//! The conditions that decide whether a process is ready. `app/readiness.rs` checks them; gRPC health, `/readyz` and
+//! the console show them.
 
 use std::{fmt, sync::Arc};
 
@@ -24,7 +24,8 @@ pub enum DatabaseState {
 }
 
 impl DatabaseState {
-    /// One fault for each distinct value of [`as_str`](Self::as_str). `OutOfConnections` shares that of `Unreachable`.
+    /// The unhealthy states, one for each distinct value of [`as_str`](Self::as_str). `OutOfConnections` is left out,
+    /// because it has the same value as `Unreachable`.
     pub(crate) const FAULTS: [Self; 4] = [Self::Unreachable, Self::ReadOnly, Self::DiskFull, Self::Refuses];
 
     /// The word used in logs and metrics.
@@ -57,20 +58,20 @@ impl fmt::Display for DatabaseState {
     }
 }
 
-/// What the readiness of a process depends on.
+/// The results of one readiness check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Readiness {
     /// Whether the database can store, claim and update messages.
     pub database: DatabaseState,
-    /// There is a partition for messages that are accepted now.
+    /// Whether the outbox has a table partition for the messages that are accepted today.
     pub has_partition: bool,
-    /// There are partitions for the coming days.
+    /// Whether there are partitions for the coming days.
     pub has_partitions_ahead: bool,
-    /// Every chain has an available provider.
+    /// Whether every chain has an available provider.
     pub providers: bool,
-    /// The most serious problem of a source of the SQL intake.
+    /// The most serious problem among the SQL intake's source databases, if there is any.
     pub sql_intake: Option<&'static str>,
-    /// The content store works, or there is none.
+    /// Whether the content store works; `true` if none is configured.
     pub content_store: bool,
 }
 
@@ -100,12 +101,12 @@ impl Readiness {
     }
 }
 
-/// What a running process knows about itself without asking the database.
+/// The state of a running process. It is kept in memory, so it can be read without the database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ProcessState {
     /// The result of the latest readiness check.
     pub readiness: Readiness,
-    /// Since when the database has been in its present state.
+    /// When the database entered its present state.
     pub database_since: OffsetDateTime,
 }
 

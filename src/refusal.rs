@@ -1,8 +1,8 @@
-//! Why a request to send is refused, in the words that gRPC, HTTP and SMTP share: a stable reason and a message.
+//! The refusals of a send request, shared by gRPC, HTTP and SMTP. Each has a stable reason code and an error text.
 //!
-//! Messages to callers never quote the database. That is why [`Refusal`] does not wrap [`intake::Error`], which keeps
-//! the cause of a failure. An operator who sends a message again gets a `ResendRefusal`, whose texts are about the
-//! copy.
+//! Error texts for callers never include database errors. That is why [`Refusal`] does not wrap [`intake::Error`],
+//! which keeps the cause of a failure. An operator who sends a message again gets a `ResendRefusal`, whose texts are
+//! about the copy.
 
 use std::time::Duration;
 
@@ -29,14 +29,14 @@ pub(crate) mod reason {
     pub(crate) const INTERNAL_ERROR: &str = "INTERNAL_ERROR";
 }
 
-/// Why a request to send was refused. `Display` gives the message for the caller.
+/// Why a request to send was refused. `Display` gives the error text for the caller.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Refusal {
     #[error("{}", .0.summary())]
     Invalid(Violations),
     #[error("the request is larger than the limit of {limit_bytes} bytes")]
     TooLarge { limit_bytes: usize },
-    /// The message deliberately does not say what is wrong with the key or the certificate.
+    /// The error text deliberately does not say what is wrong with the key or the certificate.
     #[error("unknown API key or client certificate")]
     CredentialsUnknown,
     #[error("this client lacks the scope {}, which the call needs", .0.as_str())]
@@ -71,7 +71,7 @@ pub(crate) enum Refusal {
 }
 
 impl Refusal {
-    /// One of [`reason`](mod@reason).
+    /// Returns the reason code, one of the constants in [`reason`](mod@reason).
     pub(crate) fn reason(&self) -> &'static str {
         match self {
             Self::Invalid(_) => reason::INVALID_REQUEST,
@@ -123,7 +123,7 @@ impl From<MemoryFull> for Refusal {
     }
 }
 
-/// Formats a delay in minutes, rounded up. It goes into the message because SMTP has no field for the time to retry.
+/// Formats a delay in minutes, rounded up. It goes into the error text because SMTP has no field for the time to retry.
 fn whole_minutes(duration: Duration) -> String {
     counted(duration.as_secs().div_ceil(60).max(1), "minute", "minutes")
 }

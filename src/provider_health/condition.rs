@@ -11,8 +11,8 @@ use crate::delivery::{HealthCause, Outcome, OutcomeClass, ProviderSignal, StepRe
 const RECENT_SUCCESS_WINDOW: Duration = Duration::seconds(10);
 
 /// An outage is over if a check passes at least this long after the last failed email. An earlier check may only show
-/// that the provider accepts logins. This time plus the wait for the next check stays below the default of
-/// `alerts.after`, so a single failed email causes no notice.
+/// that the provider accepts logins. The value is chosen so that, even with the wait for the next check, the problem
+/// ends before the default `alerts.after` has passed. A single failed email therefore causes no notice.
 const MIN_OUTAGE: Duration = Duration::minutes(3);
 
 /// A check that failed at most this long before an email is assumed to have failed for the same cause.
@@ -46,7 +46,7 @@ named_enum! {
 }
 
 impl FailureKind {
-    /// The kind of a failure that lies with the provider or our account; `None` for any other outcome.
+    /// Returns the kind of failure if the provider or our account is at fault; `None` for any other outcome.
     pub fn from_outcome(outcome: &Outcome) -> Option<Self> {
         let refusals =
             [HealthCause::ACCOUNT_BLOCKED, HealthCause::ACCOUNT_IN_SANDBOX, HealthCause::SENDER_NOT_VERIFIED];
@@ -84,7 +84,7 @@ pub(crate) struct ProviderProblem {
     pub source: ProblemOrigin,
     /// When it was last seen, if that is known.
     pub at: Option<OffsetDateTime>,
-    /// What has failed, in text that is safe to log: "the check failed at login (credentials refused)".
+    /// A description of the failure that is safe to log: "the check failed at login (credentials refused)".
     pub summary: String,
     /// The provider's reply with its text; may be empty. It is never logged.
     pub reply: String,
@@ -100,14 +100,16 @@ pub struct Failure {
     pub reply: String,
 }
 
-/// The recorded results of a provider's checks, emails and test emails.
+/// The recorded results of a provider's checks, emails and test emails. In the comments on its fields, "it" is the
+/// provider.
 #[derive(Clone, Default)]
 pub struct Evidence {
-    /// When its last check began, and how that ended.
+    /// The start time and the result of its last check.
     pub check: Option<(OffsetDateTime, StepResult)>,
     /// The last check that failed. Cause and reply are kept only until the next check.
     pub failed_check: Option<Failure>,
-    /// When a check last showed that the account is a sandbox, unless a later one has passed.
+    /// When a check last showed that the account is a sandbox (a test account that delivers to few addresses or none).
+    /// `None` if a later check has passed.
     pub sandbox_at: Option<OffsetDateTime>,
     /// When a check last passed.
     pub passed_at: Option<OffsetDateTime>,
@@ -117,7 +119,7 @@ pub struct Evidence {
     pub accepted_at: Option<OffsetDateTime>,
     /// The last email that failed through the provider's fault. The reply is in the history of the message.
     pub failed_email: Option<(FailureKind, Failure)>,
-    /// The last test email, if that was not accepted.
+    /// The failure of the last test email, if the provider did not accept it.
     pub failed_test_email: Option<(FailureKind, Failure)>,
     /// The last test email with a final result, if it bounced or its delivery was not reported in time.
     pub failed_delivery: Option<Failure>,
@@ -163,7 +165,8 @@ impl Evidence {
         self.check_problem().is_some() || self.sandbox_problem().is_some() || self.current_email_failure().is_some()
     }
 
-    /// Whether the present account is a sandbox, and when a check showed that; `None` if none has shown either.
+    /// Whether the present account is a sandbox, and when a check showed that; `None` if no check of this account has
+    /// answered the question.
     pub(crate) fn sandbox_finding(&self) -> Option<(bool, OffsetDateTime)> {
         let (is_sandbox, at) = match self.sandbox_at {
             Some(at) => (true, at),
@@ -250,8 +253,9 @@ impl Evidence {
         }
     }
 
-    /// Whether a check failed around the time of this email failure or later, and the last check since then did not
-    /// fail. Always `false` for a refusal, which checks cannot detect.
+    /// Whether checks saw the same failure as this email, and then saw it end: a check failed around the time of the
+    /// email or later, but the most recent check did not fail. Always `false` for a refusal, which checks cannot
+    /// detect.
     fn has_recovered(&self, kind: FailureKind, failure: &Failure) -> bool {
         let check_also_failed =
             self.failed_check.as_ref().is_some_and(|check| check.at > failure.at - SAME_CAUSE_WITHIN);
@@ -333,7 +337,7 @@ pub(crate) struct ChainCondition {
 }
 
 impl ChainCondition {
-    /// Groups the providers of a chain. `state` returns `None` for one that no process sends through.
+    /// Groups the providers of a chain. `state` returns `None` for a provider that no process sends through.
     pub(crate) fn new<'a>(
         chain: &str,
         providers: impl IntoIterator<Item = &'a str>,

@@ -1,10 +1,11 @@
 //! How the processes divide the limits of a provider account.
 
-/// One process's share of an account's limits: its concurrency slots, and its messages per second. The shares of all
-/// processes add up to the whole.
+/// One process's share of an account's limits: its slots (concurrent calls to the provider), and its messages per
+/// second. The shares of all processes add up to the whole.
 ///
-/// Shares are assigned by rank, so the processes agree without coordinating. With fewer slots than processes, the first
-/// ones get one slot each and the others none. That delays no message, since any process may claim it.
+/// The processes are in a fixed order, and each computes its share from its position (rank), so they agree without
+/// coordinating. With fewer slots than processes, the first processes get one slot each and the others none. That
+/// delays no message, since any process may claim it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LimitShare {
     rank: usize,
@@ -35,8 +36,8 @@ impl LimitShare {
         total / self.processes + usize::from(self.rank < total % self.processes)
     }
 
-    /// How many of `total` messages per second this process may send, given the account's slots. Only processes with a
-    /// slot get a part.
+    /// How many of `total` messages per second this process may send. `slots` is the account's concurrency limit; the
+    /// rate is divided only among the processes that have a slot.
     pub(crate) fn rate(self, total: f64, slots: usize) -> f64 {
         total / self.processes.min(slots.max(1)) as f64
     }

@@ -26,7 +26,7 @@ named_enum! {
         On = "on",
         /// It gets no messages.
         Off = "off",
-        /// It gets no new messages, only those that it deferred or may already have.
+        /// It gets no new messages. It still gets retries of messages that it deferred or may already have received.
         Drain = "drain",
     }
 }
@@ -78,32 +78,32 @@ pub struct Cooldown<T = OffsetDateTime> {
     pub until: T,
 }
 
-/// The state of a provider's circuit breaker, cooldown and misconfigurations. An expired time stays set until a call
-/// shows whether the provider has recovered.
+/// The state of a provider's circuit breaker, cooldown and misconfigurations. A time that has passed is not cleared
+/// until a call shows whether the provider has recovered. `T` is the type of the times; `map` converts it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProviderHealth<T = OffsetDateTime> {
     /// Its circuit, unless it is closed.
     pub circuit: Option<OpenCircuit<T>>,
     /// Its last cooldown.
     pub cooldown: Option<Cooldown<T>>,
-    /// Until when it is unavailable because our account is misconfigured; `None` if it is not.
+    /// If our account is misconfigured, the time until which the provider is unavailable.
     pub misconfigured_until: Option<T>,
     /// Its misconfigured sender domains, and until when it is unavailable for each.
     pub domains: BTreeMap<String, T>,
-    /// The known causes, by the reason why it is unavailable.
+    /// For each kind of unavailability (open circuit, misconfigured account, …), the provider error that led to it.
     pub causes: BTreeMap<UnavailableReason, HealthCause>,
 }
 
-/// What a process found out about a provider. A field with its default value means no change.
+/// The changes to a provider's health that one process has observed. A field with its default value means no change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HealthChange<T = OffsetDateTime> {
-    /// Its circuit opened or closed.
+    /// `Some(Some(_))` if its circuit opened, and `Some(None)` if it closed.
     pub circuit: Option<Option<OpenCircuit<T>>>,
     /// A cooldown started.
     pub cooldown: Option<Cooldown<T>>,
-    /// Our account is misconfigured, or works again.
+    /// `Some(Some(_))` if our account is misconfigured, and `Some(None)` if it works again.
     pub misconfigured_until: Option<Option<T>>,
-    /// Sender domains that are misconfigured, or work again.
+    /// Sender domains that are misconfigured until the given time, or that work again (`None`).
     pub domains: BTreeMap<String, Option<T>>,
     /// The causes that changed; `None` for one that was removed.
     pub causes: BTreeMap<UnavailableReason, Option<HealthCause>>,
@@ -282,7 +282,8 @@ impl<T: Clone + PartialEq> HealthChange<T> {
             causes: map_changes(&before.causes, &after.causes),
             known_version: None,
         };
-        // Write the cause again whenever a reason is extended: turning a provider on deletes the stored cause.
+        // Whenever the provider stays unavailable for longer, include the cause even if it is unchanged. An operator
+        // may have turned the provider on in the meantime, which deletes the stored cause.
         for (reason, cause) in &after.causes {
             let is_renewed = match reason {
                 UnavailableReason::CircuitOpen => changes.circuit.is_some(),
@@ -307,7 +308,8 @@ impl<T: Clone + PartialEq> HealthChange<T> {
 pub enum UnavailableReason {
     /// Too many of its last calls failed.
     CircuitOpen,
-    /// Its circuit is half-open, or it was misconfigured, and all probes are in progress.
+    /// Its circuit is half-open, or it was misconfigured, and the few calls that may test its recovery (probes) are
+    /// already in progress.
     BeingProbed,
     /// It is in a cooldown that it asked for (Retry-After).
     AskedToWait,

@@ -1,6 +1,7 @@
 //! The last known state of every provider, for status queries.
 //!
-//! The chain publishes each change, but not the expiry of a time. So readers pass in the current time.
+//! The chain publishes each change of state, but publishes nothing when a cooldown or an open circuit merely expires.
+//! So readers pass in the current time.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -48,7 +49,8 @@ impl ProviderRegistry {
         self.states.write().insert(provider.clone(), state);
     }
 
-    /// Replaces all states with the shared ones. It is for a process that has no providers of its own.
+    /// Replaces all states with the states that other processes have shared. A process without providers of its own
+    /// uses this.
     pub(crate) fn publish_shared(&self, providers: &[ProviderStatus]) {
         let mut states = BTreeMap::new();
         for shared in providers {
@@ -92,7 +94,8 @@ impl ProviderRegistry {
         Some(with_cause(text, health.causes.get(&reason)))
     }
 
-    /// What the messages of a chain wait for, as text; `None` if a provider is available.
+    /// Describes why each provider of a chain is unavailable, and thus why its messages wait; `None` if a provider is
+    /// available.
     pub fn waiting_for(&self, chain: &str, now: OffsetDateTime) -> Option<String> {
         let providers = self.providers_of(chain)?;
         let mut reasons = Vec::new();

@@ -1,5 +1,5 @@
-//! Delivery events of the test providers. The recipient's address decides what is reported. Events are posted in the
-//! HTTP gateway's format, with a Standard Webhooks signature.
+//! Delivery events of the test providers. The recipient's address decides which events are reported: `bounce@…`
+//! bounces, for example. Events are posted in the HTTP gateway's format, with a Standard Webhooks signature.
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
@@ -18,7 +18,7 @@ use crate::{backoff::doubled, config::WebhookSecret, rfc3339};
 /// The capacity of the event queue. Events that do not fit are dropped.
 const QUEUE_CAPACITY: usize = 20_000;
 
-const MAX_PER_REQUEST: usize = 500;
+const MAX_EVENTS_PER_REQUEST: usize = 500;
 
 /// The delay after a request, during which events accumulate for the next batch.
 const BATCH_DELAY: Duration = Duration::from_millis(100);
@@ -27,7 +27,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How many times a failed request is retried. The backoff doubles each time, so all retries take about 100 seconds.
 const RETRIES: u32 = 10;
-const FIRST_DELAY: Duration = Duration::from_millis(100);
+const FIRST_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// A random signing secret, as it is written in the settings.
 pub fn random_secret() -> String {
@@ -67,7 +67,7 @@ impl EventEndpoint {
             if self.post_once(&id, body.clone()).await.is_ok() {
                 return Ok(());
             }
-            sleep(doubled(FIRST_DELAY, retry)).await;
+            sleep(doubled(FIRST_RETRY_DELAY, retry)).await;
         }
         self.post_once(&id, body).await.map_err(events_error)
     }
@@ -104,7 +104,7 @@ impl EventReporter {
     /// Queues the events for each recipient. A duplicate email gets the same event IDs as the original.
     pub(super) fn report(&self, mail: &Mail) {
         for recipient in &mail.recipients {
-            self.enqueue(mail.id(), recipient, events_of(recipient));
+            self.enqueue(mail.id(), recipient, events_for_address(recipient));
         }
     }
 
@@ -130,7 +130,7 @@ impl EventReporter {
 
 async fn post_all(endpoint: EventEndpoint, mut queue: mpsc::Receiver<Value>) {
     let mut events = Vec::new();
-    while queue.recv_many(&mut events, MAX_PER_REQUEST).await > 0 {
+    while queue.recv_many(&mut events, MAX_EVENTS_PER_REQUEST).await > 0 {
         if let Err(error) = endpoint.post(json!({ "events": events }).to_string().into()).await {
             tracing::warn!(%error, events = events.len(), "a test provider dropped delivery events");
         }
@@ -141,8 +141,8 @@ async fn post_all(endpoint: EventEndpoint, mut queue: mpsc::Receiver<Value>) {
     }
 }
 
-/// What happens to an email to this address, by the part before `@` or `+`.
-fn events_of(address: &str) -> Vec<Value> {
+/// Returns the events to report for an email to this address. The part before `@` or `+` selects them.
+fn events_for_address(address: &str) -> Vec<Value> {
     let delivered = json!({ "kind": "DELIVERED", "code": "250 2.0.0" });
     match address.split(['@', '+']).next().unwrap_or_default().to_ascii_lowercase().as_str() {
         "bounce" => vec![bounce("NO_SUCH_ADDRESS", "550 5.1.1", "no such mailbox")],

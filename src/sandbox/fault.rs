@@ -1,4 +1,6 @@
 //! The faults that both test providers share, and the interface through which the inbox page switches faults.
+//!
+//! A fault is a simulated failure. A test provider has one active fault at a time.
 
 use std::fmt;
 
@@ -12,7 +14,7 @@ pub trait FaultSwitch: Send + Sync {
     /// The URL at which the provider accepts emails.
     fn url(&self) -> &str;
 
-    /// The faults that get a button, as [`FaultSwitch::switch_to`] takes them.
+    /// The faults that have a button on the inbox page, in the text form that [`FaultSwitch::switch_to`] accepts.
     fn offered(&self) -> &'static [&'static str];
 
     /// The active fault, in the text form that `switch_to` accepts.
@@ -26,7 +28,7 @@ pub trait FaultSwitch: Send + Sync {
 /// these.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DeliveryFault {
-    /// Emails are neither delivered nor reported on until the fault is switched.
+    /// Emails are not delivered, and no events are posted for them, until this fault is switched off.
     Stall,
     /// Emails to matching recipients bounce, because their server blocks the provider's IP address.
     Blocked(AddressPattern),

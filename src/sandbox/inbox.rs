@@ -110,9 +110,11 @@ pub struct Mail {
     pub provider: Arc<str>,
     /// The envelope sender.
     pub sender: String,
-    /// The envelope recipients, except those that already received this email, for whom it counts as a duplicate.
+    /// The envelope recipients. Recipients that had already received this email are left out; for them it counts as a
+    /// duplicate.
     pub recipients: Vec<String>,
-    /// Its Message-ID without the angle brackets, or the id that a gateway gets in its place; empty if it had none.
+    /// Its Message-ID without the angle brackets, or Postrider's ID if the HTTP provider got no Message-ID. Empty if
+    /// the email had neither.
     pub message_id: String,
     /// Postrider's ID, if it came in the header X-Postrider-Id or in a gateway's `message_id`; else empty.
     pub postrider_id: String,
@@ -129,7 +131,7 @@ pub struct Mail {
 }
 
 impl Mail {
-    /// An email that arrives at this moment, with nothing but its content.
+    /// Creates an email that is received now. All fields except the provider and the content are empty.
     pub(super) fn new(provider: Arc<str>, content: MailContent) -> Self {
         Self {
             number: 0,
@@ -203,7 +205,7 @@ pub(super) fn bare_message_id(message_id: &str) -> &str {
     message_id.trim().trim_start_matches('<').trim_end_matches('>')
 }
 
-/// How much of the received emails is kept. All of them are counted in any case.
+/// Limits how many received emails, and how much content, the inbox keeps. Every email is counted regardless.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InboxLimits {
     /// How many emails are remembered. Duplicates of older ones are not detected.
@@ -221,7 +223,7 @@ impl InboxLimits {
     pub const COUNTS: InboxLimits = InboxLimits { mails: 1_000_000, bytes: 0, listed: false };
 }
 
-/// How much arrived in total.
+/// The totals of everything that an inbox has received.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
     /// Emails, not counting duplicates.
@@ -236,7 +238,7 @@ pub struct Counts {
 struct InboxStore {
     /// The newest emails, with consecutive numbers.
     stored: VecDeque<StoredMail>,
-    /// The number of a recipient's email, by the hash of provider, identity and recipient.
+    /// Detects duplicates: maps the hash of provider, identity and recipient to the number of the first such email.
     numbers: HashMap<u64, u64>,
     counts: Counts,
     bytes: usize,
@@ -247,6 +249,7 @@ struct InboxStore {
 struct StoredMail {
     /// The keys of its recipients in `numbers`.
     keys: Vec<u64>,
+    /// `None` if the inbox only counts emails (see `InboxLimits::listed`).
     mail: Option<Arc<Mail>>,
 }
 
@@ -258,7 +261,7 @@ impl InboxStore {
         let mut keys = Vec::with_capacity(mail.recipients.len());
         if !identity.is_empty() {
             mail.recipients.retain(|recipient| {
-                let key = key(&mail.provider, identity, recipient);
+                let key = deduplication_key(&mail.provider, identity, recipient);
                 let number_for_recipient = self.numbers.get(&key).copied();
                 if number_for_recipient.is_none() {
                     keys.push(key);
@@ -332,7 +335,7 @@ impl InboxStore {
     }
 }
 
-fn key(provider: &str, identity: &str, recipient: &str) -> u64 {
+fn deduplication_key(provider: &str, identity: &str, recipient: &str) -> u64 {
     let mut hasher = DefaultHasher::new();
     (provider, identity, recipient.to_ascii_lowercase()).hash(&mut hasher);
     hasher.finish()

@@ -1,4 +1,5 @@
-//! Renders the inbox page: the received emails, and a button for each fault. It uses the console's style sheet.
+//! Renders the inbox page: the received emails, and a button for each fault (simulated failure) of the test providers.
+//! It uses the console's style sheet.
 
 use std::sync::Arc;
 
@@ -38,9 +39,9 @@ pub(super) fn render(inbox: &Inbox, switches: &[Arc<dyn FaultSwitch>], sign_in: 
                 }
                 main {
                     h1 { "Inbox" }
-                    (emails(inbox, sign_in))
+                    (emails_card(inbox, sign_in))
                     div #faults .stack {
-                        @for switch in switches { (faults(switch.as_ref())) }
+                        @for switch in switches { (faults_card(switch.as_ref())) }
                     }
                 }
             }
@@ -48,7 +49,7 @@ pub(super) fn render(inbox: &Inbox, switches: &[Arc<dyn FaultSwitch>], sign_in: 
     }
 }
 
-fn emails(inbox: &Inbox, sign_in: &Url) -> Markup {
+fn emails_card(inbox: &Inbox, sign_in: &Url) -> Markup {
     let (counts, mails) = (inbox.counts(), inbox.all());
     html! {
         section.card {
@@ -102,7 +103,7 @@ fn message_link(mail: &Mail, sign_in: &Url) -> Option<Url> {
     Some(link)
 }
 
-fn faults(switch: &dyn FaultSwitch) -> Markup {
+fn faults_card(switch: &dyn FaultSwitch) -> Markup {
     let (name, current) = (switch.name(), switch.current());
     // A script may have set a fault that has no button.
     let unlisted = Some(current.as_str()).filter(|current| !switch.offered().contains(current));

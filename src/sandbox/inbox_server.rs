@@ -53,9 +53,9 @@ impl InboxServer {
         let router = Router::new()
             .route("/", get(page))
             .route("/style.css", get(([(header::CONTENT_TYPE, "text/css; charset=utf-8")], inbox_page::STYLE)))
-            .route("/inbox", get(list))
-            .route("/inbox/{number}", get(show))
-            .route("/faults/{provider}/{fault}", post(switch))
+            .route("/inbox", get(list_emails))
+            .route("/inbox/{number}", get(show_email))
+            .route("/faults/{provider}/{fault}", post(switch_fault))
             .layer(from_fn(reject_other_sites))
             .with_state(Arc::new(Shared { inbox, switches, sign_in }));
         Ok(Self { address: listener.address(), _accepting: AcceptLoop::start(&listener, serve_http(router)) })
@@ -72,7 +72,7 @@ impl InboxServer {
     }
 }
 
-async fn list(State(shared): State<Arc<Shared>>) -> Json<Vec<Value>> {
+async fn list_emails(State(shared): State<Arc<Shared>>) -> Json<Vec<Value>> {
     Json(shared.inbox.all().iter().map(|mail| list_entry(mail)).collect())
 }
 
@@ -91,7 +91,7 @@ fn list_entry(mail: &Mail) -> Value {
     })
 }
 
-async fn show(State(shared): State<Arc<Shared>>, Path(number): Path<u64>) -> Response {
+async fn show_email(State(shared): State<Arc<Shared>>, Path(number): Path<u64>) -> Response {
     let Some(mail) = shared.inbox.get(number) else { return StatusCode::NOT_FOUND.into_response() };
     // Serve MIME as plain text, so that a browser never renders an email's HTML in this server's origin.
     match &mail.content {
@@ -103,7 +103,7 @@ async fn show(State(shared): State<Arc<Shared>>, Path(number): Path<u64>) -> Res
     }
 }
 
-async fn switch(State(shared): State<Arc<Shared>>, Path((provider, fault)): Path<(String, String)>) -> Response {
+async fn switch_fault(State(shared): State<Arc<Shared>>, Path((provider, fault)): Path<(String, String)>) -> Response {
     let Some(switch) = shared.switches.iter().find(|switch| switch.name() == provider) else {
         return (StatusCode::NOT_FOUND, "no such provider\n").into_response();
     };
@@ -121,8 +121,8 @@ fn received_at(mail: &Mail) -> String {
     rfc3339::milliseconds(mail.received_at).unwrap_or_default()
 }
 
-/// Rejects requests that another site makes through the user's browser: those whose `Host` is not a loopback name (DNS
-/// rebinding), and those with another `Origin` (CSRF).
+/// Rejects requests that another site makes through the user's browser. A request is rejected if its `Host` is not a
+/// loopback name (DNS rebinding), or if it has a foreign `Origin` (CSRF).
 async fn reject_other_sites(request: Request, next: Next) -> Response {
     let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default().to_owned();
     if !is_loopback(&host) || !is_own_origin(request.headers(), &host) {

@@ -1,4 +1,4 @@
-//! A TCP listener that can refuse connections, reopen on the same port, and cut open connections.
+//! A TCP listener that can refuse connections, reopen on the same port, and cut (abruptly close) its open connections.
 
 use std::{
     future::poll_fn,
@@ -54,7 +54,7 @@ impl AcceptLoop {
         let task = tokio::spawn(async move {
             loop {
                 let (stream, cut) = accepting.accept().await;
-                // The client sees how its connection ends; nobody here waits for the result.
+                // The task's result is ignored: a connection error matters only to the client, which sees it itself.
                 tokio::spawn(cut.clone().run_until_cancelled_owned(serve(stream, cut)));
             }
         });
@@ -69,7 +69,8 @@ impl Drop for AcceptLoop {
     }
 }
 
-/// Serves HTTP. The token that cuts the connection is an extension of each request.
+/// Serves HTTP. Each request carries the connection's cancellation token as an extension, so that a handler can cut the
+/// connection.
 pub(super) fn serve_http(
     router: Router,
 ) -> impl Fn(TcpStream, CancellationToken) -> BoxFuture<'static, hyper::Result<()>> {
@@ -208,7 +209,7 @@ fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
 /// Closes the port immediately. Dropping the listener is not enough, because a child process holds a copy of the file
 /// descriptor between fork and exec.
 fn stop_listening(listener: TcpListener) {
-    // Only Linux can shut a listener down. Elsewhere the port closes with the last copy.
+    // Only Linux can shut a listener down. Elsewhere the port closes when the last copy of the descriptor is closed.
     let _unsupported = listener
         .into_std()
         .and_then(|socket| std::net::TcpStream::from(OwnedFd::from(socket)).shutdown(Shutdown::Both));

@@ -1,8 +1,9 @@
-//! A private Postgres, and HTTP and SMTP test providers that store what they receive and support fault injection. The
-//! providers can post delivery events. Everything listens on loopback, unless the inbox server is given another
-//! address.
+//! The sandbox runs everything that Postrider needs for local testing: a private Postgres, and HTTP and SMTP test
+//! providers that store what they receive and support fault injection. The providers can post delivery events.
+//! Everything listens on loopback, unless the inbox server is given another address.
 //!
-//! Each part stops when it is dropped. If `setpriv` is installed, Postgres also stops when the program is killed.
+//! Each part stops when it is dropped. If the Linux tool `setpriv` is installed, Postgres also stops when the program
+//! is killed.
 
 pub mod events;
 mod fault;
@@ -34,7 +35,7 @@ pub enum SandboxError {
     /// Another sandbox uses the folder.
     #[error("the folder {0} is in use by another sandbox")]
     InUse(PathBuf),
-    /// Postgres does not run as root, and the account it runs as cannot enter the folder.
+    /// This program runs as root, so Postgres runs under another system account, which cannot enter the folder.
     #[error(
         "Postgres does not run as root, and the account {1} that it runs as here cannot enter {0}; choose a folder \
          that it can enter"

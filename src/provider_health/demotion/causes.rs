@@ -1,8 +1,9 @@
-//! Finds faults of a provider from the causes in its bounce and deferral events. An address whose event has such a
-//! cause is called a hit.
+//! Finds faults of a provider from the causes in its bounce and deferral events. An event has a cause if it blames the
+//! provider's IP address, the sender authentication or our account. An address whose event has a cause is called a hit.
 //!
-//! Each scope with a hit keeps a sliding window of its latest addresses from one decision to the next. So a small
-//! domain is judged by its own addresses, however many emails go elsewhere.
+//! A scope is a set of emails: all emails, or the emails to or from one domain. For each scope with a hit, a sliding
+//! window of its latest addresses is kept from one decision to the next. So a small domain is judged by its own
+//! addresses, however many emails go elsewhere.
 
 use std::{
     cmp::Reverse,
@@ -24,11 +25,13 @@ struct Rule {
     cause: Option<EventCause>,
 }
 
+/// The rules for scopes that cover all recipient domains.
 const RULES_FOR_ALL: &[Rule] = &[
     Rule { hits: 3, examined: 3, domains: 1, cause: Some(EventCause::Account) },
     Rule { hits: 10, examined: 20, domains: 3, cause: None },
 ];
 
+/// The rules for scopes that cover one recipient domain.
 const RULES_FOR_DOMAIN: &[Rule] = &[Rule { hits: 3, examined: 6, domains: 1, cause: None }];
 
 /// A rule applies only if at least one in this many of the scope's results since the last decision is a hit. With
@@ -38,7 +41,7 @@ const AT_LEAST_ONE_IN: usize = 4;
 
 const MAX_WINDOWS: usize = 200;
 
-/// Adds the results since the last decision to the windows. Returns a demotion for each that meets a rule.
+/// Adds the results since the last decision to the windows. Returns a demotion for each window that meets a rule.
 pub(super) fn find(state: &mut DecisionState, input: &DecisionInput, cutoffs: &Cutoffs) -> Vec<Demotion> {
     let mut results = new_results(state, input);
     results.retain(|result| cutoffs.is_evidence(&result.email));
@@ -67,7 +70,7 @@ pub(super) fn find(state: &mut DecisionState, input: &DecisionInput, cutoffs: &C
     found
 }
 
-/// What has become of emails since the last decision, newest first.
+/// Collects the delivery results that became known since the last decision, newest first.
 fn new_results(state: &DecisionState, input: &DecisionInput) -> Vec<AddressResult> {
     let mut results = Vec::new();
     for report in &input.reports {
@@ -111,7 +114,7 @@ fn has_enough_hits(new: &[&AddressResult]) -> bool {
     hits > 0 && hits * AT_LEAST_ONE_IN >= new.len()
 }
 
-/// Drops the windows without a hit. If too many are left, those with the fewest and oldest hits go too.
+/// Drops the windows without a hit. If too many windows remain, also drops the windows with the fewest and oldest hits.
 fn drop_windows(state: &mut DecisionState) {
     state.windows.retain(|_, window| window.hits().next().is_some());
     if state.windows.len() > MAX_WINDOWS {

@@ -1,4 +1,5 @@
-//! Decides for which emails a provider is demoted. It is pure: no clock, no database.
+//! Decides for which emails a provider is demoted. The decision is a pure function: it reads neither the clock nor the
+//! database.
 //!
 //! | demoted for | when | in |
 //! | --- | --- | --- |
@@ -10,12 +11,14 @@
 //! | all | 15 of the last 50 addresses are overdue, 12 of them outside the worst domain | `silence.rs` |
 //! | a domain | those 4 or 15 addresses are at that domain, and it is usually on time | `silence.rs` |
 //!
-//! An address is overdue if its email has no event after `events.slow_after`. The rules count different addresses, so
-//! they work with little traffic. With much traffic, a few addresses in a row fail by chance every day, so each rule
-//! also has a condition that grows stricter with the traffic, or counts enough addresses.
+//! An event has a cause if it blames the provider's IP address, the sender authentication or our account. The worst
+//! domain is the recipient domain with the most overdue addresses. An address is overdue if its email has no event
+//! after `events.slow_after`. The rules count distinct addresses, so they work with little traffic. With much traffic,
+//! a few addresses in a row fail by chance every day, so each rule also has a condition that grows stricter with the
+//! traffic, or counts enough addresses.
 //!
 //! A demotion ends after two trials in a row have passed (`trials.rs`), after a day in which its fault was not seen, or
-//! by an operator.
+//! when an operator sets the provider to `on`.
 
 use std::time::Duration;
 
@@ -86,7 +89,7 @@ impl DemotionEnd {
     }
 }
 
-/// Makes the next decision about a provider, from the demotions and the state of the last one.
+/// Makes the next decision about a provider, from the demotions and the state that the previous decision returned.
 pub fn decide(demotions: Vec<Demotion>, state: DecisionState, input: &DecisionInput) -> Decision {
     if input.settings.slow_after.is_zero() {
         let ended = demotions.into_iter().map(|demotion| (demotion, DemotionEnd::TurnedOff)).collect();
@@ -108,7 +111,7 @@ pub fn decide(demotions: Vec<Demotion>, state: DecisionState, input: &DecisionIn
         decision.begin(found, input);
     }
     for demotion in &mut decision.demotions {
-        confirm(demotion, input, &cutoffs);
+        record_further_evidence(demotion, input, &cutoffs);
     }
     decision.state.sampled_until = Some(input.settings.sample_until(input.now));
     decision
@@ -166,8 +169,8 @@ fn end_reason(demotion: &Demotion, input: &DecisionInput) -> Option<DemotionEnd>
     }
 }
 
-/// Whether another demotion of the same scope would be a relapse. An operator who sets the provider to `on` resets
-/// this.
+/// Whether the demotion ended so recently that another one of the same scope would double the trial interval. That does
+/// not apply if an operator has set the provider to `on` since.
 fn is_recent_end(ended: &RememberedEnd, input: &DecisionInput) -> bool {
     let was_reenabled_since = input.reenabled_at.is_some_and(|at| at >= ended.ended_at);
     ended.ended_at + RELAPSE_WITHIN > input.now && !was_reenabled_since
@@ -182,7 +185,7 @@ fn find_suspension(input: &DecisionInput, cutoffs: &Cutoffs) -> Option<Demotion>
 
 /// Extends the demotion's `since` and `confirmed_at` to cover further emails that its fault has hit. Their events may
 /// arrive in any order.
-fn confirm(demotion: &mut Demotion, input: &DecisionInput, cutoffs: &Cutoffs) {
+fn record_further_evidence(demotion: &mut Demotion, input: &DecisionInput, cutoffs: &Cutoffs) {
     let hits: Vec<(&EmailFacts, OffsetDateTime)> = match demotion.reason {
         DemotionReason::Cause(cause) => {
             let hits = input.reports.iter().filter(|report| report.cause == Some(cause));
@@ -227,7 +230,8 @@ impl DecisionState {
             self.record_event(&report.email, report.kind == DeliveryEventKind::Delivered);
             self.record_sender(&report.email.sender_domain, input.now);
         }
-        // Reports are not enough: only `emails` has test emails, and the emails that a bounce-only provider delivered.
+        // `input.reports` is not enough. It lacks test emails, and it lacks delivered emails if the provider reports
+        // only bounces. `input.emails` has both.
         for sent in &input.emails {
             if sent.has_event {
                 self.record_event(&sent.email, sent.delivered_at.is_some());
@@ -250,6 +254,7 @@ impl DecisionState {
         if self.last_sender_domain.as_deref() == Some(domain) {
             return;
         }
+        // The very first sender domain does not count as a change.
         if self.last_sender_domain.replace(domain.to_owned()).is_some() {
             self.sender_changed_at = Some(now);
         }

@@ -1,4 +1,4 @@
-//! The input of a demotion decision: what has happened at a provider since the last decision, and the state that the
+//! The input of a demotion decision: the provider's emails and events since the last decision, and the state that the
 //! last decision saved.
 
 use std::{collections::BTreeMap, time::Duration};
@@ -58,7 +58,7 @@ pub struct ReportedEvent {
     pub received_at: OffsetDateTime,
 }
 
-/// An email or a test email that the provider has accepted, with what it has reported so far.
+/// An email or a test email that the provider has accepted, with a summary of its events so far.
 #[derive(Clone, Debug)]
 pub struct SentEmail {
     /// The ID of the message or test email.
@@ -66,13 +66,13 @@ pub struct SentEmail {
     /// The facts for one recipient, which represents all recipients of the email.
     pub email: EmailFacts,
     pub has_event: bool,
-    /// Whether one of its events has a cause.
+    /// Whether one of its events has a cause, which means that the provider is at fault.
     pub has_cause: bool,
     /// When its delivery was reported.
     pub delivered_at: Option<OffsetDateTime>,
 }
 
-/// What is known about one provider at one moment.
+/// The facts about one provider on which a decision is based.
 #[derive(Clone, Debug)]
 pub struct DecisionInput {
     /// The time of the decision.
@@ -82,7 +82,7 @@ pub struct DecisionInput {
     pub reports: Vec<ReportedEvent>,
     /// The last emails that were sent up to [`DemotionSettings::sample_until`], newest first: [`MAX_EMAILS`] at most.
     pub emails: Vec<SentEmail>,
-    /// The open trials that the provider has accepted.
+    /// The trial emails that the provider has accepted and that have no result yet.
     pub trials: Vec<SentEmail>,
     /// When an event last said that the account is suspended.
     pub suspended_at: Option<OffsetDateTime>,
@@ -111,16 +111,16 @@ pub struct DecisionState {
     pub ended: Vec<RememberedEnd>,
 }
 
-/// What was reported about the last addresses of a scope.
+/// A sliding window of the delivery results for the latest addresses in a scope.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ResultWindow {
-    /// When Postrider accepted the first email that was hit, even if it has left the window.
+    /// When Postrider accepted the first email that the provider's fault affected, even if it has left the window.
     pub since: OffsetDateTime,
-    /// One for each address, newest first.
+    /// One result for each address, newest first.
     pub results: Vec<AddressResult>,
 }
 
-/// What became of the last email to an address.
+/// The delivery result of the last email to an address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AddressResult {
     pub email: EmailFacts,
@@ -161,6 +161,7 @@ impl EmailFacts {
 /// The times up to which sent emails are ignored as evidence, because they are too old or a demotion for them has ended
 /// since.
 pub(super) struct Cutoffs {
+    /// The cutoff that applies to every email, regardless of its domains.
     pub(super) for_all: OffsetDateTime,
     ended: Vec<RememberedEnd>,
 }

@@ -47,7 +47,7 @@ pub struct Demotion {
     /// The emails that it applies to.
     pub scope: DemotionScope,
     pub reason: DemotionReason,
-    /// When Postrider accepted the first email that was hit, or a little earlier.
+    /// When Postrider accepted the first email that the provider's fault affected, or a little earlier.
     pub since: OffsetDateTime,
     pub demoted_at: OffsetDateTime,
     /// When the fault was last seen.
@@ -56,7 +56,8 @@ pub struct Demotion {
     pub affected: u32,
     /// How many addresses were examined to find the `affected` ones.
     pub examined: u32,
-    /// Whether most of these emails were deferred, so that the provider may still deliver them.
+    /// Whether most of the affected emails were deferred rather than bounced, so that the provider may still deliver
+    /// them.
     pub is_deferral: bool,
     /// The earliest time of the next trial.
     pub next_trial_at: OffsetDateTime,
@@ -108,7 +109,7 @@ impl fmt::Display for DemotionScope {
 }
 
 impl DemotionReason {
-    /// The name used in SQL, logs and metrics: `SILENT`, or that of the cause.
+    /// The name used in SQL, logs and metrics: `SILENT`, or the name of the cause.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Silent => "SILENT",

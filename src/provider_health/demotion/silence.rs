@@ -1,4 +1,5 @@
-//! Finds a provider that accepts emails and reports nothing about them.
+//! Detects silence: a provider accepts emails and reports no events about them. An address is overdue if its email has
+//! no event after `events.slow_after`.
 //!
 //! Some providers report no deferral, so an email that is greylisted, or goes to a slow server, is silent too. That is
 //! why one recipient domain never demotes a provider for the others. A domain that is always slow does not demote it
@@ -16,8 +17,8 @@ use super::{
 };
 
 /// A provider is demoted for all emails if at least `overdue` addresses are overdue, and at least `elsewhere` of them
-/// are outside the domain that has the most. Otherwise it is demoted for that domain, if the domain alone has
-/// `overdue`.
+/// are outside the domain that has the most overdue addresses. Otherwise it is demoted for that domain, if the domain
+/// alone has at least `overdue` of them.
 struct Rule {
     overdue: usize,
     elsewhere: usize,
@@ -35,10 +36,12 @@ const LAST_ADDRESSES: usize = 50;
 /// The maximum number of domains that are remembered as delivering on time.
 const MAX_ON_TIME_DOMAINS: usize = 100;
 
-/// A domain that is missing from the on-time list counts as always slow only if the list has at least this many.
+/// A domain that is missing from the on-time list counts as always slow only if the list has at least this many
+/// domains.
 const MIN_ON_TIME_DOMAINS: usize = 10;
 
-/// A safety margin: earlier decisions may have seen the start of a silence, but too little of it to meet a rule.
+/// How much further back the estimated start of a silence is moved. Earlier decisions may have seen the start of a
+/// silence, but too little of it to meet a rule.
 const DETECTION_MARGIN: Duration = Duration::from_secs(60);
 
 /// Returns a demotion for each rule that is met.

@@ -10,18 +10,18 @@ const SLOW_AFTER: Duration = Duration::from_mins(5);
 const TRIAL_INTERVAL: Duration = Duration::from_mins(15);
 
 /// A provider, its emails and events, and the decisions about it.
-struct World {
+struct Simulation {
     input: DecisionInput,
     sent: Vec<SentEmail>,
     last: Decision,
 }
 
-impl World {
+impl Simulation {
     /// A provider that has reported one delivery.
     fn new() -> Self {
-        let mut world = Self::without_events(true);
-        world.play("ok@first");
-        world
+        let mut simulation = Self::without_events(true);
+        simulation.play("ok@first");
+        simulation
     }
 
     fn without_events(can_report_deliveries: bool) -> Self {
@@ -41,9 +41,10 @@ impl World {
         Self { input, sent: Vec::new(), last: Decision::default() }
     }
 
-    /// Plays words such as `3*ip@a`: three emails to different addresses at the domain `a` bounce with the cause `IP`.
-    /// `ip@a/news` is from the domain `news`, `ip@a=7` goes to address 7, and each email of `3*ip@?` to another domain.
-    /// `wait` lets `slow_after` pass. A decision follows each email, or each group that is joined by `+`.
+    /// Runs a scenario, a list of steps separated by spaces. The step `3*ip@a` means that three emails to different
+    /// addresses at the domain `a` bounce with the cause `IP`. `ip@a/news` is from the domain `news`, `ip@a=7` goes to
+    /// address 7, and each email of `3*ip@?` to another domain. `wait` lets `slow_after` pass. A decision follows each
+    /// email, or each group that is joined by `+`.
     fn play(&mut self, scenario: &str) {
         for word in scenario.split_whitespace() {
             if word == "wait" {
@@ -135,11 +136,11 @@ impl World {
     }
 }
 
-fn check_scenarios(new_world: impl Fn() -> World, scenarios: &[(&str, &str)]) {
+fn check_scenarios(new_simulation: impl Fn() -> Simulation, scenarios: &[(&str, &str)]) {
     for (scenario, expected) in scenarios {
-        let mut world = new_world();
-        world.play(scenario);
-        assert_eq!(world.demoted(), *expected, "{scenario}");
+        let mut simulation = new_simulation();
+        simulation.play(scenario);
+        assert_eq!(simulation.demoted(), *expected, "{scenario}");
     }
 }
 
@@ -173,11 +174,11 @@ fn events_with_a_cause_demote_for_the_emails_that_they_concern() {
         ("9*ok@a+3*ip@a", "emails to a: IP"),
         ("10*ok@a+3*ip@a", ""),
     ];
-    check_scenarios(World::new, &scenarios);
+    check_scenarios(Simulation::new, &scenarios);
 }
 
 #[test]
-fn silence_demotes_for_all_emails_only_if_it_is_not_that_of_one_domain() {
+fn silence_demotes_for_all_emails_only_if_several_domains_are_silent() {
     let scenarios = [
         ("9*silent@?", ""),
         ("3*silent@? wait", ""),
@@ -194,20 +195,20 @@ fn silence_demotes_for_all_emails_only_if_it_is_not_that_of_one_domain() {
         ("10*ok@? 30*silent@a wait", ""),
         ("ok@a 10*ok@? 30*silent@a wait", "emails to a: SILENT"),
     ];
-    check_scenarios(World::new, &scenarios);
+    check_scenarios(Simulation::new, &scenarios);
 }
 
 #[test]
 fn silence_counts_from_the_first_reported_delivery_until_a_week_after_the_last() {
     let scenarios = [("30*silent@? wait", ""), ("full@a 30*silent@? wait", ""), ("30*silent@? ok@a wait", "")];
-    check_scenarios(|| World::without_events(true), &scenarios);
+    check_scenarios(|| Simulation::without_events(true), &scenarios);
     for (days, expected) in [(6, "all emails: SILENT"), (7, "")] {
-        let mut world = World::new();
-        world.wait(EVIDENCE_LASTS * days);
+        let mut simulation = Simulation::new();
+        simulation.wait(EVIDENCE_LASTS * days);
         // The store reads no emails that are that old.
-        world.sent.clear();
-        world.play("4*silent@? wait");
-        assert_eq!(world.demoted(), expected, "after {days} days");
+        simulation.sent.clear();
+        simulation.play("4*silent@? wait");
+        assert_eq!(simulation.demoted(), expected, "after {days} days");
     }
 }
 
@@ -215,26 +216,26 @@ fn silence_counts_from_the_first_reported_delivery_until_a_week_after_the_last()
 fn where_only_bounces_are_reported_an_email_without_one_counts_as_delivered() {
     let scenarios =
         [("ok@a 30*silent@? wait", ""), ("3*ip@a", "emails to a: IP"), ("2*ip@a 4*silent@a ip@a 9*silent@a ip@a", "")];
-    check_scenarios(|| World::without_events(false), &scenarios);
+    check_scenarios(|| Simulation::without_events(false), &scenarios);
 
-    let mut world = World::without_events(false);
-    world.play("3*ip@a");
+    let mut simulation = Simulation::without_events(false);
+    simulation.play("3*ip@a");
     for (email, expected) in [("silent@a", 1), ("ip@a", 0), ("silent@a", 1)] {
-        world.trial(email);
-        assert_eq!(world.last.demotions[0].trials_passed, expected);
+        simulation.trial(email);
+        assert_eq!(simulation.last.demotions[0].trials_passed, expected);
     }
-    world.trial("silent@a");
-    assert_eq!(world.ends(), [DemotionEnd::Recovered]);
+    simulation.trial("silent@a");
+    assert_eq!(simulation.ends(), [DemotionEnd::Recovered]);
 }
 
 #[test]
 fn hits_that_are_more_than_a_day_apart_do_not_add_up() {
-    let mut world = World::new();
-    world.play("2*ip@a");
-    world.wait(EVIDENCE_LASTS);
-    assert!(world.last.state.windows.is_empty());
-    world.play("ip@a");
-    assert_eq!(world.demoted(), "");
+    let mut simulation = Simulation::new();
+    simulation.play("2*ip@a");
+    simulation.wait(EVIDENCE_LASTS);
+    assert!(simulation.last.state.windows.is_empty());
+    simulation.play("ip@a");
+    assert_eq!(simulation.demoted(), "");
 }
 
 #[test]
@@ -244,144 +245,144 @@ fn a_demotion_has_its_evidence_and_the_time_of_the_first_hit() {
         ("30*deferred@a+ok@b", "the last 6 addresses were blocked or deferred because of its IP address"),
         ("4*silent@? wait", "it reported nothing about the emails to the last 4 addresses"),
     ] {
-        let mut world = World::new();
-        world.play(scenario);
-        let demotion = &world.last.demotions[0];
-        assert_eq!((demotion.evidence().as_str(), demotion.since), (evidence, world.sent[1].email.accepted_at));
+        let mut simulation = Simulation::new();
+        simulation.play(scenario);
+        let demotion = &simulation.last.demotions[0];
+        assert_eq!((demotion.evidence().as_str(), demotion.since), (evidence, simulation.sent[1].email.accepted_at));
     }
 }
 
 #[test]
 fn the_start_of_a_silence_is_found_when_more_emails_are_sent_than_a_decision_reads() {
-    let mut world = World::new();
-    world.play("200*silent@?+200*silent@?");
-    world.wait(SLOW_AFTER - 10 * SECOND);
-    world.wait(10 * SECOND);
-    let (since, first) = (world.last.demotions[0].since, world.sent[1].email.accepted_at);
+    let mut simulation = Simulation::new();
+    simulation.play("200*silent@?+200*silent@?");
+    simulation.wait(SLOW_AFTER - 10 * SECOND);
+    simulation.wait(10 * SECOND);
+    let (since, first) = (simulation.last.demotions[0].since, simulation.sent[1].email.accepted_at);
     assert!(first - 70 * SECOND <= since && since <= first, "{since} {first}");
 }
 
 #[test]
 fn two_trials_in_a_row_end_a_demotion() {
-    let mut world = World::new();
-    world.play("4*silent@? wait");
+    let mut simulation = Simulation::new();
+    simulation.play("4*silent@? wait");
     let trials =
         [("ok@a", 1), ("silent@a", 0), ("ok@a", 1), ("ip@a", 0), ("ok@a", 1), ("full@a", 1), ("greylisted@a", 1)];
     for (email, passed) in trials {
-        world.trial(email);
-        assert_eq!(world.last.demotions[0].trials_passed, passed, "{email}");
+        simulation.trial(email);
+        assert_eq!(simulation.last.demotions[0].trials_passed, passed, "{email}");
     }
-    world.trial("ok@a");
-    assert_eq!((world.demoted().as_str(), world.ends()), ("", vec![DemotionEnd::Recovered]));
+    simulation.trial("ok@a");
+    assert_eq!((simulation.demoted().as_str(), simulation.ends()), ("", vec![DemotionEnd::Recovered]));
 }
 
 #[test]
 fn a_trial_that_went_through_another_provider_is_replaced() {
-    let mut world = World::new();
-    world.play("3*ip@a");
-    assert!(!world.last.demotions[0].start_trial(Uuid::nil(), world.input.now));
-    world.wait(TRIAL_INTERVAL);
-    assert!(world.last.demotions[0].start_trial(Uuid::nil(), world.input.now));
-    assert!(!world.last.demotions[0].start_trial(Uuid::max(), world.input.now + TRIAL_INTERVAL));
-    world.wait(TRIAL_INTERVAL);
-    assert!(world.last.demotions[0].is_trial_due(world.input.now));
+    let mut simulation = Simulation::new();
+    simulation.play("3*ip@a");
+    assert!(!simulation.last.demotions[0].start_trial(Uuid::nil(), simulation.input.now));
+    simulation.wait(TRIAL_INTERVAL);
+    assert!(simulation.last.demotions[0].start_trial(Uuid::nil(), simulation.input.now));
+    assert!(!simulation.last.demotions[0].start_trial(Uuid::max(), simulation.input.now + TRIAL_INTERVAL));
+    simulation.wait(TRIAL_INTERVAL);
+    assert!(simulation.last.demotions[0].is_trial_due(simulation.input.now));
 }
 
 #[test]
 fn an_email_that_the_provider_gets_while_a_trial_is_due_is_the_trial() {
-    let mut world = World::new();
-    world.play("3*ip@a 5*ok@a wait wait wait 5*ok@b wait");
-    assert_eq!(world.last.demotions[0].trials_passed, 0);
-    world.play("5*ok@a wait wait wait");
-    assert_eq!(world.last.demotions[0].trials_passed, 1);
-    world.play("ok@a wait");
-    assert_eq!(world.demoted(), "");
+    let mut simulation = Simulation::new();
+    simulation.play("3*ip@a 5*ok@a wait wait wait 5*ok@b wait");
+    assert_eq!(simulation.last.demotions[0].trials_passed, 0);
+    simulation.play("5*ok@a wait wait wait");
+    assert_eq!(simulation.last.demotions[0].trials_passed, 1);
+    simulation.play("ok@a wait");
+    assert_eq!(simulation.demoted(), "");
 }
 
 #[test]
 fn late_events_of_old_emails_neither_end_a_demotion_nor_begin_another() {
-    let mut world = World::new();
-    world.play("6*deferred@a");
-    let old: Vec<Uuid> = world.sent[1..].iter().map(|sent| sent.id).collect();
-    world.wait(TRIAL_INTERVAL);
-    old[..3].iter().for_each(|id| world.report(*id, Delivered, None));
-    world.wait(SLOW_AFTER);
-    assert_eq!(world.last.demotions[0].trials_passed, 0);
+    let mut simulation = Simulation::new();
+    simulation.play("6*deferred@a");
+    let old: Vec<Uuid> = simulation.sent[1..].iter().map(|sent| sent.id).collect();
+    simulation.wait(TRIAL_INTERVAL);
+    old[..3].iter().for_each(|id| simulation.report(*id, Delivered, None));
+    simulation.wait(SLOW_AFTER);
+    assert_eq!(simulation.last.demotions[0].trials_passed, 0);
 
-    world.trial("ok@a");
-    world.trial("ok@a");
-    old[3..].iter().for_each(|id| world.report(*id, Delayed, Some(EventCause::Ip)));
-    world.play("ip@a");
-    assert_eq!(world.demoted(), "");
+    simulation.trial("ok@a");
+    simulation.trial("ok@a");
+    old[3..].iter().for_each(|id| simulation.report(*id, Delayed, Some(EventCause::Ip)));
+    simulation.play("ip@a");
+    assert_eq!(simulation.demoted(), "");
 }
 
 #[test]
 fn the_time_between_trials_doubles_with_each_relapse_within_an_hour() {
-    let mut world = World::new();
+    let mut simulation = Simulation::new();
     for (healthy_minutes, interval_minutes) in [(0, 15), (59, 30), (0, 60), (0, 120), (0, 240), (0, 240), (60, 15)] {
-        world.wait(Duration::from_mins(healthy_minutes));
-        world.play("3*ip@a");
-        assert_eq!(world.last.demotions[0].trial_interval, Duration::from_mins(interval_minutes));
-        world.trial("ok@a");
-        world.trial("ok@a");
+        simulation.wait(Duration::from_mins(healthy_minutes));
+        simulation.play("3*ip@a");
+        assert_eq!(simulation.last.demotions[0].trial_interval, Duration::from_mins(interval_minutes));
+        simulation.trial("ok@a");
+        simulation.trial("ok@a");
     }
 }
 
 #[test]
 fn a_demotion_ends_a_day_after_its_fault_was_last_seen() {
-    let mut world = World::new();
-    world.play("4*silent@? wait");
-    world.wait(EVIDENCE_LASTS / 2);
-    world.trial("silent@a");
-    world.wait(EVIDENCE_LASTS - SECOND);
-    assert_eq!(world.demoted(), "all emails: SILENT");
-    world.wait(SECOND);
-    assert_eq!((world.demoted().as_str(), world.ends()), ("", vec![DemotionEnd::Expired]));
+    let mut simulation = Simulation::new();
+    simulation.play("4*silent@? wait");
+    simulation.wait(EVIDENCE_LASTS / 2);
+    simulation.trial("silent@a");
+    simulation.wait(EVIDENCE_LASTS - SECOND);
+    assert_eq!(simulation.demoted(), "all emails: SILENT");
+    simulation.wait(SECOND);
+    assert_eq!((simulation.demoted().as_str(), simulation.ends()), ("", vec![DemotionEnd::Expired]));
 }
 
 #[test]
 fn a_suspension_demotes_once() {
-    let mut world = World::new();
-    world.input.suspended_at = Some(world.input.now);
-    world.wait(SECOND);
-    assert_eq!(world.last.started[0].evidence(), "it reported that the account is suspended");
-    world.trial("ok@a");
-    world.trial("ok@a");
-    world.wait(SECOND);
-    assert_eq!(world.demoted(), "");
+    let mut simulation = Simulation::new();
+    simulation.input.suspended_at = Some(simulation.input.now);
+    simulation.wait(SECOND);
+    assert_eq!(simulation.last.started[0].evidence(), "it reported that the account is suspended");
+    simulation.trial("ok@a");
+    simulation.trial("ok@a");
+    simulation.wait(SECOND);
+    assert_eq!(simulation.demoted(), "");
 }
 
 #[test]
 fn an_operator_ends_demotions_and_discards_their_evidence() {
-    let mut world = World::new();
-    world.play("3*ip@a 4*silent@? wait");
-    world.input.reenabled_at = Some(world.input.now);
-    world.wait(SECOND);
-    assert_eq!(world.ends(), [DemotionEnd::Reenabled; 2]);
-    world.play("2*ip@a wait");
-    assert_eq!(world.demoted(), "");
-    world.play("ip@a");
-    assert_eq!(world.last.demotions[0].since, world.sent[8].email.accepted_at);
+    let mut simulation = Simulation::new();
+    simulation.play("3*ip@a 4*silent@? wait");
+    simulation.input.reenabled_at = Some(simulation.input.now);
+    simulation.wait(SECOND);
+    assert_eq!(simulation.ends(), [DemotionEnd::Reenabled; 2]);
+    simulation.play("2*ip@a wait");
+    assert_eq!(simulation.demoted(), "");
+    simulation.play("ip@a");
+    assert_eq!(simulation.last.demotions[0].since, simulation.sent[8].email.accepted_at);
 }
 
 #[test]
 fn a_slow_after_of_zero_ends_demotions_and_begins_none() {
-    let mut world = World::new();
-    world.play("3*ip@a");
-    world.input.settings.slow_after = Duration::ZERO;
-    world.wait(SECOND);
-    assert_eq!(world.ends(), [DemotionEnd::TurnedOff]);
-    world.play("20*ip@?");
-    assert_eq!(world.demoted(), "");
+    let mut simulation = Simulation::new();
+    simulation.play("3*ip@a");
+    simulation.input.settings.slow_after = Duration::ZERO;
+    simulation.wait(SECOND);
+    assert_eq!(simulation.ends(), [DemotionEnd::TurnedOff]);
+    simulation.play("20*ip@?");
+    assert_eq!(simulation.demoted(), "");
 }
 
 #[test]
 fn demotions_and_windows_are_limited() {
-    let mut world = World::new();
+    let mut simulation = Simulation::new();
     for domain in 0..110 {
-        world.play(&format!("3*ip@d{domain}+20*ok@other"));
+        simulation.play(&format!("3*ip@d{domain}+20*ok@other"));
     }
-    assert_eq!(world.last.demotions.len(), 100);
-    world.play("300*ip@?+300*ip@?");
-    assert_eq!((world.demoted().as_str(), world.last.state.windows.len()), ("all emails: IP", 200));
+    assert_eq!(simulation.last.demotions.len(), 100);
+    simulation.play("300*ip@?+300*ip@?");
+    assert_eq!((simulation.demoted().as_str(), simulation.last.state.windows.len()), ("all emails: IP", 200));
 }

@@ -3,6 +3,7 @@
 use super::{DecisionInput, Demotion, SentEmail, Trial};
 
 enum TrialResult {
+    /// The trial has no result yet.
     Open,
     Passed,
     Failed,
@@ -15,7 +16,7 @@ pub(super) fn advance(demotion: &mut Demotion, input: &DecisionInput, expects_de
     adopt_trial(demotion, input);
     let Some(trial) = demotion.trial else { return };
     let sent = input.trials.iter().chain(&input.emails).find(|sent| sent.id == trial.id);
-    match result_of(trial, sent, input, expects_deliveries) {
+    match trial_result(trial, sent, input, expects_deliveries) {
         TrialResult::Open => return,
         TrialResult::Passed => demotion.trials_passed += 1,
         TrialResult::Failed => (demotion.trials_passed, demotion.confirmed_at) = (0, input.now),
@@ -28,8 +29,8 @@ pub(super) fn advance(demotion: &mut Demotion, input: &DecisionInput, expects_de
     }
 }
 
-/// If the provider got an email while a trial was due, that email becomes the trial. It is a test email, or one that no
-/// other provider took.
+/// If the provider got an email while a trial was due, that email becomes the trial. Such an email reaches a demoted
+/// provider if it is a test email, or if no other provider accepted it.
 fn adopt_trial(demotion: &mut Demotion, input: &DecisionInput) {
     let oldest_eligible = input
         .emails
@@ -40,7 +41,12 @@ fn adopt_trial(demotion: &mut Demotion, input: &DecisionInput) {
     }
 }
 
-fn result_of(trial: Trial, sent: Option<&SentEmail>, input: &DecisionInput, expects_deliveries: bool) -> TrialResult {
+fn trial_result(
+    trial: Trial,
+    sent: Option<&SentEmail>,
+    input: &DecisionInput,
+    expects_deliveries: bool,
+) -> TrialResult {
     let slow_after = input.settings.slow_after;
     let Some(sent) = sent else {
         return if input.now < trial.started_at + slow_after { TrialResult::Open } else { TrialResult::Inconclusive };
@@ -53,6 +59,7 @@ fn result_of(trial: Trial, sent: Option<&SentEmail>, input: &DecisionInput, expe
         None if input.now < deadline => TrialResult::Open,
         None if sent.has_event => TrialResult::Inconclusive,
         None if expects_deliveries => TrialResult::Failed,
+        // The provider reports only bounces, and none has arrived in time.
         None => TrialResult::Passed,
     }
 }

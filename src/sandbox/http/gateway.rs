@@ -107,7 +107,7 @@ impl Gateway {
         } else {
             None
         };
-        report(id, &email.recipients, &answers)
+        build_answer(id, &email.recipients, &answers)
     }
 
     /// Stores the email for the accepted recipients, and returns the provider's ID for it.
@@ -129,7 +129,7 @@ impl Gateway {
             message_id: message_id.to_owned(),
             postrider_id: email.message_id.clone(),
             subject: email.subject.clone(),
-            properties: properties(headers),
+            properties: headers_without_credentials(headers),
             ..Mail::new(self.server.name.clone(), MailContent::Json(body))
         };
         self.server.receive(mail, if key.is_empty() { message_id } else { key })
@@ -199,10 +199,10 @@ fn refusal(status: StatusCode, code: &str, detail: &str) -> Answer {
     (status, Json(json!({ "error": { "code": code, "detail": detail } })))
 }
 
-/// The answer: an id if any recipient gets the email, and a result for each recipient that does not.
-fn report(id: Option<String>, recipients: &[Recipient], answers: &[RecipientAnswer]) -> Answer {
+/// Builds the response. It has an ID if any recipient was accepted, and an entry for each recipient that was not.
+fn build_answer(id: Option<String>, recipients: &[Recipient], answers: &[RecipientAnswer]) -> Answer {
     let not_accepted: Vec<Value> =
-        recipients.iter().zip(answers).filter_map(|(to, answer)| answer.report(to)).collect();
+        recipients.iter().zip(answers).filter_map(|(to, answer)| answer.response_entry(to)).collect();
     let all_rejected = answers.iter().all(|answer| *answer == RecipientAnswer::Rejected);
     let (status, mut body) = match id {
         Some(id) => (StatusCode::OK, Json(json!({ "id": id, "status": "accepted" }))),
@@ -220,12 +220,12 @@ fn header_text(headers: &HeaderMap, name: header::HeaderName) -> &str {
     headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }
 
-fn properties(headers: &HeaderMap) -> Vec<(String, String)> {
+fn headers_without_credentials(headers: &HeaderMap) -> Vec<(String, String)> {
     let shown = headers.iter().filter(|(name, _)| !CREDENTIALS.contains(name));
     shown.map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into_owned())).collect()
 }
 
-/// How many keys are remembered.
+/// How many idempotency keys are remembered.
 const MAX_KEYS: usize = 1_000_000;
 
 /// The gateway's answer for a recipient.
@@ -248,7 +248,7 @@ impl RecipientAnswer {
     }
 
     /// The recipient's entry in the response. Accepted recipients have none.
-    fn report(self, recipient: &Recipient) -> Option<Value> {
+    fn response_entry(self, recipient: &Recipient) -> Option<Value> {
         let (status, code, detail) = match self {
             Self::Accepted => return None,
             Self::Rejected => ("rejected", "550 5.1.1", "no such mailbox"),
@@ -268,7 +268,7 @@ struct IdempotencyStore {
 #[derive(Default)]
 struct Entry {
     id: Option<String>,
-    /// The last answers, by address in lower case. All but a deferral are final.
+    /// The last answers, by address in lower case. Every answer is final, except a deferral.
     answers: HashMap<String, RecipientAnswer>,
 }
 

@@ -50,7 +50,8 @@ impl HttpServer {
     }
 }
 
-/// A fault of an HTTP provider. It stays active until another one is set.
+/// A fault of an HTTP provider. It stays active until another fault is set. An email that is "kept" is stored in the
+/// inbox.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Fault {
     #[default]
@@ -67,7 +68,7 @@ pub enum Fault {
     Throttle,
     /// Emails are kept immediately and answered after this delay.
     Delay(Duration),
-    /// Emails are kept immediately and answered when the fault is switched.
+    /// Emails are kept immediately and answered only when this fault is switched off.
     Hold,
     /// Requests are read and never answered; nothing is kept.
     Silent,
@@ -79,7 +80,7 @@ pub enum Fault {
     RejectRecipient(AddressPattern),
     /// Matching recipients are deferred; the others get their email.
     DeferRecipient(AddressPattern),
-    /// Emails are accepted, and do not arrive.
+    /// Emails are accepted, but their delivery stalls or bounces.
     Delivery(DeliveryFault),
 }
 

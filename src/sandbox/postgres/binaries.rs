@@ -1,4 +1,4 @@
-//! Finds the Postgres programs on this machine, and the account to run them as.
+//! Finds the Postgres programs on this machine, and the system account to run them as.
 
 use std::{
     env, fs, io,
@@ -12,8 +12,8 @@ use crate::sandbox::SandboxError;
 /// The oldest supported major version.
 const MIN_VERSION: u32 = 15;
 
-/// Where versions are installed side by side: the parent folder, what precedes the version in a folder's name, and the
-/// path from there to the programs.
+/// The places where several Postgres versions are installed side by side. Each entry has the parent folder, the name
+/// prefix of each version's folder, and the subfolder with the programs.
 const VERSIONED_FOLDERS: [(&str, &str, &str); 5] = [
     ("/usr/lib/postgresql", "", "bin"),
     ("/usr", "pgsql-", "bin"),
@@ -33,8 +33,8 @@ pub(super) struct Binaries {
 }
 
 impl Binaries {
-    /// Finds the programs in PATH, or else the newest ones where distributions install them. With `wanted`, only that
-    /// major version.
+    /// Finds the programs in PATH, or else the newest version in the usual installation folders. If `wanted` is set,
+    /// only that major version is accepted.
     pub(super) fn find(wanted: Option<u32>) -> Result<Self, SandboxError> {
         let in_path = env::var_os("PATH").map(|path| env::split_paths(&path).collect()).unwrap_or_default();
         Self::choose(Self::in_folders(in_path), Self::in_folders(install_folders()), wanted)
