@@ -1,5 +1,5 @@
-//! What needs an operator's attention, as one type. `operator/problems/` makes the list; the console, the API,
-//! `/problems` and the alerts show it.
+//! Defines [`Problem`], which describes something that needs an operator's attention. `operator/problems/` makes the
+//! list; the console, the API, `/problems` and the alerts show it.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -139,14 +139,14 @@ pub struct Problem {
     pub messages: Option<AffectedMessages>,
 }
 
-/// A part of a process that finds problems which other processes cannot see. The heartbeat shares them with the other
+/// A component that reports problems which only its own process can see. The heartbeat shares them with the other
 /// processes, without [`Problem::messages`].
 pub trait ProblemSource: Send + Sync {
     /// Returns the current problems. `now` is the database's time. This is called every second, and must not block.
     fn problems(&self, now: OffsetDateTime) -> Vec<Problem>;
 }
 
-/// All sources of a process. Clones share them.
+/// All problem sources of a process. Clones share them.
 #[derive(Clone, Default)]
 pub struct ProblemSources(Arc<RwLock<Vec<Arc<dyn ProblemSource>>>>);
 
@@ -164,8 +164,8 @@ impl ProblemSources {
     }
 }
 
-/// Merges problems that have the same key: keeps the first of the most urgent, with the earliest `since` of all. The
-/// result is sorted by severity and code.
+/// Merges problems that have the same key. The most urgent one is kept (the first, if several are equally urgent), and
+/// gets the earliest `since` of the group. The result is sorted by severity and code.
 pub(crate) fn merge(problems: impl IntoIterator<Item = Problem>) -> Vec<Problem> {
     let mut by_key: BTreeMap<String, Problem> = BTreeMap::new();
     for mut problem in problems {
@@ -267,7 +267,8 @@ impl Problem {
         format!("{}{}", self.code.as_str(), fields.collect::<String>())
     }
 
-    /// Whether this problem can replace `other` in a list. If so, `other` may not have ended although it is missing.
+    /// Whether this problem hides `other` from the problem list. While it does, the absence of `other` does not mean
+    /// that `other` has ended.
     pub(crate) fn supersedes(&self, other: &Self) -> bool {
         use ProblemCode as Code;
         let (subject, other_subject) = (&self.subject, &other.subject);

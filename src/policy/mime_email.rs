@@ -9,11 +9,11 @@ use super::{
 };
 use crate::message::{Email, EmailAddress};
 
-/// The maximum number of addresses that occur only in the headers of a MIME email. They are stored, so that
-/// erasure finds them.
+/// The maximum number of addresses that occur only in the headers of a MIME email. They are stored, so that a request
+/// to erase a person's data also finds the emails that only mention the address.
 pub(crate) const MAX_OTHER_ADDRESSES: usize = 1_000;
 
-/// The names of the headers that stand for fields of a request.
+/// The `X-Postrider-` headers, with which an SMTP client sets the options that are request fields in the API.
 pub(crate) mod own_headers {
     pub(crate) const PREFIX: &str = "X-Postrider-";
     /// The header with the message's ID. Postrider writes it, and drops one that a client has set.
@@ -38,7 +38,7 @@ pub struct MimeRequest {
     pub data: Vec<u8>,
 }
 
-/// A MIME email that is repaired and read, but not checked.
+/// A MIME email that has been repaired and parsed, but not yet checked against the policy.
 pub struct MimeDraft {
     /// The email to store, with its original.
     pub email: Email,
@@ -46,7 +46,7 @@ pub struct MimeDraft {
     pub request: EmailRequest,
     /// The headers besides From that name a sender, each with its domain; `None` if the address is invalid.
     pub senders: Vec<(&'static str, Option<String>)>,
-    /// Its parts, without the multiparts.
+    /// The email's MIME parts, without the `multipart/*` containers.
     pub parts: Vec<DraftPart>,
     /// Whether the client wrote both Message-ID and Date.
     pub has_id_and_date: bool,
@@ -122,7 +122,8 @@ impl Policy {
     }
 }
 
-/// The Content-Type with which a file of a converted email is sent, whatever the settings; `None` if it is empty.
+/// Returns the Content-Type to send for an attachment of a converted email, without applying the allowed types of the
+/// settings. Returns `None` if the file is empty.
 pub(crate) fn detect_content_type(file: DraftAttachment) -> Option<String> {
     let all = attachments::AttachmentRules { allowed: AllowedTypes::all(), setting: String::new() };
     attachments::parse(vec![file], 1, Some(&all), &mut Violations::default()).pop().map(|file| file.content_type)

@@ -53,7 +53,8 @@ impl Policies {
     pub fn new(settings: &config::Settings) -> Self {
         let by_client = settings.clients.iter().map(|(name, client)| {
             let mut policy = Policy::new(&client.policy.over(&settings.policy));
-            // The general setting does not apply to a client with a list of its own.
+            // A violation names the setting that would allow the type. For a client with its own list of types, that is
+            // the client's setting.
             if client.policy.attachment_types.is_some() || client.policy.extra_attachment_types.is_some() {
                 policy.attachment_types.setting = format!("clients.{name}.{EXTRA_TYPES}");
             }
@@ -222,7 +223,7 @@ impl Policy {
     }
 }
 
-/// The text, or `None` if it is empty: the API has no other way to leave a text out.
+/// Returns `None` for an empty string, which is how the API marks a field as not set.
 pub(crate) fn non_empty(text: String) -> Option<String> {
     if text.is_empty() { None } else { Some(text) }
 }

@@ -1,4 +1,5 @@
-//! The fields of a request as the caller wrote them, and the checks of those outside the email.
+//! Defines a request as the caller wrote it, checks its options (such as `send_at`), and collects violations. A
+//! violation is one reason why a request is invalid. A draft is an email, or a part of one, that is not checked yet.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -70,8 +71,8 @@ pub(crate) fn is_idempotency_key(text: &str) -> bool {
     text.len() <= MAX_IDEMPOTENCY_KEY && !text.contains(is_control)
 }
 
-/// Whether the text is a valid correlation id: 1 to 128 printable ASCII characters, including spaces. Used for ids in a
-/// call's metadata, where an invalid one is replaced instead of refused.
+/// Whether the text is a valid correlation id: 1 to 128 printable ASCII characters, including spaces. This is also used
+/// for IDs in a call's metadata, where an invalid ID is replaced instead of refused.
 pub(crate) fn is_correlation_id(text: &str) -> bool {
     (1..=MAX_CORRELATION_ID).contains(&text.len()) && text.bytes().all(|b| (b' '..=b'~').contains(&b))
 }
@@ -308,8 +309,8 @@ pub struct DraftPart {
     pub content_type: String,
     /// Every name that a mail client may give it, the usual one first.
     pub filenames: Vec<String>,
-    /// Its decoded content. A body may still be encoded, if the email is within the size limit anyway and has no
-    /// idempotency key.
+    /// Its decoded content. A text or HTML body may be left encoded if the email is within the size limit even so, and
+    /// has no idempotency key.
     pub content: Bytes,
 }
 

@@ -14,7 +14,7 @@ const NO_SUBJECT: &str = "(no subject)";
 /// in `SendEmail`.
 const MAX_JOINED_BYTES: usize = 2_000;
 
-/// Media types, and the extension that a file of that type gets if the provider refuses its own.
+/// The extension to append, by media type, if the provider refuses a file's original extension.
 const EXTENSIONS: [(&str, &str); 6] = [
     ("application/pdf", "pdf"),
     ("image/gif", "gif"),
@@ -24,7 +24,8 @@ const EXTENSIONS: [(&str, &str); 6] = [
     ("text/csv", "csv"),
 ];
 
-/// Changes what the provider would refuse, and returns the repairs. The recipients keep their indexes.
+/// Changes the parts of the email that the provider would refuse, and returns the repairs. The recipients keep their
+/// indexes.
 pub(super) fn adapt_to_limits(email: &mut Email, limits: &Capabilities) -> Repairs {
     let mut repairs = Repairs::new();
     if !limits.without_subject && email.subject.trim().is_empty() {
@@ -71,7 +72,7 @@ fn adapt_mailboxes(email: &mut Email, limits: &Capabilities, repairs: &mut Repai
 }
 
 fn adapt_headers(headers: &mut Vec<EmailHeader>, limits: &Capabilities, repairs: &mut Repairs) {
-    let mut first_of_name = HashMap::new();
+    let mut first_index_by_name = HashMap::new();
     for header in std::mem::take(headers) {
         let is_too_long = limits.max_header.is_some_and(|max| capabilities::header_length(&header) > max);
         if is_too_long || (!limits.non_ascii_headers && capabilities::is_encoded(&header.value)) {
@@ -80,11 +81,12 @@ fn adapt_headers(headers: &mut Vec<EmailHeader>, limits: &Capabilities, repairs:
         }
         let name = header.name.to_ascii_lowercase();
         let may_repeat = limits.repeated_headers.allows(&name);
-        let index = *first_of_name.entry(name).or_insert(headers.len());
+        let index = *first_index_by_name.entry(name).or_insert(headers.len());
         let Some(first) = headers.get_mut(index).filter(|_| !may_repeat) else {
             headers.push(header);
             continue;
         };
+        // The provider allows this header only once. Free text is joined to the first value; other values are dropped.
         repairs.insert(Repair::RepeatedHeader);
         let joined = format!("{}, {}", first.value, header.value);
         let is_text = HeaderKind::for_name(&header.name) == HeaderKind::Text;

@@ -37,11 +37,11 @@ pub struct Capabilities {
     pub without_subject: bool,
     /// Whether it supports non-ASCII local parts (RFC 6531).
     pub smtputf8: bool,
-    /// The highest requirement (7-bit, 8-bit body, UTF-8 headers) of an original MIME email that the provider accepts;
-    /// `None` if it accepts no originals. An original that requires more is repaired or converted. Originals need a
-    /// separate envelope, since their headers may name anybody.
+    /// The MIME content that the provider accepts in an original: 7-bit, 8-bit bodies, or also UTF-8 headers. `None` if
+    /// it accepts no originals. An original that needs more is repaired or converted. Originals need a separate
+    /// envelope, since their headers need not match their recipients.
     pub originals: Option<Requirement>,
-    /// How long it remembers an idempotency key; `None` if it has none.
+    /// How long the provider remembers an idempotency key; `None` if it does not support such keys.
     pub idempotency: Option<Duration>,
 }
 
@@ -75,10 +75,10 @@ pub enum AttachmentNames {
 /// What happened to the recipients that are not offered to the provider in this attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OtherRecipients {
-    /// There are none, or each was rejected. Nobody else has the email, so its headers may name only the recipients
-    /// offered.
+    /// There are no other recipients, or all of them were rejected. Nobody else has the email, so its headers may name
+    /// only the recipients offered.
     Refused,
-    /// Some have the email or may still get it, so its headers must name all recipients.
+    /// Some other recipients have the email or may still get it, so its headers must name all recipients.
     Reached,
 }
 
@@ -246,10 +246,10 @@ impl Capabilities {
     /// requires one, the Cc recipients move to To, or else a single Bcc recipient. Several Bcc recipients never move,
     /// since they must not see each other.
     pub(super) fn to_field_end(&self, email: &Email, offered: &[RecipientIndex]) -> usize {
-        let keeps_to = offered.iter().any(|recipient| usize::from(recipient.0) < email.to.len());
+        let has_offered_in_to = offered.iter().any(|recipient| usize::from(recipient.0) < email.to.len());
         if self.sends_separately(email, offered) {
             email.recipient_count()
-        } else if keeps_to || self.without_to || self.separate_envelope || email.to.is_empty() {
+        } else if has_offered_in_to || self.without_to || self.separate_envelope || email.to.is_empty() {
             email.to.len()
         } else if offered.len() == 1 {
             email.recipient_count()
@@ -372,7 +372,7 @@ fn mailbox_length(mailbox: &Mailbox) -> usize {
     name + mailbox.address.as_str().len()
 }
 
-/// The path of `part` in the first mailbox that matches.
+/// The API path of `part` ("address" or "name") in the first mailbox at fault, such as `email.to[2].name`.
 fn mailbox_field(email: &Email, part: &str, is_at_fault: impl Fn(&Mailbox) -> bool) -> String {
     if is_at_fault(&email.from) {
         return format!("email.from.{part}");

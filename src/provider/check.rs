@@ -1,4 +1,4 @@
-//! What the checks of all adapters share: their time limit, their steps, and the removal of secrets from replies.
+//! Shared code for the checks of all adapters: the time limit, the steps, and the removal of secrets from replies.
 
 use std::time::Duration;
 
@@ -9,11 +9,13 @@ use crate::{
 
 /// The longest wait for the result of a check. Shorter timeouts in the settings apply too.
 ///
-/// Three longer time limits build on this one, in this order: that of a test, of a request to another process, and of
-/// a test notice. The longest must stay below the timeouts of a gRPC call and of a console page.
+/// Three longer time limits are derived from this one. From shortest to longest, they limit a provider test
+/// (`TEST_TIMEOUT`), a request to another process, and a test notice. The longest must stay below the timeouts of a
+/// gRPC call and of a console page.
 pub(crate) const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// A run of this many bytes of a secret is redacted too, since a reply may truncate the secret or escape parts of it.
+/// Any part of a secret with at least this many bytes is redacted too, since a reply may truncate the secret or escape
+/// some of its characters.
 const MIN_REDACTED_BYTES: usize = 12;
 
 /// The result of the last step of a check.
@@ -39,12 +41,12 @@ impl CheckFinding {
         }
     }
 
-    /// Only an email can tell whether the provider works.
+    /// The check cannot tell whether the provider works; only sending an email can.
     pub(super) fn inconclusive(detail: impl Into<String>) -> Self {
         Self { result: StepResult::Inconclusive, signal: ProviderSignal::Neutral, ..Self::passed(detail) }
     }
 
-    /// An email would not be sent either.
+    /// The check failed for a reason that would also keep an email from being sent.
     pub(super) fn failed(detail: impl Into<String>, signal: ProviderSignal, cause: Option<HealthCause>) -> Self {
         Self { result: StepResult::Failed, signal, cause, ..Self::passed(detail) }
     }
@@ -77,7 +79,7 @@ impl CheckFinding {
     }
 
     /// Builds a check that ends with this finding at the step `name`. `steps` lists the steps in order, each with the
-    /// detail to show if it passed. Those before `name` are reported as passed.
+    /// detail to show if it passed. The steps before `name` are reported as passed.
     pub(super) fn into_check(self, name: &'static str, steps: Vec<(&'static str, String)>) -> Check {
         let earlier = steps.into_iter().take_while(|(step, _)| *step != name);
         let passed = earlier.map(|(name, detail)| CheckStep::new(name, StepResult::Passed, detail));

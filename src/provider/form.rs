@@ -18,7 +18,8 @@ use crate::{
     message::{ClientId, ConversionError, Email, Message, Origin, RecipientIndex, Repair, Repairs, mime::MimeCache},
 };
 
-/// The forms of larger originals are made on a blocking thread, so that they do not delay other messages.
+/// An original with more bytes than this is repaired or converted on a blocking thread, so that it does not delay other
+/// messages.
 const LARGE_BYTES: u64 = 256 * 1024;
 
 /// The forms of one message, each made when it is first needed. Clones share them, and all calls must pass the same
@@ -30,7 +31,7 @@ pub struct ConversionCache(Arc<Forms>);
 struct Forms {
     /// The message that the forms are made from.
     source: OnceLock<Arc<Message>>,
-    /// The converted form without the repairs for any provider.
+    /// The converted form, before any provider-specific repairs.
     converted: OnceLock<Result<Form, ConversionError>>,
     by_capabilities: Mutex<Vec<(Capabilities, Result<Form, ConversionError>)>>,
 }
@@ -52,8 +53,8 @@ impl ConversionCache {
         }
     }
 
-    /// Like [`Capabilities::missing`], for the form that the provider gets. Until that is [prepared](Self::prepare),
-    /// nothing counts as missing.
+    /// Like [`Capabilities::missing`], for the form that the provider gets. Returns `None` if that form has not been
+    /// [prepared](Self::prepare) yet.
     pub(crate) fn missing(
         &self,
         message: &Message,
@@ -156,8 +157,9 @@ pub(super) fn with_repairs(mut outcome: Outcome, repairs: &Repairs) -> Outcome {
     outcome
 }
 
-/// Returns, in order, what each provider lacks to send the email to all of its recipients; `None` if any provider can
-/// send it. Converts the email, on the calling thread, only if no provider can send it unchanged.
+/// If no provider can send the email to all of its recipients, returns the capability that each provider lacks, in
+/// order. Otherwise returns `None`. Converts the email, on the calling thread, only if no provider can send it
+/// unchanged.
 pub fn missing_for_all_providers<'a>(
     email: &Email,
     providers: impl Iterator<Item = &'a Capabilities> + Clone,

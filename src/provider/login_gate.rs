@@ -1,4 +1,5 @@
-//! Keeps an adapter from retrying a login that its server has refused. Many relays ban an address after a few.
+//! Keeps an adapter from retrying a login that its server has refused. Many relays ban an IP address after a few failed
+//! logins.
 //!
 //! A refused login closes the gate. Emails then fail without a connection, and only a check logs in. If that login is
 //! accepted, the gate opens. [`crate::checks`] decides for all processes when such a check is due.
@@ -19,7 +20,7 @@ const TRUSTED_FOR: Duration = Duration::from_secs(10);
 #[derive(Default)]
 pub struct LoginGate {
     state: Mutex<GateState>,
-    /// Held by the login that goes first.
+    /// Held by the one login that runs while the others wait for its result (see [`TRUSTED_FOR`]).
     turn: AsyncMutex<()>,
 }
 
@@ -35,7 +36,7 @@ struct GateState {
 /// One login, from before its connection to its result.
 pub(super) struct LoginAttempt<'a> {
     gate: &'a LoginGate,
-    /// Whether it tries the login although the gate is closed.
+    /// Whether this is a check that retries the login although the gate is closed.
     is_retry: bool,
     turn: Option<MutexGuard<'a, ()>>,
 }
@@ -46,7 +47,7 @@ impl LoginGate {
         self.state.lock().closed_reason.is_some()
     }
 
-    /// Closes the gate because other processes were refused.
+    /// Closes the gate because the server refused the logins of other processes.
     pub fn close(&self) {
         self.state.lock().closed_reason.get_or_insert_with(|| "the logins of other processes were refused".to_owned());
     }
@@ -80,7 +81,7 @@ impl LoginGate {
         LoginAttempt { gate: self, is_retry: self.is_closed(), turn: None }
     }
 
-    fn is_trusted(&self) -> bool {
+    fn has_recent_login(&self) -> bool {
         let state = self.state.lock();
         state.closed_reason.is_none() && state.accepted_at.is_some_and(|at| at.elapsed() < TRUSTED_FOR)
     }
@@ -95,10 +96,10 @@ impl LoginAttempt<'_> {
     /// Waits for the result of the login that goes first, or becomes that login.
     pub(super) async fn wait_for_turn(&mut self) {
         let gate = self.gate;
-        if self.turn.is_none() && !gate.is_trusted() {
+        if self.turn.is_none() && !gate.has_recent_login() {
             let turn = gate.turn.lock().await;
             // The login that went first may have been accepted meanwhile.
-            self.turn = if gate.is_trusted() { None } else { Some(turn) };
+            self.turn = if gate.has_recent_login() { None } else { Some(turn) };
         }
     }
 

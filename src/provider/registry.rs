@@ -1,6 +1,7 @@
 //! Creates adapters from the settings. Each kind of provider is one line here for sending, and one for its events.
 //!
-//! A kind also has its folder, with a `mod` line in `provider/mod.rs`, and its settings in `config/providers/kinds.rs`.
+//! Each kind also has its own folder, with a `mod` line in `provider/mod.rs`, and its settings in
+//! `config/providers/kinds.rs`.
 
 use std::sync::Arc;
 
@@ -53,11 +54,11 @@ fn adapter(name: ProviderName, settings: &config::Provider) -> Result<Arc<dyn Pr
         ProviderKind::Smtp(smtp) => {
             Arc::new(SmtpProvider::new(name, smtp)?.with_verp(settings.events.as_ref().and_then(Verp::new)))
         }
-        ProviderKind::Api(api) => Arc::new(account(name, api)?),
+        ProviderKind::Api(api) => Arc::new(api_adapter(name, api)?),
     })
 }
 
-fn account(name: ProviderName, settings: &ApiProvider) -> Result<HttpApiProvider, SettingsError> {
+fn api_adapter(name: ProviderName, settings: &ApiProvider) -> Result<HttpApiProvider, SettingsError> {
     let api: Box<dyn Api> = match &settings.service {
         ApiService::Sendgrid { region } => Box::new(Sendgrid::new(settings, *region)?),
         ApiService::Mailgun { region, domain } => Box::new(Mailgun::new(settings, *region, domain.as_deref())?),

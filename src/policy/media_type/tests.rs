@@ -19,7 +19,7 @@ const SPELLED_VBA: &str = r#"<Types><Override PartName="/word/document.xml" Cont
 
 const UNUSED_VBA: &str = r#"<Types><Default Extension="bin" ContentType="application/vnd.ms-office.vbaProject"/><Override PartName="/word/document.xml" ContentType="application/vnd.openxmlformats-officedocument.wordprocessingml.document.main+xml"/></Types>"#;
 
-/// The archive as written by programs that do not know its size in advance.
+/// Converts an archive to the ZIP64 form, as written by programs that do not know its size in advance.
 fn with_zip64(archive: &[u8]) -> Vec<u8> {
     let (files, end) = archive.split_at(archive.len() - 22);
     let number = |at: usize| u64::from(u32::from_le_bytes(end[at..at + 4].try_into().expect("four bytes")));
@@ -284,16 +284,16 @@ fn a_damaged_archive_does_not_panic() {
     }
 }
 
-/// The problems of a file under the default settings plus the allowed type `extra_type`: of content, declared type and
-/// name.
-fn problems(content: &[u8], filename: &str, declared: &str, extra_type: &str) -> (String, [bool; 3]) {
+/// Checks a file under the default settings, with `extra_type` allowed too. Returns the detected type, and whether the
+/// content, the declared type and the file name are refused.
+fn check_file(content: &[u8], filename: &str, declared: &str, extra_type: &str) -> (String, [bool; 3]) {
     let mut patterns = config::Policy::default().attachment_types;
     patterns.push(extra_type.to_owned());
     let declared = Some(declared).filter(|d| !d.is_empty()).map(|d| MediaType::parse(d).expect("is a media type"));
     let checked = check(content, filename, declared.as_ref(), &AllowedTypes::new(&patterns), 0);
     let declared_refused = !checked.declared_allowed || checked.names_program;
-    let problems = [!checked.content_allowed, declared_refused, checked.refused_extension.is_some()];
-    (checked.detected.to_owned(), problems)
+    let refused = [!checked.content_allowed, declared_refused, checked.refused_extension.is_some()];
+    (checked.detected.to_owned(), refused)
 }
 
 #[test]
@@ -359,7 +359,7 @@ fn content_declared_type_and_name_must_all_be_allowed() {
     ];
     for (content, filename, declared, extra_type, found, expected) in table {
         assert_eq!(
-            problems(content, filename, declared, extra_type),
+            check_file(content, filename, declared, extra_type),
             (found.to_owned(), expected),
             "{filename} {declared} {extra_type}"
         );
@@ -388,8 +388,8 @@ fn the_default_allows_inert_data_but_not_an_archive_declared_as_such() {
     ];
     for (content, filename, declared) in table {
         for declared in [declared, OCTET_STREAM] {
-            assert_eq!(problems(content, filename, declared, "").1, [false; 3], "{filename} {declared}");
-            let (found, [is_refused, ..]) = problems(&archive, filename, declared, "");
+            assert_eq!(check_file(content, filename, declared, "").1, [false; 3], "{filename} {declared}");
+            let (found, [is_refused, ..]) = check_file(&archive, filename, declared, "");
             assert_eq!((found.as_str(), is_refused), ("application/zip", true), "{filename} {declared}");
         }
     }
@@ -431,7 +431,7 @@ fn an_alias_counts_as_the_registered_type() {
         let extra_type = if found == "application/xml" { "text/xml" } else { "image/jpeg" };
         let refused = [found == "text/html", declared == "message/rfc822", false];
         assert_eq!(
-            problems(content, filename, declared, extra_type),
+            check_file(content, filename, declared, extra_type),
             (found.to_owned(), refused),
             "{filename} {declared}"
         );
@@ -448,12 +448,12 @@ fn unrecognized_content_has_a_type_that_the_settings_name() {
         (signed, "invoice.xml.p7m", "", "application/pkcs7-mime"),
         (signed, "smime.p7s", "application/x-pkcs7-signature", "application/pkcs7-signature"),
     ] {
-        assert_eq!(problems(content, filename, declared, media), (media.to_owned(), [false; 3]), "{filename}");
-        let (found, [is_refused, ..]) = problems(content, filename, declared, "text/plain");
+        assert_eq!(check_file(content, filename, declared, media), (media.to_owned(), [false; 3]), "{filename}");
+        let (found, [is_refused, ..]) = check_file(content, filename, declared, "text/plain");
         assert!(is_refused && ["application/zip", OCTET_STREAM].contains(&found.as_str()), "{found}");
     }
     // A declared type is ignored if its content would have been recognized.
-    assert_eq!(problems(&pages, "a.docx", DOCX, DOCX), ("application/zip".to_owned(), [true, false, false]));
+    assert_eq!(check_file(&pages, "a.docx", DOCX, DOCX), ("application/zip".to_owned(), [true, false, false]));
 }
 
 #[test]
@@ -467,16 +467,16 @@ fn an_ole_file_without_a_type_has_the_one_that_it_is_declared_as_or_named_like()
         ("a.docx", "application/encrypted", DOCX),
         ("a.xls", "", excel),
         ("a.msg", "", outlook),
-        // With a password.
+        // A password-protected document is stored as an OLE file.
         ("a.docx", DOCX, DOCX),
         ("a.docx", "", DOCX),
     ] {
-        assert_eq!(problems(ole, filename, declared, media), (media.to_owned(), [false; 3]), "{filename} {declared}");
+        assert_eq!(check_file(ole, filename, declared, media), (media.to_owned(), [false; 3]), "{filename} {declared}");
     }
     for (filename, declared, extra_type) in
         [("a.msg", "", "application/*"), ("a.xls", "", ""), ("a.pdf", "application/pdf", ""), ("a.msi", "", excel)]
     {
-        let (found, [is_refused, ..]) = problems(ole, filename, declared, extra_type);
+        let (found, [is_refused, ..]) = check_file(ole, filename, declared, extra_type);
         assert_eq!((found.as_str(), is_refused), ("application/x-ole-storage", true), "{filename} {declared}");
     }
 }

@@ -1,7 +1,7 @@
 //! Tells text from binary files, and recognizes text formats by their beginning.
 //!
-//! Only a first line in the exact syntax of the format counts, not a sentence about it. This finds most renamed
-//! scripts, but not all: scripts also run by their extension or declared type, which are checked too.
+//! The first line must have the format's exact syntax; prose that mentions the format does not match. Some renamed
+//! scripts are missed. The extension and the declared type, which can also make a script run, are checked separately.
 
 use std::borrow::Cow;
 
@@ -23,7 +23,7 @@ pub(super) const RECOGNIZED_TYPES: [&str; 12] = [
     "text/x-shellscript",
 ];
 
-/// First statements of a format, in lower case; nothing else may be on the line.
+/// Statements that identify a format, in lower case. A text matches if it begins with the whole statement.
 const STATEMENTS: [(&str, &str); 12] = [
     ("begin:vcalendar", "text/calendar"),
     ("begin:vcard", "text/vcard"),
@@ -66,15 +66,21 @@ const PREFIXES: [(&str, &str); 18] = [
 pub(super) fn read(content: &[u8]) -> Option<Cow<'_, str>> {
     // DOS ended files with the character 1A, and some programs still do; others pad records with zeros.
     let end = content.iter().rposition(|byte| !matches!(byte, 0 | 0x1a)).map_or(0, |last| last + 1);
+    let is_only_padding = end == 0 && !content.is_empty();
+
     match content {
         [0xff, 0xfe, units @ ..] => read_utf16(units, u16::from_le_bytes),
         [0xfe, 0xff, units @ ..] => read_utf16(units, u16::from_be_bytes),
         // UTF-16 without a byte-order mark is recognized if it begins with an ASCII character.
         [first, 0, _, ..] if *first != 0 => read_utf16(content, u16::from_le_bytes),
-        _ if end == 0 && !content.is_empty() => None,
-        _ if content[..end].iter().any(|b| b.is_ascii_control() && !is_text_control(char::from(*b))) => None,
+        _ if is_only_padding => None,
+        _ if has_binary_bytes(&content[..end]) => None,
         _ => Some(String::from_utf8_lossy(&content[..end])),
     }
+}
+
+fn has_binary_bytes(content: &[u8]) -> bool {
+    content.iter().any(|byte| byte.is_ascii_control() && !is_text_control(char::from(*byte)))
 }
 
 fn read_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Option<Cow<'_, str>> {

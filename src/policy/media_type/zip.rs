@@ -1,8 +1,8 @@
 //! Reads the directory and the entries of a zip file.
 //!
-//! Only a single well-formed archive is accepted, so that no file on which two readers may disagree passes as a
-//! document. All sizes are limited by the file itself and by the constants below. The offsets of the fields are those
-//! of the ZIP specification (APPNOTE.TXT, section 4.3).
+//! Only a single well-formed archive is accepted. Programs may read a malformed archive differently, so it must not
+//! pass as a document. All sizes are limited by the file itself and by the constants below. The offsets of the fields
+//! are those of the ZIP specification (APPNOTE.TXT, section 4.3).
 
 use std::io::Read;
 
@@ -22,8 +22,9 @@ const LOCAL_HEADER: &[u8] = b"PK\x03\x04";
 pub(super) struct Entry {
     /// The name, in lower case, with forward slashes.
     pub(super) name: String,
+    /// The compression method: 0 for none, 8 for Deflate.
     method: usize,
-    /// The range of its stored bytes.
+    /// The byte range of the entry's (possibly compressed) data in the archive.
     start: usize,
     end: usize,
 }
@@ -49,13 +50,13 @@ pub(super) fn entries(archive: &[u8]) -> Option<Vec<Entry>> {
     let mut ranges = Vec::with_capacity(count);
     for _ in 0..count {
         let header = archive.get(at..end).filter(|header| header.starts_with(b"PK\x01\x02"))?;
-        let (name, extra, comment) = (read_u16(header, 28)?, read_u16(header, 30)?, read_u16(header, 32)?);
-        let raw_name = header.get(46..46 + name)?;
-        let [_, size, offset] = sizes(header, header.get(46 + name..46 + name + extra)?)?;
+        let (name_len, extra_len, comment_len) = (read_u16(header, 28)?, read_u16(header, 30)?, read_u16(header, 32)?);
+        let raw_name = header.get(46..46 + name_len)?;
+        let [_, size, offset] = sizes(header, header.get(46 + name_len..46 + name_len + extra_len)?)?;
         let entry = entry(archive.get(..start)?, raw_name, read_u16(header, 10)?, offset, size)?;
         ranges.push((offset, entry.end));
         entries.push(entry);
-        at += 46 + name + extra + comment;
+        at += 46 + name_len + extra_len + comment_len;
     }
     // Readers disagree about which of two entries with the same name counts.
     let mut names: Vec<&str> = entries.iter().map(|entry| entry.name.as_str()).collect();
@@ -92,13 +93,14 @@ fn hides_nothing(files: &[u8], mut ranges: Vec<(usize, usize)>) -> bool {
     true
 }
 
-/// The full size, the stored size and the offset. Values that the header leaves out are in the ZIP64 extra field, in
-/// this order.
+/// Reads an entry's uncompressed size, its compressed size and the offset of its local header. Values that the header
+/// leaves out are in the ZIP64 extra field, in this order.
 fn sizes(header: &[u8], mut extra: &[u8]) -> Option<[usize; 3]> {
     let mut sizes = [read_u32(header, 24)?, read_u32(header, 20)?, read_u32(header, 42)?];
     if !sizes.contains(&ZIP64_MARKER) {
         return Some(sizes);
     }
+    // Skip to the ZIP64 extra field, which has the ID 1. Each field begins with its ID and its length.
     while read_u16(extra, 0)? != 1 {
         extra = extra.get(4 + read_u16(extra, 2)?..)?;
     }
@@ -134,7 +136,7 @@ fn directory(archive: &[u8]) -> Option<Directory> {
 }
 
 /// The start of the ZIP64 end record, found through the locator before the regular end record. Programs that do not
-/// know an archive's size in advance write one for small archives too.
+/// know an archive's size in advance write this record for small archives too.
 fn zip64_end(archive: &[u8], record: usize) -> Option<usize> {
     let locator = record.checked_sub(20).filter(|at| archive[*at..].starts_with(b"PK\x06\x07"))?;
     let record64 = read_u64(archive, locator + 8)?;
@@ -143,7 +145,8 @@ fn zip64_end(archive: &[u8], record: usize) -> Option<usize> {
     is_valid.then_some(record64)
 }
 
-/// The start of the end record. Its comment must fill the rest of the file.
+/// Finds the offset of the "end of central directory" record, which has 22 bytes and a comment. The comment must fill
+/// the rest of the file.
 fn directory_end(archive: &[u8]) -> Option<usize> {
     let last = archive.len().checked_sub(22)?;
     let first = last.saturating_sub(usize::from(u16::MAX));

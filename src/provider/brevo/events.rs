@@ -1,4 +1,5 @@
-//! Brevo's transactional webhooks: one event or an array of them, with Basic authentication or a bearer token.
+//! Reads Brevo's transactional webhooks. A request has one event or an array of events, and uses Basic authentication
+//! or a bearer token.
 
 use futures_util::future::BoxFuture;
 use http::StatusCode;
@@ -85,7 +86,7 @@ impl BrevoEvent {
             "deferred" => Reported::Delayed,
             "hard_bounce" => Reported::UnclassifiedBounce(permanent(BounceReason::NoSuchAddress)),
             "soft_bounce" => Reported::UnclassifiedBounce(temporary(BounceReason::Other)),
-            // Brevo did not send the email. "blocked" means that the address is on Brevo's own list.
+            // Brevo did not send the email. "blocked" means that the address is on Brevo's own suppression list.
             "blocked" | "invalid_email" => Reported::ClassifiedBounce(permanent(BounceReason::Other)),
             "error" => Reported::ClassifiedBounce(temporary(BounceReason::Other)),
             "spam" | "complaint" => Reported::Complained,

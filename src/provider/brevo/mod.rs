@@ -175,7 +175,8 @@ fn reply_to(original: &Mailbox) -> Value {
     mailbox(&Mailbox { name, address: original.address.clone() })
 }
 
-/// The custom headers, our message id, which comes back in events, and the idempotency key.
+/// Builds the `headers` object: the email's custom headers, our message ID (which Brevo returns in its events), and the
+/// idempotency key.
 fn custom_headers(context: &RequestContext<'_>, message: &Message) -> Value {
     let mut headers = fields::single_headers(&message.email);
     headers.insert("X-Mailin-custom".to_owned(), format!("{OUR_ID}:{}", message.id).into());
@@ -188,8 +189,8 @@ fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Value {
     fields::object([("name", name.into()), ("content", contents.placeholder_for(&attachment.content).into())])
 }
 
-/// A file name in ASCII letters. Brevo writes other letters as raw bytes, which many mail programs show garbled. It
-/// also decodes encoded words, and checks the extension.
+/// Transliterates a file name to ASCII. Brevo writes other letters as raw bytes, which many mail programs show garbled.
+/// Encoded words (RFC 2047) do not help, since Brevo decodes them. The extension is kept, because Brevo checks it.
 fn ascii_filename(name: &str) -> String {
     if name.is_ascii() {
         return name.to_owned();

@@ -28,7 +28,8 @@ pub(super) fn exceeds(capabilities: &Capabilities, email: &Email, offered: &[Rec
         return true;
     }
     let items = email.recipient_count() + email.reply_to.len() + email.headers.len() + email.attachments.len();
-    // MIME adds line ends to base64, and to a forwarded email.
+    // This is an upper bound for either encoding. Attachments get 50% extra, because MIME adds line ends to base64 and
+    // to a forwarded email.
     let max_bytes = MAX_TEXT_GROWTH * text_bytes + base64_bytes / 2 * 3 + items * MAX_ITEM_BYTES + MAX_FIXED_BYTES;
     if max_bytes <= limit {
         return false;

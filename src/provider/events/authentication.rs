@@ -1,4 +1,4 @@
-//! The ways to authenticate a request that several providers share.
+//! Authentication methods for event requests that several providers share.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use ring::hmac;
@@ -17,7 +17,8 @@ use crate::{
 /// The largest difference between a signature's timestamp and our clock, for senders that sign each retry again.
 const TOLERANCE_SECONDS: u64 = 5 * 60;
 
-/// The same limit for senders whose retries may carry the first signature. Providers retry for up to a day.
+/// The largest such difference for senders whose retries may reuse the signature of the first request. Providers retry
+/// for up to a day.
 const RETRY_TOLERANCE_SECONDS: u64 = 48 * 3600;
 
 pub(in crate::provider) const WRONG_SIGNATURE: EventRefusal = Unauthenticated("signature: does not match");
@@ -87,6 +88,7 @@ impl Passwords {
     }
 }
 
+/// Extracts the Basic password or the bearer token from an Authorization header.
 fn password(authorization: &str) -> Option<String> {
     let (scheme, credentials) = authorization.split_once(' ')?;
     match scheme.to_ascii_lowercase().as_str() {

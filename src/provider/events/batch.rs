@@ -14,7 +14,7 @@ use crate::{
     message::{EmailAddress, MessageId},
 };
 
-/// The most error texts that are kept for the unreadable events of a request.
+/// The maximum number of error texts that are kept for one request's unreadable events.
 const MAX_ERRORS: usize = 10;
 
 /// The events of an authenticated request.
@@ -47,7 +47,8 @@ pub(in crate::provider) enum Reported {
     Unsubscribed,
 }
 
-/// Where the cause of a bounce or a delay comes from.
+/// Where to find the cause of a bounce or a delay. A cause ([`EventCause`]) is a fault on the provider's side: its IP
+/// address, the email's authentication, or our account.
 #[derive(Clone, Copy)]
 pub(in crate::provider) enum CauseSource {
     /// The event's text is the reply of a receiving server, which may reveal a cause.
@@ -99,7 +100,7 @@ pub(in crate::provider) struct RawEvent {
     pub(in crate::provider) detail: Option<String>,
 }
 
-/// The custom fields of an email that a provider returns.
+/// The custom fields that we attach to an email, and that the provider returns in its events.
 #[derive(Deserialize, Hash)]
 pub(in crate::provider) struct CustomFields {
     // The default lets serde accept `[]`, which some providers write for an empty object.
@@ -108,8 +109,8 @@ pub(in crate::provider) struct CustomFields {
 }
 
 impl EventBatch {
-    /// Parses each item separately, so that a bad one does not affect the others. `convert` returns no event for a kind
-    /// that we ignore.
+    /// Parses each item separately, so that a malformed item does not affect the others. `convert` returns no event for
+    /// a kind that we ignore.
     pub(in crate::provider) fn from_items<T: DeserializeOwned, E: IntoIterator<Item = RawEvent>>(
         request: &EventRequest<'_>,
         items: &[&RawValue],
@@ -230,7 +231,7 @@ pub(in crate::provider) fn unix_time(seconds: f64) -> Option<OffsetDateTime> {
     OffsetDateTime::UNIX_EPOCH.checked_add(Duration::milliseconds(milliseconds))
 }
 
-/// Our ID in the value of a Message-ID header.
+/// Extracts our message ID from the value of a Message-ID header.
 pub(in crate::provider) fn our_id(header: &str) -> Option<MessageId> {
     header.trim_start_matches('<').split_once('@')?.0.parse().ok()
 }

@@ -1,8 +1,8 @@
 //! Finds the reason of a bounce from the reply of the receiving server, in the same way for all providers.
 //!
-//! A permanent `NoSuchAddress` suppresses the address for every client. So any sign of another reason takes precedence,
-//! and an unrecognized text proves nothing, whatever the status code and the provider say. [`Evidence::reason`] has the
-//! rules, and [`phrases`] the words.
+//! A permanent `NoSuchAddress` suppresses the address for every client. So any sign of another reason takes precedence.
+//! A reply whose text is not recognized suppresses nobody, even if the status code or the provider reports an unknown
+//! address. [`Evidence::reason`] has the rules, and [`phrases`] has the phrases that they look for.
 
 pub(super) mod cause;
 mod names;
@@ -50,10 +50,10 @@ pub(crate) fn is_unknown_address(code: &str, reply: &str, recipient: Option<&Ema
 pub(crate) fn names_another_cause(code: &str, reply: &str, recipient: Option<&EmailAddress>) -> bool {
     let status = SmtpStatus::find(code, reply);
     let evidence = Evidence::new(status, reply, recipient);
-    let is_another = evidence.named_address == NamedAddress::Other
+    let shows_another_cause = evidence.named_address == NamedAddress::Other
         || evidence.reason().is_some_and(|reason| reason != NoSuchAddress);
     let is_reply = status != SmtpStatus::default() || code.parse::<u16>().is_ok();
-    status.has_class(2) || status.has_class(4) || (is_reply && is_another)
+    status.has_class(2) || status.has_class(4) || (is_reply && shows_another_cause)
 }
 
 /// The bounce reason that a text gives, regardless of which address it names.
@@ -71,7 +71,8 @@ pub(super) fn classify(category: Bounce, status: SmtpStatus, reply: &str, recipi
     let reason = match (evidence.reason(), category.reason) {
         (Some(NoSuchAddress | Other), MailboxFull | Blocked | Content) => category.reason,
         (Some(reason), _) => reason,
-        // Providers call many refusals a hard bounce.
+        // Providers label many other refusals as hard bounces, so the label is not trusted if the reply gives a reason
+        // that we do not recognize.
         (None, NoSuchAddress) if !evidence.gives_no_reason() => Other,
         (None, reason) => reason,
     };
@@ -81,11 +82,11 @@ pub(super) fn classify(category: Bounce, status: SmtpStatus, reply: &str, recipi
 
 /// The parts of a reply that the rules examine.
 struct Evidence {
-    /// The subject and the detail of the enhanced code.
+    /// The last two numbers of the enhanced status code, such as `(1, 1)` for 5.1.1.
     code: Option<(u16, u16)>,
     /// The whole text, as `plain_words` normalizes it.
     text: String,
-    /// Like `text`, but without what a provider put before the status code.
+    /// Like `text`, but without any text that a provider added before the status code.
     reply: String,
     step: Option<RefusedStep>,
     named_address: NamedAddress,
@@ -95,10 +96,10 @@ struct Evidence {
 
 impl Evidence {
     fn new(status: SmtpStatus, whole: &str, recipient: Option<&EmailAddress>) -> Self {
-        let unintroduced = without_introduction(whole);
+        let without_intro = without_introduction(whole);
         let quoted = quoted_reply(whole);
         let domain = recipient.map(names::domain).unwrap_or_default();
-        let text = plain_words(unintroduced, &domain);
+        let text = plain_words(without_intro, &domain);
         let mut reply = plain_words(quoted, &domain);
         if reply.is_empty() {
             reply.clone_from(&text);
@@ -110,9 +111,9 @@ impl Evidence {
             reply,
             step: RefusedStep::find(beginning(whole)),
             named_address: NamedAddress::find(quoted, recipient),
-            mailboxes: mailboxes(unintroduced, recipient),
+            mailboxes: mailboxes(without_intro, recipient),
         };
-        if evidence.is_about_domain() && names_another_domain(unintroduced, &domain) {
+        if evidence.is_about_domain() && names_another_domain(without_intro, &domain) {
             evidence.named_address = NamedAddress::Other;
         }
         evidence
@@ -181,7 +182,7 @@ impl Evidence {
         match self.code {
             _ if self.step == Some(RefusedStep::Sender) => Some(Blocked),
             _ if self.mentions(PROBABLY_FULL) => Some(MailboxFull),
-            // Exchange Online.
+            // Exchange Online reports an unknown recipient as 5.4.1 "Access denied".
             Some((4, 1)) if self.has_only_phrase("recipient address rejected: access denied") => Some(NoSuchAddress),
             Some((4, 1)) if self.rejects_all_recipients() => Some(NoSuchAddress),
             _ if self.mentions(NOT_IN_USE) || self.mentions(GAVE_UP) => Some(Other),
@@ -192,8 +193,8 @@ impl Evidence {
             _ if self.states(UNKNOWN_DOMAIN) => Some(NoSuchAddress),
             // Bad mailbox, system or syntax; mailbox has moved (RFC 3463); null MX (RFC 7505).
             Some((1, 1 | 2 | 3 | 6 | 10)) if self.mentions_address() && self.mentions(ABSENT) => Some(NoSuchAddress),
-            Some((1, 1 | 2 | 3 | 6 | 10)) if self.has_only(&[GENERAL_WORDS, ABSENT_WORDS]) => Some(NoSuchAddress),
-            // IronPort, Outlook.com and Amazon SES.
+            Some((1, 1 | 2 | 3 | 6 | 10)) if self.has_only_words(&[GENERAL_WORDS, ABSENT_WORDS]) => Some(NoSuchAddress),
+            // The next three arms match how IronPort, Outlook.com and Amazon SES report an unknown address.
             Some((1, 0)) if self.has_only_phrase("address rejected") => Some(NoSuchAddress),
             Some((5, 0)) if self.has_only_phrase("mailbox unavailable") => Some(NoSuchAddress),
             Some((4, 4)) if contains_phrase(&self.text, "invalid domain") => Some(NoSuchAddress),
@@ -201,7 +202,7 @@ impl Evidence {
             // "<anna@example.org> does not exist".
             _ if self.named_address == NamedAddress::Recipient
                 && self.mentions(ABSENT)
-                && self.has_only(&[GENERAL_WORDS, ABSENT_WORDS]) =>
+                && self.has_only_words(&[GENERAL_WORDS, ABSENT_WORDS]) =>
             {
                 Some(NoSuchAddress)
             }
@@ -209,30 +210,32 @@ impl Evidence {
         }
     }
 
-    /// Whether the text has a word for an address, and uses no such word in another term such as "recipient count".
+    /// Whether the text has a word for an address, such as "recipient". The result is false if one of these words is
+    /// part of a term with another meaning, such as "recipient count".
     fn mentions_address(&self) -> bool {
         let tokens: Vec<&str> = self.text.split(' ').collect();
         self.mentions(ADDRESS_WORDS)
             && !tokens.windows(2).any(|pair| ADDRESS_WORDS.contains(&pair[0]) && starts_with_other_subject(pair[1]))
     }
 
-    /// Exchange Online may look the recipients up only after the content. It then names none of them.
+    /// Exchange Online may look up the recipients only after it has received the content. Its reply then rejects all of
+    /// them without naming any.
     fn rejects_all_recipients(&self) -> bool {
         contains_phrase(&self.reply, "all recipient addresses rejected*access denied")
-            && self.has_only(&[GENERAL_WORDS, "all addresses access denied end data"])
+            && self.has_only_words(&[GENERAL_WORDS, "all addresses access denied end data"])
     }
 
     fn gives_no_reason(&self) -> bool {
-        self.reply.is_empty() || (contains_any_phrase(&self.reply, AMBIGUOUS) && self.has_only(&[GENERAL_WORDS]))
+        self.reply.is_empty() || (contains_any_phrase(&self.reply, AMBIGUOUS) && self.has_only_words(&[GENERAL_WORDS]))
     }
 
     /// Whether the reply has this phrase, and no other word that may give a reason.
     fn has_only_phrase(&self, phrase: &str) -> bool {
-        self.reply.contains(phrase) && self.has_only(&[GENERAL_WORDS, &phrase.replace(':', "")])
+        self.reply.contains(phrase) && self.has_only_words(&[GENERAL_WORDS, &phrase.replace(':', "")])
     }
 
     /// Whether each word of the reply is in one of these lists. Short words and IDs (words with digits) are ignored.
-    fn has_only(&self, lists: &[&str]) -> bool {
+    fn has_only_words(&self, lists: &[&str]) -> bool {
         let without_ids = words(&self.reply).filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
         let mut parts = without_ids.flat_map(|word| word.split(|c: char| !c.is_alphabetic()));
         parts.all(|word| word.len() < 3 || is_in_any(word, lists))

@@ -1,8 +1,8 @@
 //! Reads the human-readable text of a bounce: which recipients it is about, and the reason for each.
 //!
-//! The rules are the same for all servers. A paragraph that names one recipient is about it, and so are the paragraphs
-//! without a recipient after it. A paragraph that names several is divided at their lines. Within the text about a
-//! recipient, the reply begins in the first line with a status code.
+//! The rules are the same for all servers. A paragraph that names one recipient belongs to that recipient, as do the
+//! following paragraphs that name nobody. A paragraph that names several recipients is split at each line that names
+//! one. Within the text about a recipient, the reply begins in the first line with a status code.
 
 use std::collections::{HashMap, HashSet};
 
@@ -13,7 +13,7 @@ use super::{
 };
 use crate::provider::smtp::refusal_reason::contains_phrase;
 
-/// A text with one of these is a warning: the server keeps trying.
+/// Phrases that mark a delay warning, which means that the server keeps trying.
 const DELAY: [&str; 11] = [
     "not yet been delivered",
     "not been delivered yet",
@@ -28,7 +28,7 @@ const DELAY: [&str; 11] = [
     "will keep trying",
 ];
 
-/// A text with one of these, or with a reply, reports a failure.
+/// Phrases that mark a failure. A text that quotes a server's reply counts as a failure too.
 const FAILURE: [&str; 17] = [
     "failed recipient",
     "failed address",
@@ -49,7 +49,7 @@ const FAILURE: [&str; 17] = [
     "rejected",
 ];
 
-/// Lines that repeat a header of our email. Its other recipients and its subject say nothing about the bounce.
+/// Lines that repeat a header of our email. The recipients and the subject in these lines say nothing about the bounce.
 const REPEATED_HEADERS: [&str; 5] = ["to:", "cc:", "bcc:", "from:", "reply-to:"];
 
 /// Footers that gateways add to every email. They would be mistaken for a refusal of the content.
@@ -73,7 +73,7 @@ pub(super) struct Explanation {
     pub(super) is_clear: bool,
     /// Whether the server refused before RCPT, so that the refusal cannot be about the recipient.
     pub(super) refuses_sender: bool,
-    /// The address that we wrote to, if the failure is about one that it forwards to.
+    /// Our original recipient, if it forwarded the email and the failure is about the forwarding target.
     pub(super) forwarded_by: Option<String>,
 }
 
@@ -107,7 +107,8 @@ impl<'a> BounceText<'a> {
         self.mentions(&FAILURE) || self.explain_whole().is_clear
     }
 
-    /// The addresses that the bounce is about. One in a reply counts only if there is no other.
+    /// The addresses that the bounce is about. Addresses inside a quoted server reply count only if the text names no
+    /// address outside one.
     pub(super) fn recipients(&self) -> HashSet<String> {
         let has_unquoted = self.lines().any(|line| line.address.is_some() && !line.is_quoted);
         let lines = self.lines().filter(|line| line.is_quoted != has_unquoted);
@@ -142,8 +143,8 @@ impl<'a> BounceText<'a> {
         self.explanation(&join_paragraphs(&self.paragraphs), &join_paragraphs(&self.paragraphs[first..]), None)
     }
 
-    /// Prefers a server reply in `section`. Without one, looks for a known reason in `nearest`, then in all of
-    /// `section`.
+    /// Builds the explanation from the server reply in `section`. If there is no reply, looks for a known reason in
+    /// `nearest` (the text from the recipient's first mention on), and then in all of `section`.
     fn explanation(&self, section: &str, nearest: &str, shared_step: Option<RefusedStep>) -> Explanation {
         let clear = match self.reply(section) {
             Some(reply) => Some(excerpt(&reply)),
@@ -200,7 +201,7 @@ impl<'a> BounceText<'a> {
                 }
             }
             sections.entry(owner).or_default().push('\n');
-            // What follows a list may be about any of its addresses.
+            // Text after a list of recipients may be about any of them.
             if named.len() > 1 {
                 owner = None;
             }

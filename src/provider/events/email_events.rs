@@ -1,5 +1,5 @@
-//! Turns an email into events: a delivery status notification (RFC 3464), a bounce in free text, or a complaint
-//! (RFC 5965, or Outlook.com's form). Other emails, such as automatic replies, have none.
+//! Turns an email into events: a delivery status notification (RFC 3464), a bounce in free text, or a complaint (RFC
+//! 5965, or Outlook.com's form). Other emails, such as automatic replies, produce no events.
 
 use std::collections::{HashMap, HashSet};
 
@@ -20,7 +20,7 @@ use crate::{
     provider::smtp::refusal_reason::contains_phrase,
 };
 
-/// Parts of a From header that identify an email as written by a mail server.
+/// Substrings of a From header that identify an email as written by a mail server.
 const SERVER_NAMES: [&str; 7] =
     ["daemon", "postmaster", "post_master", "mail delivery", "mail.delivery", "system administrator", "<>"];
 
@@ -78,6 +78,7 @@ fn complaint(email: &ReportEmail, event: &RawEvent) -> Option<RawEvent> {
         None if is_outlook => ("abuse".to_owned(), email.returned.all(OUTLOOK_RECIPIENT)),
         _ => return None,
     };
+    // The recipient is known only if the complaint names exactly one valid address.
     let recipient = named.next().filter(|text| named.next().is_none() && address(text).is_ok());
     Some(RawEvent { recipient: recipient.map(str::to_ascii_lowercase), code: Some(feedback_type), ..event.clone() })
 }
@@ -122,7 +123,9 @@ impl<'a> RecipientStatus<'a> {
         // Some servers leave the address in the encoding of the ORCPT parameter (RFC 3461, section 4).
         if let Some(final_recipient) = &final_recipient {
             let as_xtext = final_recipient.as_str().replace('+', "+2B").replace('=', "+3D");
-            original.take_if(|original| as_xtext.eq_ignore_ascii_case(original.as_str()));
+            if original.as_ref().is_some_and(|original| as_xtext.eq_ignore_ascii_case(original.as_str())) {
+                original = None;
+            }
         }
 
         let recipient = original.as_ref().or(final_recipient.as_ref())?;
@@ -196,8 +199,9 @@ fn address_in(fields: &Fields, name: &'static str) -> Option<EmailAddress> {
     address(&unescape(value)).ok()
 }
 
-/// Reads a bounce or a delay warning that has no status fields. If it names no address, it is stored for the message's
-/// only recipient but suppresses nobody: it may be about a member of an alias or a list, mentioned only by name.
+/// Reads a bounce or a delay warning that has no status fields. If the text names no address, the event is stored for
+/// the message's only recipient, but does not suppress that recipient. The bounce may be about a member of an alias or
+/// a list, whom it mentions only by name.
 fn free_text_events(email: &ReportEmail, text: &BounceText<'_>, event: &RawEvent) -> Vec<RawEvent> {
     let listed: HashSet<String> =
         email.headers.all("x-failed-recipients").flat_map(addresses).take(MAX_RECIPIENTS).collect();
@@ -245,7 +249,8 @@ fn bounce(permanent: bool, is_about_another: bool, explanation: Option<&Explanat
     }
 }
 
-/// A forwarded email has no cause: the reply is about the forwarding server, not about our provider.
+/// The bounce of a forwarded email is never the provider's fault: the reply is about the forwarding server, not about
+/// our provider.
 fn cause_source(kind: Reported, is_about_another: bool, explanation: Option<&Explanation>) -> CauseSource {
     let is_forwarded = is_about_another || explanation.is_some_and(|explanation| explanation.forwarded_by.is_some());
     if is_forwarded { CauseSource::Never } else { CauseSource::for_kind(kind) }
@@ -255,8 +260,8 @@ fn is_permanent(reply: &str) -> bool {
     SmtpStatus::find("", reply).has_class(5) || reason_in(reply) == Some(BounceReason::NoSuchAddress)
 }
 
-/// The key has nothing that the email's author can vary freely. Otherwise one recipient could add any number of events
-/// to a message.
+/// The key contains nothing that the email's author can vary freely. Otherwise one recipient could add any number of
+/// events to a message.
 fn deduplication_key(permanent: bool) -> String {
     format!("email, permanent: {permanent}")
 }

@@ -1,4 +1,4 @@
-//! Posts a bounce from a mail server to the listener for delivery events.
+//! Posts a bounce email that a mail server has received to Postrider's listener for delivery events.
 
 use std::{path::Path, time::Duration};
 

@@ -8,7 +8,7 @@ use crate::message::EmailAddress;
 /// How many bytes of a reply are examined.
 const MAX_REPLY_BYTES: usize = 2000;
 
-/// What servers write before the reply of another server: Postfix, IronPort, Exchange and Momentum.
+/// The phrases with which Postfix, IronPort, Exchange and Momentum introduce another server's reply.
 const QUOTATION_STARTS: [&str; 5] =
     [" said: ", "Unknown address error ", "Remote Server returned ", "Remote server returned ", "last transfail: "];
 
@@ -16,10 +16,10 @@ const QUOTATION_STARTS: [&str; 5] =
 const BEFORE_A_CODE: [&str; 14] =
     ["\n", ":", ";", "'", "\"", "#", "<", ">", "--", "...", "returned", "said", "with", "error"];
 
-/// After one of these words, an address is someone to write to, and not the subject of the bounce.
+/// An address after one of these words is a contact for help, not the address that bounced.
 const ADVICE: [&str; 8] = ["contact", "assistance", "help", "questions", "write", "instead", "mean", "notify"];
 
-/// How servers name a step before RCPT. A refusal at that point cannot be about the recipient.
+/// Phrases with which servers name an SMTP step before RCPT. A refusal at that point cannot be about the recipient.
 const BEFORE_RCPT: [&str; 23] = [
     "mail from:",
     "mail from command",
@@ -60,9 +60,9 @@ pub(super) struct SmtpStatus {
 /// The part of the SMTP session in which the server refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RefusedStep {
-    /// The connection, our greeting or our sender.
+    /// The connection, our EHLO or HELO, or MAIL FROM.
     Sender,
-    /// The recipient, or the content after it.
+    /// RCPT TO or DATA.
     Recipient,
 }
 
@@ -164,7 +164,8 @@ fn starts_with_code(text: &str) -> bool {
     is_whole && !is_other_number && (parse_basic(number).is_some() || parse_enhanced(number).is_some())
 }
 
-/// The addresses in a text as [`EmailAddress::key`] gives them, up to a word of advice such as "contact".
+/// The addresses in a text, normalized by [`EmailAddress::key`]. The search stops at a word such as "contact" (see
+/// [`ADVICE`]).
 pub(super) fn addresses(text: &str) -> impl Iterator<Item = String> {
     // Some servers mask the address with asterisks.
     let candidates = words(text).take_while(|word| !is_advice_word(word)).filter(|word| !word.contains('*'));

@@ -18,7 +18,7 @@ pub(in crate::provider) const EMAIL_TYPE: &str = "message/rfc822";
 /// How many bytes of an email are read. The report comes before the returned message.
 pub(super) const MAX_EMAIL_BYTES: usize = 512 * 1024;
 
-/// The most recipients of a report that are read.
+/// The maximum number of recipients that are read from a report.
 pub(super) const MAX_RECIPIENTS: usize = 1000;
 
 /// The limit on nested multiparts. Gmail nests its text three deep, and some gateways wrap the report once more.
@@ -41,7 +41,7 @@ const FIRST_HEADERS: [&str; 7] = [
 ];
 
 /// Phrases in the line that introduces the returned message.
-const COPY_HEADINGS: [&str; 12] = [
+const RETURNED_MESSAGE_HEADINGS: [&str; 12] = [
     "copy of the",
     "copy of your",
     "original message",
@@ -138,9 +138,10 @@ impl ReportEmail {
         self.text.trim().is_empty() && self.returned.0.is_empty()
     }
 
-    /// Our own email may contain any words, so the human-readable text ends where the copy of it begins.
+    /// Splits a text into the bounce's explanation and the returned message that follows it. The returned message may
+    /// contain any words, so it must not be read as part of the explanation.
     fn read_text(&mut self, text: &str) {
-        let length = text.split_inclusive('\n').take_while(|line| !begins_copy(line)).map(str::len).sum();
+        let length = text.split_inclusive('\n').take_while(|line| !begins_returned_message(line)).map(str::len).sum();
         let (before_copy, copy) = text.split_at(length);
         self.text = before_copy.to_owned();
         self.returned = Fields::from_lines(copy.lines().skip_while(|line| field(line).is_none()), MAX_FIELDS);
@@ -169,7 +170,8 @@ impl Fields {
         Self(fields)
     }
 
-    /// The groups of a delivery status notification. Some servers write no empty line between them.
+    /// Splits a delivery status notification into its groups of fields, one group for each recipient. Some servers
+    /// write no empty line between them.
     pub(super) fn groups(text: &str) -> Vec<Self> {
         let paragraphs =
             text.split("\n\n").map(|paragraph| Self::from_lines(paragraph.trim_start().lines(), usize::MAX));
@@ -181,7 +183,8 @@ impl Fields {
         let mut group: Vec<(String, String)> = Vec::new();
         for (name, value) in self.0.into_iter().filter(|(name, _)| is_status_field(name)) {
             if RECIPIENT_FIELDS.contains(&name.as_str()) && group.iter().any(|(field_name, _)| *field_name == name) {
-                // The original recipient is optional, and stands before the final one.
+                // A repeated field starts the next recipient's group. If it is Final-Recipient, an Original-Recipient
+                // directly before it may belong to that next group too.
                 let last_two = group.last_chunk().map(|[(before, _), (last, _)]| (before.as_str(), last.as_str()));
                 let belongs_to_next = name == "final-recipient"
                     && last_two.is_some_and(|(before, last)| last == "original-recipient" && before != name);
@@ -239,13 +242,13 @@ fn field(line: &str) -> Option<(&str, &str)> {
     is_name.then_some((name, value))
 }
 
-fn begins_copy(line: &str) -> bool {
+fn begins_returned_message(line: &str) -> bool {
     let line = line.trim_end().to_ascii_lowercase();
     let is_heading = line.trim_start().starts_with(['-', '=', '|'])
         || line.ends_with(':')
         || ["follow", "below"].iter().any(|word| line.contains(word));
-    // "The following addresses did not receive a copy of your message:"
-    let is_about_copy = COPY_HEADINGS.iter().any(|name| line.contains(name)) && !line.contains(" not ");
+    // A line with "not" is no such heading: "The following addresses did not receive a copy of your message:"
+    let is_about_copy = RETURNED_MESSAGE_HEADINGS.iter().any(|name| line.contains(name)) && !line.contains(" not ");
     (is_heading && is_about_copy) || FIRST_HEADERS.iter().any(|name| line.starts_with(name))
 }
 
@@ -253,7 +256,7 @@ fn decode(headers: &Fields, media_type: &ContentType<'_>, body: &str) -> Option<
     let bytes = match headers.keyword("content-transfer-encoding").as_deref() {
         Some("base64") => base64_decode(body.as_bytes())?,
         Some("quoted-printable") => quoted_printable_decode(body.as_bytes())?,
-        // The email as a whole was read as UTF-8.
+        // The whole email was already decoded as UTF-8, so its charset cannot be applied any more.
         _ if !body.is_ascii() => return Some(body.to_owned()),
         _ => body.into(),
     };

@@ -1,4 +1,4 @@
-//! The check of a gateway: an email without any recipient (`deploy/gateway/openapi.yaml`).
+//! Checks a gateway by posting an email without any recipient (`deploy/gateway/openapi.yaml`).
 //!
 //! A gateway needs no special support for checks. The request looks like a normal email, so it reaches the code that
 //! verifies the token; with another method or a smaller body, many frameworks would answer first. An error that the
@@ -42,7 +42,7 @@ pub(super) fn request(url: Url, mut headers: HeaderMap) -> Request {
     Request::post(url, headers, RequestBody::new(vec![Piece::Plain(json.to_string().into())]))
 }
 
-/// What the response to a check means; `default_finding` is what it would mean for an email.
+/// Classifies the response to a check. `default_finding` is the result by the rules for the response to an email.
 pub(super) fn classify(response: &ApiResponse, default_finding: CheckFinding) -> CheckFinding {
     let refusal = GatewayResponse::read(response.bytes()).and_then(|read| read.refusal).unwrap_or_default();
     let text = default_finding.detail.to_lowercase();
@@ -51,7 +51,7 @@ pub(super) fn classify(response: &ApiResponse, default_finding: CheckFinding) ->
 
     match response.status {
         401 | 429 => default_finding,
-        // The gateway's own code has read the request.
+        // These errors come from the gateway's own handler, so the request has passed authentication.
         _ if refusal.about_sender_domain => CheckFinding::passed("the request is authorized"),
         400 | 422 if refusal.follows_contract && default_finding.result == StepResult::Inconclusive => {
             CheckFinding::passed("the request is authorized")

@@ -1,4 +1,5 @@
-//! The events of a custom gateway: JSON as in `deploy/gateway/openapi.yaml`, signed as Standard Webhooks.
+//! Reads the events of a custom gateway. They are JSON as described in `deploy/gateway/openapi.yaml`, signed according
+//! to the Standard Webhooks specification.
 
 use futures_util::future::BoxFuture;
 use serde::Deserialize;
@@ -50,7 +51,8 @@ struct Body<'a> {
     events: Vec<&'a RawValue>,
 }
 
-/// The types of the fields are checked one by one, so that the author of a gateway learns which is wrong.
+/// An event as the gateway posts it. Each field is a `Value` whose type is checked separately, so that an error can
+/// name the wrong field.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct GatewayEvent {
@@ -77,8 +79,9 @@ impl GatewayEvent {
             Some(DeliveryEventKind::Delivered) => Reported::Delivered,
             Some(DeliveryEventKind::Delayed) => Reported::Delayed,
             Some(DeliveryEventKind::Bounced) => {
-                let by_code = has_permanent_code(code.as_deref().unwrap_or(""), detail.as_deref().unwrap_or(""));
-                bounce(&self.permanent, self.bounce_reason, by_code)?
+                let permanent_by_code =
+                    has_permanent_code(code.as_deref().unwrap_or(""), detail.as_deref().unwrap_or(""));
+                bounce(&self.permanent, self.bounce_reason, permanent_by_code)?
             }
             Some(DeliveryEventKind::Complained) => Reported::Complained,
             Some(DeliveryEventKind::Unsubscribed) => Reported::Unsubscribed,

@@ -97,9 +97,9 @@ fn outcome(context: &RequestContext<'_>, response: &ApiResponse) -> Outcome {
     let report = GatewayResponse::read(response.bytes());
     let classification = classify(context, response, report.as_ref());
     let report = report.unwrap_or_default();
-    // The gateway's own code says more than the generic cause.
+    // If the gateway gives an error code, the generic cause is dropped below, because the code is more specific.
     let has_code = report.refusal.as_ref().is_some_and(|refusal| refusal.code.is_some());
-    let others = verdict_of_others(context, &report, classification.verdict(response));
+    let others = verdict_for_unnamed_recipients(context, &report, classification.verdict(response));
 
     let mut verdicts = Vec::with_capacity(context.recipients.len());
     for &(index, address) in &context.recipients {
@@ -153,7 +153,7 @@ fn classify_refusal(context: &RequestContext<'_>, response: &ApiResponse, refusa
 ///
 /// If the gateway rejects named recipients, the others are offered to it again immediately. If it rejects a recipient
 /// without naming one, the message goes to the next provider, which may name the recipient.
-fn verdict_of_others(context: &RequestContext<'_>, report: &GatewayResponse, general: Verdict) -> Verdict {
+fn verdict_for_unnamed_recipients(context: &RequestContext<'_>, report: &GatewayResponse, general: Verdict) -> Verdict {
     let has_rejected_recipient = report.recipients.iter().any(|result| result.class == OutcomeClass::RecipientRejected);
     let class = report.refusal.as_ref().and_then(|refusal| refusal.class);
     let scope = match general.class {

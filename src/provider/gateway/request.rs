@@ -1,4 +1,4 @@
-//! The email as JSON for a gateway (`deploy/gateway/openapi.yaml`).
+//! Renders an email as the JSON request for a gateway (`deploy/gateway/openapi.yaml`).
 
 use std::collections::BTreeMap;
 
@@ -35,7 +35,7 @@ struct Request<'a> {
     attachments: Vec<File<'a>>,
 }
 
-/// The JSON of a message to these recipients only.
+/// Renders the request that sends a message to these recipients only.
 pub(super) fn render(message: &Message, recipients: &[(RecipientIndex, &str)]) -> serde_json::Result<RequestBody> {
     let mut contents = JsonAttachments::new();
     let email = &message.email;
@@ -97,7 +97,7 @@ struct File<'a> {
     disposition: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
     content_id: Option<&'a str>,
-    /// The placeholder of the content.
+    /// A placeholder, which [`JsonAttachments`] replaces with the file's content in base64.
     content: String,
 }
 

@@ -1,6 +1,7 @@
 //! Reads the body of a gateway's response (`deploy/gateway/openapi.yaml`).
 //!
-//! A field of an unexpected type counts as missing. Common forms of errors outside the contract are understood too.
+//! A field of an unexpected type counts as missing. The OpenAPI file is called the contract here. Common error formats
+//! that it does not define are understood too.
 
 use serde_json::Value;
 
@@ -50,8 +51,8 @@ impl GatewayResponse {
     }
 }
 
-/// Finds an error: `error` or `status` by the contract, and also `errors` and `success: false`, which other gateways
-/// write.
+/// Finds an error in the response. The contract defines the fields `error` and `status`; some gateways write `errors`
+/// or `success: false` instead.
 fn refusal(json: &Value) -> Option<GatewayError> {
     let error = [&json["error"], &json["errors"]].into_iter().find(|value| is_set(value));
     let (is_error_status, status_class) = parse_status(json["status"].as_str().unwrap_or_default());
@@ -83,7 +84,7 @@ fn is_set(value: &Value) -> bool {
     }
 }
 
-/// Whether a `status` says that the message was not accepted, and its class.
+/// Returns whether a `status` says that the message was not accepted, and the outcome class that it implies.
 fn parse_status(word: &str) -> (bool, Option<OutcomeClass>) {
     match word.to_ascii_lowercase().as_str() {
         "rejected" => (true, Some(OutcomeClass::MessageRejected)),

@@ -56,7 +56,8 @@ impl Graph {
         account: &GraphAccount,
     ) -> Result<Self, SettingsError> {
         let url = parse_url(settings.url.as_deref().unwrap_or(GLOBAL_CLOUD))?;
-        // Each national cloud has its own tokens. `.default` asks for the permissions that were granted.
+        // Each of Microsoft's national clouds has its own tokens, so the scope is derived from the URL. `.default` asks
+        // for the permissions that were granted.
         let scope =
             account.oauth.scope.clone().or_else(|| Some(format!("{}/.default", url.origin().ascii_serialization())));
         let server = TokenServer::new(&OAuth { scope, ..(*account.oauth).clone() }, settings.into())
@@ -153,8 +154,8 @@ impl Api for Graph {
     }
 }
 
-/// Whether a token lists the permission, for the application (`roles`) or for a user (`scp`). Microsoft does not
-/// promise that clients can read its tokens: `None` if this one is not a JWT.
+/// Whether a token lists the permission `Mail.Send`, for the application (`roles`) or for a user (`scp`). Microsoft
+/// does not promise that clients can read its tokens: `None` if this one is not a JWT.
 fn grants_mail_send(token: &SecretString) -> Option<bool> {
     let claims = BASE64_URL_SAFE_NO_PAD.decode(token.expose_secret().split('.').nth(1)?).ok()?;
     let claims = serde_json::from_slice(&claims).ok().filter(Value::is_object)?;

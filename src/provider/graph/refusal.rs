@@ -53,7 +53,7 @@ enum Reason {
 }
 
 impl GraphError {
-    /// `None` if the response has no error of Graph.
+    /// Returns `None` if the response is not an error in Graph's format.
     pub(super) fn read(response: &ApiResponse) -> Option<Self> {
         let json = response.json().filter(|_| response.status >= 400)?;
         let error = &json["error"];
@@ -90,8 +90,8 @@ impl GraphError {
 
     /// Interprets the refusal as the response to a check; `None` if it means the same as for an email.
     pub(super) fn check_finding(self, status: u16, access: MailboxAccess) -> Option<CheckFinding> {
-        const UNLISTED: &str = "the token does not list the permission Mail.Send: no email is sent unless Exchange \
-                                grants it for the sender's mailbox";
+        const PERMISSION_NOT_LISTED: &str = "the token does not list the permission Mail.Send: no email is sent unless \
+                                Exchange grants it for the sender's mailbox";
         Some(match (self.effective_reason(access), access.token_may_send) {
             (Reason::Recipients, _) if access.has_one_mailbox => {
                 CheckFinding::passed("the application may use the mailbox")
@@ -101,7 +101,7 @@ impl GraphError {
                 CheckFinding::passed("the token is accepted, and has the permission Mail.Send")
             }
             (Reason::Mailbox, None) => CheckFinding::passed(TOKEN_ACCEPTED),
-            (Reason::Mailbox | Reason::AccessDenied, Some(false)) => CheckFinding::inconclusive(UNLISTED),
+            (Reason::Mailbox | Reason::AccessDenied, Some(false)) => CheckFinding::inconclusive(PERMISSION_NOT_LISTED),
             (Reason::AccessDenied, _) => {
                 CheckFinding::inconclusive("access is denied: the permission Mail.Send may be missing")
             }
@@ -129,7 +129,7 @@ fn about_this_email(class: OutcomeClass) -> Classification {
 
 fn reason(status: u16, code: &str, text: &str) -> Reason {
     match code {
-        // An application access policy has no code of its own.
+        // A denial by an application access policy has no error code of its own, so it is recognized by its text.
         "ErrorAccessDenied" if text.starts_with("Access to OData is disabled") => Reason::Mailbox,
         "ErrorAccessDenied" => Reason::AccessDenied,
         "ErrorInvalidUser"

@@ -1,4 +1,4 @@
-//! Recognizes refusals that are about our account by their text: the quota is used up, or the account may not send.
+//! Recognizes from a refusal's text that it is about our account: the quota is used up, or the account may not send.
 //!
 //! Most providers have a code for this, which their adapters know. Many also report it with a plain 400, which
 //! otherwise means a problem of the message.
@@ -40,11 +40,12 @@ const BLOCKED_STATES: &[&str] = &[
     "unpaid",
 ];
 
-/// What a refusal says about our account, if anything.
+/// Returns the problem with our account that a refusal reports, if any.
 pub(super) fn account_problem(context: &RequestContext<'_>, refusal: &str) -> Option<AccountProblem> {
     // An address may contain any word.
     let words: Vec<&str> = refusal.split_whitespace().filter(|word| !word.contains('@')).collect();
     let refusal = words.join(" ").to_lowercase();
+    // A mailbox that is over its quota or disabled is the recipient's problem, not our account's.
     if refusal.contains("mailbox") {
         return None;
     }

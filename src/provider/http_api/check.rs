@@ -33,7 +33,8 @@ impl HttpApiProvider {
         let connect_deadline = Instant::now() + self.check_client.connect_timeout;
         let (step, mut finding) = match self.check_client.exchange(request, deadline).await {
             Ok(response) => ("login", self.api.classify_check(&response, classify_response(&*self.api, &response))),
-            // The connection was made: the connect timeout would have fired earlier, or the body is being sent.
+            // This timeout came after the connection was made: either the shorter connect timeout did not fire, or
+            // sending the body had begun.
             Err(RequestFailure::Timeout)
                 if connect_deadline < deadline || body_started.progress() == BodyProgress::Something =>
             {
@@ -46,6 +47,7 @@ impl HttpApiProvider {
             self.api.forget_credentials();
         }
         finding.detail = without_secrets(&finding.detail, &secrets);
+        // A cause is logged, so one that contains a secret is dropped.
         finding.cause = finding.cause.filter(|cause| without_secrets(cause.as_str(), &secrets) == cause.as_str());
         finding.into_check(step, steps)
     }
@@ -69,7 +71,7 @@ impl HttpApiProvider {
         }
     }
 
-    /// The steps before the response, as they are shown if they pass.
+    /// The connection and TLS steps of the check, each with the detail to show if it passes.
     fn steps(&self, request: &Request) -> Vec<(&'static str, String)> {
         let url = &request.url;
         let host = url.host_str().unwrap_or_default();
@@ -82,7 +84,7 @@ impl HttpApiProvider {
         steps
     }
 
-    /// The step at which a request failed, and what that means.
+    /// Returns the step at which a request failed, and the finding for that step.
     async fn diagnose_failure(&self, failure: RequestFailure, deadline: Instant) -> (&'static str, CheckFinding) {
         let step = match &failure {
             RequestFailure::BadCertificate { .. } | RequestFailure::Broken { code: "tls", .. } => "TLS",
@@ -103,7 +105,7 @@ impl HttpApiProvider {
     }
 }
 
-/// What a response to a check means, by the rules for the response to an email.
+/// Classifies the response to a check by the rules for the response to an email.
 fn classify_response(api: &dyn Api, response: &ApiResponse) -> CheckFinding {
     let outcome = api.outcome(&RequestContext::for_check(), response);
     let (status, signal) = (response.status, outcome.signal);

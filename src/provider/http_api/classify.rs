@@ -17,7 +17,7 @@ use crate::{
     outbound::ApiResponse,
 };
 
-/// What a response means for the message and for single recipients.
+/// The meaning of a response for the message as a whole and for individual recipients.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::provider) struct Classification {
     pub(in crate::provider) class: OutcomeClass,
@@ -77,9 +77,9 @@ impl Classification {
         Self { signal: Some(ProviderSignal::Healthy), ..Self::new(OutcomeClass::OutcomeUnknown) }
     }
 
-    /// The provider refused the request because of recipients. The named ones are rejected. The others did not get the
-    /// email either, and can be offered to the same provider again. If it names none of several recipients, the message
-    /// goes to another provider, which may name one.
+    /// The provider refused the request because of recipients. The recipients in `named` are rejected. The others did
+    /// not get the email either, and can be offered to the same provider again. If there are several recipients and the
+    /// provider names none, the message goes to another provider, which may name the faulty address.
     pub(in crate::provider) fn recipients_refused(
         context: &RequestContext<'_>,
         mut named: Vec<RecipientIndex>,
@@ -145,7 +145,7 @@ impl Classification {
         Self { code, detail: Some(text.into()), ..self }
     }
 
-    /// Changes the class if only the text, and neither the code nor the status, shows that our account is the reason.
+    /// Changes the class if the text shows a problem with our account that the code and the status did not show.
     fn detect_account_problem(self, context: &RequestContext<'_>, response: &ApiResponse) -> Self {
         let may_be_about_account = match self.class {
             OutcomeClass::Declined => {
@@ -187,7 +187,7 @@ impl Classification {
         Verdict::new(self.class, self.scope, code, &detail)
     }
 
-    /// What the response says about the provider.
+    /// The signal about the provider's health that the response gives.
     pub(in crate::provider) fn signal(&self, response: &ApiResponse) -> ProviderSignal {
         if let Some(signal) = self.signal {
             return signal;
@@ -285,15 +285,15 @@ pub(in crate::provider) fn by_status(unknown: UnknownOutcome, response: &ApiResp
         401 | 403 | 407 | 511 => Classification::new(OutcomeClass::Misconfigured),
         402 => Classification::new(OutcomeClass::QuotaUsedUp),
         404 | 405 | 406 | 410 | 411 | 415 | 421 | 426 | 501 | 505 => Classification::not_the_provider(),
-        // By RFC 9110 the server did not read the whole request, but some also send it when a server behind them
-        // times out.
+        // By RFC 9110 the server did not read the whole request, but some servers also send 408 when a server behind
+        // them times out.
         408 => server_error(unknown),
         // The idempotency key is in use or was used for another request. In both cases the provider may have the
         // message.
         409 => Classification::new(OutcomeClass::OutcomeUnknown),
         425 => Classification::new(OutcomeClass::Unavailable),
         429 => Classification::new(OutcomeClass::Throttled),
-        // These are about the message, so a Retry-After on them starts no cooldown.
+        // These statuses are about the message, so a Retry-After on them starts no cooldown.
         400 | 413 | 422 => Classification::new(OutcomeClass::Declined),
         400..500 if response.header("retry-after").is_some() => Classification::new(OutcomeClass::Throttled),
         400..500 => Classification::new(OutcomeClass::Declined),

@@ -20,13 +20,15 @@ pub(in crate::provider) fn insert_text(headers: &mut HeaderMap, name: &'static s
     }
 }
 
-/// The field with our message id, which providers return in their events. Postmark allows 20 characters.
+/// The field with our message id, which providers return in their events. The name is short because Postmark allows
+/// only 20 characters.
 pub(in crate::provider) const OUR_ID: &str = "postrider_id";
 
 /// The longest provider message id that is kept, in characters.
 const MAX_ID_CHARS: usize = 255;
 
-/// The longest label, in characters, at Resend and Amazon SES.
+/// The maximum length of a label's value, in characters. A label is a name-value pair that Resend and Amazon SES store
+/// with an email.
 const MAX_LABEL_CHARS: usize = 256;
 
 /// Formats a mailbox as in a header (RFC 5322, section 3.4), but leaves non-ASCII text unencoded:
@@ -44,7 +46,8 @@ pub(in crate::provider) fn mailboxes<'a>(list: impl IntoIterator<Item = &'a Mail
 }
 
 /// The custom headers as a JSON object. Values are encoded to ASCII (RFC 2047), since some providers would send them as
-/// raw bytes. Only one header of each name is kept; the capabilities keep messages with duplicates away from here.
+/// raw bytes. Only one header of each name is kept; emails with repeated headers never get here, because these
+/// providers' capabilities exclude them.
 pub(in crate::provider) fn single_headers(email: &Email) -> Map<String, Value> {
     email.headers.iter().map(|header| (header.name.clone(), mime::header_value(header).into())).collect()
 }
@@ -77,7 +80,7 @@ pub(in crate::provider) fn ascii_tag(tag: &str) -> String {
     if tag.is_ascii() { tag.to_owned() } else { metadata_value(tag) }
 }
 
-/// Names and values of labels: our message id, and the tags.
+/// Returns the labels of a message as name-value pairs: our message ID and the tags.
 pub(in crate::provider) fn labels(message: &Message) -> Vec<(String, String)> {
     let mut labels = vec![(OUR_ID.to_owned(), message.id.to_string())];
     for (index, tag) in message.email.tags.iter().enumerate() {

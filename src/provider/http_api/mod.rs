@@ -60,7 +60,7 @@ pub(super) trait Api: Send + Sync {
         false
     }
 
-    /// Requests temporary credentials for a check, if that is a step of its own.
+    /// Requests fresh temporary credentials as the first step of a check; `None` if the provider has no such step.
     fn renew_credentials(&self) -> Option<BoxFuture<'_, Result<(), CredentialError>>> {
         None
     }
@@ -73,22 +73,22 @@ pub(super) trait Api: Send + Sync {
         classify::outcome(context, response, self.classify(context, response))
     }
 
-    /// The request for [`Provider::check`]: the cheapest one that needs our credentials. It must not send an email.
+    /// The request for [`Provider::check`]: the cheapest request that needs our credentials. It must not send an email.
     fn check_request(&self) -> Request;
 
-    /// What the response to a check means. `default_finding` is its meaning by the rules of
-    /// [`outcome`](Self::outcome): an acceptance passes, a refusal of our account and an outage fail, and other errors
-    /// are inconclusive.
+    /// Classifies the response to a check. `default_finding` is the result by the rules of [`outcome`](Self::outcome):
+    /// an acceptance passes, a refusal of our account and an outage fail, and other errors are inconclusive.
     fn classify_check(&self, _response: &ApiResponse, default_finding: CheckFinding) -> CheckFinding {
         default_finding
     }
 
-    /// A request that the server answers whenever it is up. It is sent if the server closes the connection on a check.
+    /// A request that the server answers whenever it is up. If the server closes the connection during a check, this
+    /// request shows whether it is running.
     fn liveness_request(&self) -> Option<Request> {
         None
     }
 
-    /// The requests for [`Provider::unsuppress`].
+    /// The requests that remove an address from the provider's suppression lists, for [`Provider::unsuppress`].
     fn removal(&self, _address: &EmailAddress, _sender_domain: Option<&str>) -> Option<RemovalRequests> {
         None
     }
@@ -172,7 +172,7 @@ pub struct HttpApiProvider {
     capabilities: Capabilities,
     api: Box<dyn Api>,
     client: Client,
-    /// Keeps no connections, so that each check makes its own.
+    /// The client for checks. It has no connection pool, so that each check opens a fresh connection.
     check_client: Client,
 }
 

@@ -11,21 +11,23 @@ use crate::{
     outbound::{ApiResponse, Request, RequestFailure},
 };
 
-/// All but the unreserved characters (RFC 3986, section 2.3). Some servers read a "+" in a path as a space.
+/// The characters to percent-encode: all except the unreserved ones (RFC 3986, section 2.3). Some servers read a "+" in
+/// a path as a space.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// The result of removing an address at a provider. With several lists, the greatest result by `Ord` is reported.
+/// The result of removing an address at a provider. If the provider has several lists, `Failed` takes precedence over
+/// `Removed`, and `Removed` over `NotListed` (the order of the variants).
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Removal {
     /// The provider did not have the address.
     NotListed,
     /// The provider confirmed the removal.
     Removed,
-    /// The address may still be listed, for this reason, which contains no address.
+    /// The address may still be listed. The text gives the reason, and contains no address.
     Failed(String),
 }
 
-/// A request for each list of a provider, or why none can be made.
+/// One request for each of the provider's suppression lists, or the reason why the requests cannot be built.
 pub(in crate::provider) type RemovalRequests = Result<Vec<Request>, &'static str>;
 
 impl Removal {

@@ -1,4 +1,4 @@
-//! What was requested of a provider, so that its response can be classified recipient by recipient.
+//! Keeps the details of a request to a provider, so that the response can be classified recipient by recipient.
 
 use uuid::Uuid;
 
@@ -8,7 +8,7 @@ use crate::{
     sha256,
 };
 
-/// What was requested, for the classification of the response.
+/// The details of a request that are needed to classify its response.
 pub(crate) struct RequestContext<'a> {
     /// The recipients in the envelope, with their addresses.
     pub(in crate::provider) recipients: Vec<(RecipientIndex, &'a str)>,
@@ -31,7 +31,8 @@ pub(in crate::provider) enum List {
 }
 
 impl<'a> RequestContext<'a> {
-    /// Skips an index that the message does not have. It gets no verdict, and so stays open.
+    /// Builds the context. A recipient index that the message does not have is skipped. It gets no verdict, and so
+    /// stays open.
     pub(super) fn new(message: &'a Message, recipients: &[RecipientIndex]) -> Self {
         let email = &message.email;
         let mut recipients: Vec<_> =
@@ -54,7 +55,7 @@ impl<'a> RequestContext<'a> {
         Self { recipients, unknown_outcome: UnknownOutcome::Resend, sender: "", lines: Vec::new(), to: 1, cc: 0 }
     }
 
-    /// Moves the recipients below that index to To.
+    /// Puts all recipients with an index below `end` into To.
     pub(super) fn with_to_field_end(self, end: usize) -> Self {
         Self { to: end, cc: (self.to + self.cc).saturating_sub(end), ..self }
     }
@@ -88,8 +89,8 @@ impl<'a> RequestContext<'a> {
         Uuid::new_v8(bytes)
     }
 
-    /// The recipients that a refusal of these lists refers to: those that the text names, or else the only one in the
-    /// lists.
+    /// Returns the recipients whose addresses the refusal's text names. If it names none, and `lists` contain exactly
+    /// one recipient, returns that recipient.
     pub(in crate::provider) fn refused_recipients(&self, lists: &[List], text: &str) -> Vec<RecipientIndex> {
         let named = self.named_in(text);
         let in_lists: Vec<RecipientIndex> = lists.iter().flat_map(|&list| self.recipients_in(list)).collect();

@@ -1,5 +1,5 @@
-//! Sends a message with a request for each recipient: for a provider that requires To, when the recipients must not see
-//! each other.
+//! Sends a message with one request for each recipient. This is needed if the provider requires a recipient in To, and
+//! the recipients must not see each other.
 
 use super::HttpApiProvider;
 use crate::{
@@ -30,7 +30,8 @@ impl HttpApiProvider {
     }
 }
 
-/// What the verdict of one recipient means for those after it; `None` if they are still to be tried.
+/// Given the verdict of one recipient, returns the verdict for all remaining recipients, or `None` if they should still
+/// be tried.
 fn verdict_for_remaining(verdict: &Verdict) -> Option<Verdict> {
     match (verdict.class, verdict.scope) {
         (OutcomeClass::OutcomeUnknown, _) => {

@@ -1,4 +1,4 @@
-//! Mailgun's webhooks: one event a request.
+//! Reads Mailgun's webhooks. Each request has one event.
 //!
 //! The signature covers a timestamp and a token, but not the event. So each process remembers which event a token came
 //! with, and refuses the token with any other. The same event is accepted again, since it may be a retry.
@@ -29,7 +29,7 @@ use crate::{
     },
 };
 
-/// How many tokens are remembered at least. At most twice as many are kept.
+/// The number of tokens in each of the two maps of [`RecentTokens`]. At least this many recent tokens are remembered.
 const REMEMBERED_TOKENS: usize = 200_000;
 
 pub(in crate::provider) struct MailgunEvents {
@@ -83,7 +83,7 @@ struct RecentTokens {
 }
 
 impl RecentTokens {
-    /// The event that the token first came with.
+    /// Returns the hash of the event that the token first came with. An unknown token is recorded with `event`.
     fn first_event(&mut self, token: u64, event: u64) -> u64 {
         if self.current.len() >= REMEMBERED_TOKENS {
             self.previous = std::mem::take(&mut self.current);

@@ -1,8 +1,9 @@
 //! The adapter of kind `mailgun`: Mailgun's messages API, version 3, with raw MIME
 //! (<https://documentation.mailgun.com/docs/mailgun/api-reference/send/mailgun/messages>).
 //!
-//! Mailgun's form with a field for each header cannot send to a part of the recipients, and uses an image's file name
-//! as its Content-ID. With MIME the envelope is separate, and the content is the same as over SMTP.
+//! Mailgun's other endpoint, which takes a field for each header, cannot send to a subset of the recipients, and uses
+//! an image's file name as its Content-ID. With MIME the envelope is separate, and the content is the same as over
+//! SMTP.
 
 pub(super) mod events;
 
@@ -57,7 +58,7 @@ impl Mailgun {
         Ok(Self { endpoint, domain: domain.map(str::to_owned) })
     }
 
-    /// A request with this form to a resource of the sending domain.
+    /// Builds a request that posts the multipart form to `/v3/{domain}/{resource}`.
     fn post(&self, domain: &str, form: MultipartForm, resource: &str) -> Request {
         let (content_type, body) = form.finish();
         let mut request = self.endpoint.post(&["v3", domain, resource], body);
@@ -82,8 +83,8 @@ impl Api for Mailgun {
         let (message, email) = (&request.message, &request.message.email);
         let content = request.mime.get_or_render(message)?;
         let size = content.len() as u64;
-        // The caller learns the ID only after it has submitted the content, so the content cannot contain this
-        // boundary.
+        // The boundary contains the message ID. The client learns that ID only after it has submitted the content, so
+        // the content cannot contain the boundary.
         let mut form = MultipartForm::new(format!("postrider-{}", message.id.as_uuid().simple()));
         for (_, address) in &context.recipients {
             form = form.field("to", address);
@@ -98,7 +99,7 @@ impl Api for Mailgun {
         Ok(Request { size, ..self.post(domain, form, "messages.mime") })
     }
 
-    /// Classifies a response by Mailgun's messages.
+    /// Classifies a response by its status and the text of Mailgun's error.
     fn classify(&self, context: &RequestContext<'_>, response: &ApiResponse) -> Option<Classification> {
         if (200..300).contains(&response.status) && is_greeting(response) {
             let classification = Classification::misconfigured(WRONG_PATH).about(OutcomeScope::Provider);
@@ -128,7 +129,8 @@ impl Api for Mailgun {
                 if lowercase.contains("limit") {
                     with_retry_after(OutcomeClass::QuotaUsedUp)
                 } else {
-                    // The reason may lie in this email, or in one of several domains.
+                    // The refusal may concern only this email or only one of the account's domains, so the signal is
+                    // `Refusing` instead of `Misconfigured`.
                     Classification::misconfigured(HealthCause::ACCOUNT_BLOCKED).with_signal(ProviderSignal::Refusing)
                 }
             }
@@ -162,7 +164,8 @@ impl Api for Mailgun {
             (Some(domain), 400) if is_key_accepted && is_sandbox(domain) => CheckFinding::sandbox(SANDBOX_DOMAIN),
             (Some(_), 400) if is_key_accepted => CheckFinding::passed("the key is accepted"),
             (None, 200) if only_domain.is_some_and(is_sandbox) => CheckFinding::sandbox(SANDBOX_DOMAIN),
-            // A domain sending key gets the same response as a wrong key, so an email must still be tried.
+            // A key that may only send for one domain gets the same response as a wrong key, so an email must still be
+            // tried.
             (None, 401) => CheckFinding { signal: ProviderSignal::Refusing, ..default_finding }
                 .with_note("if this is a domain sending key, set domain so that it can be checked"),
             (None, 403) => CheckFinding::inconclusive(default_finding.detail)
@@ -197,7 +200,7 @@ fn is_greeting(response: &ApiResponse) -> bool {
 fn classify_success(json: Option<&serde_json::Value>, message: Option<&str>) -> Option<Classification> {
     let id = fields::provider_id(&json?["id"]);
     match message {
-        // There is a message, and it does not say that the email was queued.
+        // The response has no ID, and its text does not say that the email was queued.
         Some(text) if id.is_none() && !text.starts_with("Queued") => {
             Some(Classification::new(OutcomeClass::OutcomeUnknown).with_text(None, text))
         }

@@ -1,4 +1,4 @@
-//! Postmark's webhooks: one event a request, with Basic authentication.
+//! Reads Postmark's webhooks. Each request has one event, and uses Basic authentication.
 
 use futures_util::future::BoxFuture;
 use serde::Deserialize;
@@ -87,7 +87,8 @@ impl PostmarkEvent {
     }
 }
 
-/// Postmark also reports automatic replies and similar emails as bounces.
+/// Maps Postmark's bounce type to an event kind. Returns `None` for automatic replies and similar emails, which
+/// Postmark also reports as bounces.
 fn bounce_kind(bounce_type: &str, details: &str) -> Option<Reported> {
     Some(match bounce_type {
         "HardBounce" => Reported::UnclassifiedBounce(permanent(BounceReason::NoSuchAddress)),

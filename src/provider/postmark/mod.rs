@@ -133,7 +133,7 @@ impl Api for Postmark {
     }
 }
 
-/// The custom headers and the Message-ID, with the header that makes Postmark keep it.
+/// Returns the custom headers, our Message-ID, and `X-PM-KeepID`, which keeps Postmark from replacing the Message-ID.
 fn custom_headers(message: &Message) -> Value {
     let mut headers: Vec<Value> =
         message.email.headers.iter().map(|custom| header(&custom.name, mime::header_value(custom))).collect();
@@ -170,13 +170,14 @@ fn by_code(context: &RequestContext<'_>, response: &ApiResponse, code: u64, mess
         405 => Classification::new(OutcomeClass::QuotaUsedUp),
         406 => Classification::recipients_refused(context, context.named_in(message)),
         429 => Classification::new(OutcomeClass::Throttled),
-        // 411 is a refused type of attachment. An unknown code says nothing about other providers.
+        // This includes code 411, a refused type of attachment. After an unknown code too, another provider may still
+        // accept the email.
         _ if matches!(response.status, 200..300 | 400 | 422) => Classification::new(OutcomeClass::Declined),
         _ => classify::by_status(context.unknown_outcome, response),
     }
 }
 
-/// Code 300: only the text says which field is invalid.
+/// Classifies error code 300 (invalid request). Only its text says which field is invalid.
 fn classify_invalid_field(context: &RequestContext<'_>, message: &str) -> Classification {
     let lowercase = message.to_lowercase();
     if mentions_field(&lowercase, "from") {

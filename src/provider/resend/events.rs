@@ -1,4 +1,4 @@
-//! Resend's webhooks: one event a request, signed as Standard Webhooks.
+//! Reads Resend's webhooks. Each request has one event, and is signed according to the Standard Webhooks specification.
 //!
 //! Each event is about one recipient, the only address in `to`
 //! (<https://resend.com/changelog/webhook-event-visibility>). We have not verified what `to` holds for a Bcc recipient.
@@ -136,8 +136,8 @@ impl ResendBounce {
             || texts.into_iter().flatten().any(|text| names_another_address(text, &recipient))
     }
 
-    /// Whether the bounce is really an automatic reply. That needs a list of server replies that is present but empty:
-    /// without any list, it may be a real bounce whose reply Resend did not pass on.
+    /// Whether the bounce is really an automatic reply. This requires that the list of server replies is present but
+    /// empty. If the list is missing, it may be a real bounce whose reply Resend did not pass on.
     fn is_automatic_reply(&self) -> bool {
         let has_no_reply = self.diagnostic_code.is_array() && self.reply().is_none_or(str::is_empty);
         has_no_reply && ses::events::may_be_automatic_reply(&self.r#type, &self.sub_type)

@@ -25,8 +25,8 @@ use crate::{
 /// How long Resend remembers an idempotency key (<https://resend.com/docs/dashboard/emails/idempotency-keys>).
 const IDEMPOTENCY_WINDOW: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Tags an email that has Cc or Bcc recipients. An event of such an email may be about another recipient than the one
-/// that it names, so it gets an extra check.
+/// The tag for an email that has Cc or Bcc recipients. An event for such an email may name the wrong recipient, so the
+/// recipient is compared with the addresses in the bounce's text.
 const HAS_CC_OR_BCC: &str = "postrider_copies";
 
 /// File extensions of texts, with their media types.
@@ -46,11 +46,11 @@ impl Api for Resend {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
             max_bytes: Some(40 * 1024 * 1024),
-            // Documented for To, applied to all recipients.
+            // Resend documents this limit for To; we apply it to all recipients together.
             max_recipients: Some(50),
             separate_envelope: false,
             empty_files: false,
-            // Resend sends by Amazon SES, and documents the same list.
+            // Resend sends through Amazon SES, and documents the same refused extensions.
             attachments: AttachmentNames::AllBut(ses::REFUSED_EXTENSIONS),
             repeated_headers: RepeatedHeaders::None,
             without_to: false,
@@ -167,7 +167,7 @@ fn is_about_api_key(json: &Value) -> bool {
     names.iter().any(|name| json["name"] == *name) || message.starts_with("api key is invalid")
 }
 
-/// Classifies an error with a general name by its status and its text.
+/// Classifies an error whose name is not specific, such as `validation_error`, by its status and its text.
 fn classify_general_error(context: &RequestContext<'_>, response: &ApiResponse, lowercase: &str) -> Classification {
     match response.status {
         // From Resend's test domain, an account can send only to its owner.

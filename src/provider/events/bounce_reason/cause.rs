@@ -1,4 +1,5 @@
-//! Finds out whether a bounce or a delay is the fault of the provider, so that another one may get the email through.
+//! Finds out whether a bounce or a delay is the fault of the provider, in which case another provider may be able to
+//! deliver the email. Such a fault is called the cause ([`EventCause`]).
 //!
 //! A cause shifts traffic to other providers and may resend the email. So an ambiguous reply gets no cause.
 
@@ -17,14 +18,14 @@ const BLAMES_IP: &[&str] = &["reputation of the sending ip", "ips were throttled
 
 /// If a reply has one of these phrases, another provider would fail too.
 const NOT_THE_PROVIDER: &[&str] = &[
-    // Greylisting, which every new sender meets.
+    // Greylisting, which affects every new sender.
     "greylist",
     "graylist",
     "grey list",
     "gray list",
     "grey-list",
     "gray-list",
-    // The message.
+    // The reply blames the email's content.
     "content",
     "as spam",
     "spam score",
@@ -32,7 +33,7 @@ const NOT_THE_PROVIDER: &[&str] = &[
     "listed url",
     "uribl",
     "surbl",
-    // The domain of the sender.
+    // The reply blames the sender's domain.
     "domain reputation",
     "domain's reputation",
     "reputation of*domain",
@@ -50,7 +51,7 @@ const NOT_THE_PROVIDER: &[&str] = &[
     "by _ recipient",
     "by _ user",
     "personal",
-    // The receiving server was not reached, so an IP address in the text is its own.
+    // The receiving server was not reached, so an IP address in the text is that server's, not the provider's.
     "unable to get mx",
     "timed out",
     "timeout",
@@ -103,7 +104,8 @@ pub(in crate::provider::events) fn cause_of_reply(
     blames_ip.then_some(EventCause::Ip)
 }
 
-/// Maps an enhanced status code to a cause. Details up to 26 are from RFC 7372, the others from Exchange Online.
+/// Maps an enhanced status code to a cause. The codes up to x.7.26 are from RFC 7372, and the others from Exchange
+/// Online.
 fn cause_of_code(subject_and_detail: (u16, u16)) -> Option<EventCause> {
     match subject_and_detail {
         (7, 25 | 500 | 511 | 606..=699 | 708) => Some(EventCause::Ip),
@@ -113,7 +115,8 @@ fn cause_of_code(subject_and_detail: (u16, u16)) -> Option<EventCause> {
     }
 }
 
-/// Whole words only: the queue ID in a reply may contain any letters.
+/// Whether the text has a word from the list. Only whole words match, because the queue ID in a reply may contain any
+/// letters.
 fn has_word(text: &str, list: &str) -> bool {
     text.split(|c: char| !c.is_alphanumeric()).any(|word| is_among(word, list))
 }

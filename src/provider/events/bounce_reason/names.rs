@@ -1,4 +1,5 @@
-//! Finds whose address or domain a reply names. "Does not exist" may be about our sender or our relay.
+//! Finds whose address or domain a reply names. This matters because "does not exist" may be about our sender or our
+//! relay instead of the recipient.
 
 use std::net::Ipv4Addr;
 
@@ -18,13 +19,14 @@ const MAILBOX_NOUNS: &str = "user mailbox recipient account part";
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum NamedAddress {
     Recipient,
-    /// Our own address, or one that the recipient forwards to.
+    /// Our own address, or an address that the recipient forwards to.
     Other,
     Unknown,
 }
 
 impl NamedAddress {
-    /// Decides by the first address in the reply. A mailbox name without a domain can only prove `Other`.
+    /// Decides by the first address in the reply. If the reply has only a mailbox name without a domain, the result is
+    /// `Other` or `Unknown`, never `Recipient`.
     pub(super) fn find(reply: &str, recipient: Option<&EmailAddress>) -> Self {
         let Some(recipient) = recipient.map(EmailAddress::key) else { return Self::Unknown };
         let (mailbox, domain) = mailbox_and_domain(&recipient);
@@ -36,9 +38,9 @@ impl NamedAddress {
             };
         };
         let (named, host) = mailbox_and_domain(&named);
-        // Servers rewrite an address to that of an internal host.
-        let is_within = host.strip_suffix(domain).is_some_and(|sub| sub.is_empty() || sub.ends_with('.'));
-        if named == mailbox && is_within { Self::Recipient } else { Self::Other }
+        // A subdomain matches too, because servers may rewrite the domain to the name of an internal host.
+        let is_same_or_subdomain = host.strip_suffix(domain).is_some_and(|sub| sub.is_empty() || sub.ends_with('.'));
+        if named == mailbox && is_same_or_subdomain { Self::Recipient } else { Self::Other }
     }
 }
 
@@ -100,7 +102,8 @@ pub(super) fn mailboxes(text: &str, recipient: Option<&EmailAddress>) -> Vec<Str
 pub(super) fn names_another_domain(text: &str, domain: &str) -> bool {
     let text = text.to_lowercase();
     let pieces = text.split_whitespace().filter(|word| !word.contains("://")).flat_map(words);
-    // "lookup of mailrelay", "name=mailrelay", "host/domain".
+    // Split "name=mailrelay" and "host/domain", and drop the "of" in "lookup of mailrelay", so that a host name stands
+    // next to the word that identifies it.
     let pieces = pieces.flat_map(|word| if word.contains('@') { vec![word] } else { word.split(['=', '/']).collect() });
     let tokens: Vec<&str> = pieces.filter(|word| !["", "of", "for"].contains(word)).collect();
     (0..tokens.len()).any(|index| tokens[index] != domain && is_host_at(&tokens, index))

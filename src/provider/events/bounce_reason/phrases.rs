@@ -3,7 +3,7 @@
 //! name.
 //!
 //! A phrase in [`UNKNOWN_MAILBOX`] or [`UNKNOWN_DOMAIN`] suppresses addresses, so it must have no other meaning. A
-//! phrase in the lists above them can only prevent a suppression.
+//! phrase in the lists from [`FULL`] to [`UNCERTAIN`] can only prevent a suppression.
 
 pub(super) const FULL: &[&str] = &[
     "box _ full",
@@ -22,7 +22,7 @@ pub(super) const FULL: &[&str] = &[
     "postfach _ voll",
 ];
 
-/// These mean a full mailbox unless the reply is about our own limits.
+/// These phrases mean a full mailbox, unless the reply is about our own sending limits.
 pub(super) const PROBABLY_FULL: &[&str] = &["quota", "space _ enough", "enough space", "mailbox*exceed", "is full"];
 
 /// The receiver refuses the sending server or the sender's address. Such a reply may also call them "unknown".
@@ -227,11 +227,12 @@ pub(super) const UNKNOWN_MAILBOX: &[&str] = &[
 /// Exim says this about an unknown mailbox, an unknown domain, and every address if its routing is broken.
 pub(super) const UNROUTABLE: &[&str] = &["unrouteable address", "unroutable address"];
 
-/// What may stand for `_` in a phrase that suppresses. Other words change its meaning: "address book not found".
+/// The words that may stand for `_` in a phrase that suppresses an address. Other words change its meaning: "address
+/// book not found".
 pub(super) const FILLERS: &str = "is was does ist name id account address mailbox email e-mail mail local virtual \
     destination recipient user";
 
-/// After one of these, a phrase is about something else: "invalid mailbox format".
+/// A phrase that is followed by one of these words is about something else: "invalid mailbox format".
 pub(super) const OTHER_SUBJECTS: &str = "error format database table list lookup type family count";
 
 /// A host name without a dot, such as "mailrelay", is recognized by one of these words next to it.
@@ -265,7 +266,8 @@ pub(super) const UNKNOWN_DOMAIN: &[&str] = &[
     "nullmx",
 ];
 
-/// With a status code for a bad address, one of these and one of [`ABSENT`] are enough.
+/// Words for an address. A reply means that the address does not exist if it has a status code for a bad address, one
+/// of these words, and a phrase from [`ABSENT`].
 pub(super) const ADDRESS_WORDS: &[&str] = &[
     "user",
     "recipient",
@@ -320,7 +322,8 @@ pub(super) const GENERAL_WORDS: &str = "smtp requested action failed not taken m
     rejected undeliverable for more information explanation see visit reply rcpt command state gsmtp sorry the this \
     here mail user error code";
 
-/// A reply that names the recipient and has only these and `GENERAL_WORDS` says just that the address does not exist.
+/// Words for "does not exist". If a reply names the recipient, and has only these words and `GENERAL_WORDS`, it means
+/// that the address does not exist.
 pub(super) const ABSENT_WORDS: &str = "does exist was found unknown invalid";
 
 /// Dotted names that do give a reason: Exchange error names and block lists. Other host names are ignored.

@@ -95,7 +95,7 @@ fn the_status_is_taken_from_the_reply_before_the_code() {
     }
 }
 
-/// Whether a provider's hard bounce of anna@example.org suppresses her.
+/// Whether a hard bounce with this reply puts anna@example.org on the suppression list.
 fn suppresses(reply: &str) -> bool {
     let unknown = Bounce { permanent: true, reason: NoSuchAddress };
     classify(unknown, SmtpStatus::find("", reply), reply, Some(&anna())) == unknown

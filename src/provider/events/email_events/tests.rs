@@ -11,14 +11,15 @@ use crate::{
     provider::events::{EventBatch, EventRequest},
 };
 
-/// Our email as servers return it. Its body would suppress Vera if it were read.
+/// Our email as servers return it in a bounce. If its body were read as part of the bounce, the recipient Vera would be
+/// suppressed.
 const COPY: &str = "Received: from shop.example\nFrom: shop@example.com\nTo: anna@example.org, vera@example.org\n\n\
     vera@example.org: 550 5.1.1 User unknown\n";
 
 const ANNA_SUPPRESSED: &str = "anna: NoSuchAddress, suppressed";
 const BOTH: &str = "anna: NoSuchAddress, suppressed; ben: MailboxFull";
 
-/// Bounce texts in the forms of several servers, with what they say.
+/// Bounce texts in the forms of several servers, each with the summary of the events that it should produce.
 const BOUNCE_TEXTS: &[(&str, &str)] = &[
     // Exim.
     (
