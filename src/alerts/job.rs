@@ -24,7 +24,7 @@ use crate::{
     operator::{Operator, database_problem},
     problem::{Problem, ProblemCode, Severity},
     readiness::DatabaseState,
-    store::{AlertLease, StoreError},
+    store::{NoticeLease, StoreError},
 };
 
 /// The time limit for each query during shutdown.
@@ -90,12 +90,12 @@ impl AlertJob {
         let timing = self.timing();
         let mut delay = timing.interval();
         self.fault = None;
-        match self.operator.store.cluster.claim_alerts(self.id, timing.lease()).await {
-            Ok(AlertLease::Held { ledger }) => {
+        match self.operator.store.cluster.acquire_notice_lease(self.id, timing.lease()).await {
+            Ok(NoticeLease::Acquired { ledger }) => {
                 self.load(ledger);
                 Box::pin(self.send_due(timing)).await;
             }
-            Ok(AlertLease::Taken { processes }) => {
+            Ok(NoticeLease::HeldByAnother { processes }) => {
                 self.saved_json = None;
                 delay = timing.standby(processes, rand::random());
             }
@@ -173,7 +173,7 @@ impl AlertJob {
             return false;
         }
         let json = self.unsaved_json();
-        match self.operator.store.cluster.renew_alerts(self.id, lease, json.as_deref()).await {
+        match self.operator.store.cluster.renew_notice_lease(self.id, lease, json.as_deref()).await {
             Ok(true) => {
                 self.saved_json = json.or(self.saved_json.take());
                 self.has_warned = false;

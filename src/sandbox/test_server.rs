@@ -1,5 +1,4 @@
-//! What the HTTP and the SMTP provider have in common: a port, an inbox, delivery events, and a fault that can be
-//! switched.
+//! The parts that the HTTP and SMTP test providers share: a port, an inbox, delivery events, and fault injection.
 
 use std::{collections::VecDeque, fmt::Display, mem, net::SocketAddr, str::FromStr, sync::Arc};
 
@@ -18,7 +17,7 @@ use super::{
 /// The maximum number of emails that a stalled provider holds. Beyond that, it drops the oldest.
 const MAX_STALLED: usize = 10_000;
 
-/// The faults of a kind of provider. The default is none.
+/// The faults that can be injected into one kind of test provider. The default value means no fault.
 pub trait ProviderFault:
     Clone + Default + PartialEq + Display + FromStr<Err = SandboxError> + Send + Sync + 'static
 {
@@ -28,7 +27,7 @@ pub trait ProviderFault:
     /// The faults that get a button on the inbox page.
     const OFFERED: &'static [&'static str];
 
-    /// What this fault does to an email after it was accepted.
+    /// The effect of this fault on emails that were already accepted, if it has one.
     fn delivery_fault(&self) -> Option<&DeliveryFault>;
 }
 
@@ -38,7 +37,7 @@ pub struct TestServer<F: ProviderFault> {
     _accepting: AcceptLoop,
 }
 
-/// What the connections of a provider share.
+/// The state that all connections of a provider share.
 pub(super) struct ServerState<F> {
     pub(super) name: Arc<str>,
     inbox: Inbox,
@@ -48,7 +47,7 @@ pub(super) struct ServerState<F> {
     url: String,
     fault: RwLock<Arc<F>>,
     reporter: RwLock<Option<EventReporter>>,
-    /// The emails that wait for the end of [`DeliveryFault::Stall`], each with its identity.
+    /// The emails that wait for the end of [`DeliveryFault::Stall`], each with its deduplication key (`identity`).
     stalled: Mutex<VecDeque<(Mail, String)>>,
 }
 
@@ -98,7 +97,7 @@ impl<F: ProviderFault> TestServer<F> {
         self.state.listener.accepted()
     }
 
-    /// The interface for the inbox page.
+    /// Returns the handle through which the inbox page shows and switches faults.
     pub fn switch(&self) -> Arc<dyn FaultSwitch> {
         self.state.clone()
     }
@@ -131,7 +130,8 @@ impl<F: ProviderFault> ServerState<F> {
         }
     }
 
-    /// Puts an email into the inbox and reports on it, as far as the fault allows. Returns its number in the inbox.
+    /// Puts an email into the inbox and posts its delivery events, unless the fault prevents that. Returns its number
+    /// in the inbox, or `None` if it was stalled or all recipients bounced.
     fn deliver(&self, mut mail: Mail, identity: &str, fault: &F) -> Option<u64> {
         match fault.delivery_fault() {
             Some(DeliveryFault::Stall) => {

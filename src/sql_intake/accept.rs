@@ -9,12 +9,13 @@ use crate::{
     telemetry,
 };
 
-/// The maximum number and total size of the requests that are decoded and stored in one chunk. `SendEmail` calls share
-/// the commit queue, so a backlog must not fill it.
+/// The maximum number and total size of the requests that are decoded and stored in one chunk. These requests share the
+/// commit queue with `SendEmail` calls, so a backlog from a source must not fill that queue.
 const CHUNK_REQUESTS: usize = 256;
 const CHUNK_BYTES: usize = 2 * 1024 * 1024;
 
-/// IDs with a timestamp in the year 9999 or later are refused, because not all of those days can have a partition.
+/// IDs with a timestamp in the year 9999 or later are refused, because the outbox cannot create a daily partition for
+/// every such date.
 const LATEST_ID_MS: u128 = 253_370_764_800_000;
 
 /// A call of the SQL function.

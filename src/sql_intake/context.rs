@@ -1,4 +1,4 @@
-//! What the readers of one source share, and the loop that monitors the source.
+//! The state that the table reader and the log reader of one source share, and the loop that monitors the source.
 
 use std::time::Duration;
 
@@ -45,7 +45,7 @@ impl ReaderContext {
     async fn check(&self, connection: &mut SourceConnection<'_>) -> Result<Vec<SourceFault>, SourceFault> {
         let state = SourceState::read(connection).await?;
         let retained_bytes = state.slot.as_ref().map_or(0, |slot| slot.retained_bytes);
-        self.health.measure(&self.source.name, state.oldest_seconds, retained_bytes);
+        self.health.set_backlog(&self.source.name, state.oldest_seconds, retained_bytes);
         let mut problems = state.warnings(&self.source.settings);
         if !state.takes_writes {
             problems.push(connection.close_read_only());

@@ -19,6 +19,7 @@ pub(super) struct SourceState {
     pub uses_log: bool,
     secret: Option<SecretSlice<u8>>,
     pub has_publication: bool,
+    /// `false` if the server is a standby or is set to read-only.
     pub takes_writes: bool,
     /// The name of a table in which row-level security may hide rows from this role.
     table_with_hidden_rows: Option<String>,
@@ -32,15 +33,18 @@ pub(super) struct Slot {
     pub name: String,
     /// Identifies the slot across servers and databases: the server's system identifier and the slot's name.
     pub identity: String,
+    /// The log position (LSN) up to which the slot's reader has confirmed that it processed everything.
     pub confirmed_lsn: i64,
     /// The end of the flushed write-ahead log (WAL).
     pub end_lsn: i64,
+    /// How much write-ahead log the server keeps because of this slot.
     pub retained_bytes: u64,
     /// The PID of the walsender that is reading the slot, if any.
     pub active_pid: Option<i32>,
     application_name: Option<String>,
-    /// How much more can be written before `max_slot_wal_keep_size` is reached.
+    /// How many more bytes of log can be written before `max_slot_wal_keep_size` is reached.
     safe_bytes: Option<u64>,
+    /// Whether Postgres has invalidated the slot.
     is_lost: bool,
 }
 
@@ -79,7 +83,8 @@ impl SourceState {
         {
             return Err(Reason::SlotTaken.with(format_args!("{} is read by {program:?}, PID {pid}", slot.name)));
         }
-        // A reader stores a position before it confirms it, so the position has to be read after the slot.
+        // A reader stores its position before it confirms that position to the slot. So read the stored position after
+        // the slot's state; otherwise the slot could appear to be ahead of it.
         match positions.intake_position(source).await? {
             Some(stored) => slot.check_position(&stored).map(|()| slot),
             None => Ok(slot),
@@ -114,6 +119,7 @@ impl SourceState {
         )))
     }
 
+    /// Describes what the installation lacks for the log reader, if anything.
     fn missing_for_log(&self) -> Option<&'static str> {
         if self.secret.is_none() {
             // The method `secret` reports a missing secret.
@@ -143,6 +149,7 @@ impl Slot {
         })
     }
 
+    /// Fails if the slot was replaced, has advanced past the stored position, or cannot be decoded from there.
     fn check_position(&self, stored: &IntakePosition) -> Result<(), SourceFault> {
         if stored.slot != self.identity {
             let detail = format!("the slot is {}, but {} was read before", self.identity, stored.slot);

@@ -1,4 +1,5 @@
--- The installation, the age of the backlog, and the replication slot if there is one.
+-- Reads how the SQL function is installed, the age of the oldest waiting request, and the state of the replication slot
+-- if there is one.
 select
     not current_setting('transaction_read_only')::boolean as takes_writes,
     installation.reader = 'log' is true as uses_log,
@@ -36,11 +37,11 @@ select
     slot.wal_status = 'lost' is true as is_lost,
     slot.active_pid,
     (select application_name from pg_stat_activity where pid = slot.active_pid) as application_name
--- A dump without data leaves the table `installation` empty.
+-- Always return one row, even if `installation` is empty, as it is after restoring a schema-only dump.
 from (select) as one_row
 left join postrider_intake.installation on true
 left join pg_replication_slots as slot
     on slot.slot_name = 'postrider_intake_' || slot.datoid
     and slot.database = current_database()
-    -- Null while the slot is being created.
+    -- This column is null while the slot is being created.
     and slot.confirmed_flush_lsn is not null

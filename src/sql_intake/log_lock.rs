@@ -9,8 +9,9 @@ use tokio::time::{Duration, Instant};
 
 use super::{inspect::Slot, problems::SourceFault, source::SourceConnection};
 
-/// Reads the end of the log, and whether it is final: the server is read-only, and no open transaction has written a
-/// request. Such a transaction holds a lock on the publication.
+/// Reads the end position of the log, and whether it is final, which means that no request can follow it. That is the
+/// case if the server is read-only and no open transaction has written a request. A transaction that has written a
+/// request is recognized by its lock on the publication.
 const END_OF_LOG: &str = "select
     case when current_setting('transaction_read_only')::boolean then not exists (
         select from pg_locks where locktype = 'object' and classid = 'pg_publication'::regclass
@@ -20,7 +21,7 @@ const END_OF_LOG: &str = "select
 /// The lock of one session of the reader. Closing the connection releases it.
 pub(super) struct LogLock {
     /// The PID of the walsender that reads the slot. It is part of the lock's key, so a stale lock of a frozen
-    /// connection has no effect. `None` if the walsender has already ended; what it sent must still be read.
+    /// connection has no effect. `None` if the walsender has already ended; the events that it sent must still be read.
     pid: Option<i32>,
     slot: String,
     pub is_held: bool,
@@ -90,7 +91,8 @@ struct Progress {
 }
 
 impl Progress {
-    /// Records the reader's position, and returns for how long it has not moved although there is more to read.
+    /// Records the reader's position, and returns how long the reader has been behind the end of the log without
+    /// advancing.
     fn stalled_for(&mut self, read_lsn: i64, now: Instant) -> Duration {
         if read_lsn > self.read_lsn || read_lsn >= self.end_lsn {
             self.read_lsn = read_lsn;

@@ -1,4 +1,6 @@
-//! Reads requests from the write-ahead log of a source. Postgres gives the slot to one process; the others wait for it.
+//! Reads requests from the write-ahead log of a source. Only one process at a time can read the source's replication
+//! slot; the others wait until it is free. In this file, a "message" is a logical decoding message in the log, which
+//! carries one request.
 //!
 //! The reader accepts the requests, then stores the position in the outbox, then confirms it to the slot. After a crash
 //! at any point, requests are read again, which is safe because accepting is idempotent.
@@ -23,13 +25,14 @@ use super::{
 };
 use crate::{message::MessageId, sha256, store::IntakePosition, telemetry};
 
-/// A batch ends when it reaches one of these. A request in a transaction of its own is three events.
+/// A batch ends when it reaches one of these limits. A transaction with one request produces three events: begin,
+/// message and commit.
 const BATCH_EVENTS: usize = 1500;
 const BATCH_BYTES: usize = 4 << 20;
 
-/// A batch that the outbox does not take is retried for this many times `Source::delay`. Then the slot is released
-/// until the next try, so that requests use the table meanwhile and a source that shuts down does not wait for its
-/// reader.
+/// If the outbox cannot store a batch, the reader keeps retrying for `RETRY_DELAYS * Source::delay()`. Then the slot is
+/// released until the next try, so that requests use the table meanwhile and a source that shuts down does not wait for
+/// its reader.
 const RETRY_DELAYS: u32 = 3;
 
 /// Reads the log whenever its slot is free, until the process stops.
@@ -78,7 +81,8 @@ impl LogReader<'_> {
         let state = SourceState::read(&mut self.connection).await?;
         let acquired_slot = state.intact_slot(&source.name, positions).await?;
         let position = IntakePosition { lsn: acquired_slot.confirmed_lsn, ..position };
-        // A stored position beyond the end of the log would hide every gap until the log has reached it again.
+        // After the source is restored from a backup, the stored position may be beyond the end of the log. Reset it,
+        // or skipped requests would go undetected until the log has grown past that position.
         if positions.intake_position(&source.name).await?.is_some_and(|stored| stored.lsn > acquired_slot.end_lsn) {
             tracing::warn!(source = source.name, "SQL intake: the source was restored; reading continues at its slot");
             positions.remove_intake_position(&source.name).await?;
@@ -105,7 +109,8 @@ impl LogReader<'_> {
         }
     }
 
-    /// Records a decoding failure. The second in a row is stored with the position, and then no process takes the slot.
+    /// Records a decoding failure. A second consecutive failure is stored with the position, which stops all processes
+    /// from reading the slot until an operator runs `postrider intake resume`.
     async fn record_failure(&mut self, position: IntakePosition, failure: String) -> Result<SourceFault, SourceFault> {
         let is_stuck = self.failed_to_decode;
         let stored_failure = if is_stuck { Some(failure.clone()) } else { None };
@@ -124,6 +129,7 @@ struct LogSession<'a> {
     /// How far the log was received. Between two batches, all requests before it are accepted.
     position: IntakePosition,
     in_transaction: bool,
+    /// When the position is next stored and confirmed to the slot.
     confirm_at: Instant,
     lock: LogLock,
 }
@@ -165,8 +171,8 @@ impl LogSession<'_> {
         self.confirm().await.map(|()| None)
     }
 
-    /// Takes the events that have arrived, up to a batch, and returns their messages and the failure that ended
-    /// them. Postgres sends only committed transactions, so a batch may end in the middle of one.
+    /// Collects one batch from the events that have already arrived. Returns their messages, and the decoding error if
+    /// one ended the batch. Postgres sends only committed transactions, so a batch may end in the middle of one.
     fn collect(&mut self, first: LogEvent) -> sqlx::Result<(Vec<Bytes>, Option<String>)> {
         let mut messages = Vec::new();
         let mut bytes = 0;
@@ -280,8 +286,8 @@ async fn with_heartbeats<T>(
     }
 }
 
-/// Parses and verifies what `install.sql` emits: signature, ID and JSON. The outer hash has an input of fixed length,
-/// which prevents length extension attacks.
+/// Parses and verifies a message as `install.sql` emits it: signature, ID and JSON. The outer hash has an input of
+/// fixed length, which prevents length extension attacks.
 fn signed_request(message: &Bytes, secret: &SecretSlice<u8>) -> Option<SqlRequest> {
     let (signature, payload) = message.split_at_checked(sha256::LENGTH)?;
     let (id, json) = payload.split_first_chunk()?;

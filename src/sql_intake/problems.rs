@@ -1,4 +1,5 @@
-//! What can be wrong with a source, and how log, metrics, health checks and the list of problems report it.
+//! The faults that a source can have, and how they are reported in the log, the metrics, the health checks and the list
+//! of problems.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -61,7 +62,7 @@ impl Reason {
         }
     }
 
-    /// What is wrong, and what to do.
+    /// Describes the fault and its remedy, for the log and the health checks.
     fn describe(self) -> &'static str {
         match self {
             Self::SlotLost => "a replication slot is lost, and requests may be missing: run `postrider intake resume`",
@@ -88,7 +89,7 @@ impl Reason {
         if matches!(self, Self::SlotBehind | Self::SlotUnused) { Severity::Warning } else { Severity::Critical }
     }
 
-    /// The entry of a source in the list of problems.
+    /// Builds the source's entry for the list of problems.
     fn to_problem(self, source: &str) -> Problem {
         let resume = format!("Run `postrider intake resume {source}`, which says since when requests may be missing.");
         let install = format!("Run `postrider intake install {source}`.");
@@ -163,14 +164,14 @@ pub(super) enum Reporter {
 #[derive(Clone)]
 pub(super) struct SourceHealth {
     sources: Arc<Mutex<BTreeMap<String, SourceRecord>>>,
-    /// The most serious problem, in words.
+    /// Publishes the description of the most serious problem of any source.
     warning: watch::Sender<Option<&'static str>>,
 }
 
 #[derive(Default)]
 struct SourceRecord {
     problems: BTreeMap<Reporter, Vec<SourceFault>>,
-    /// Since when this source has been in the list of problems.
+    /// When this source entered the list of problems; `None` while it is not listed.
     listed_since: Option<OffsetDateTime>,
     oldest_seconds: u64,
     retained_bytes: u64,
@@ -185,7 +186,7 @@ impl SourceHealth {
         health
     }
 
-    /// Replaces what one loop has reported of a source, and logs the problems that begin or end.
+    /// Replaces the problems that `reporter` last reported for a source, and logs the problems that begin or end.
     pub(crate) fn report(&self, source: &str, reporter: Reporter, problems: &[SourceFault]) {
         let mut sources = self.sources.lock();
         let record = sources.entry(source.to_owned()).or_default();
@@ -200,7 +201,9 @@ impl SourceHealth {
         self.warning.send_if_modified(|warning| std::mem::replace(warning, worst) != worst);
     }
 
-    pub(crate) fn measure(&self, source: &str, oldest_seconds: u64, retained_bytes: u64) {
+    /// Sets the gauges of a source: the age of its oldest waiting request, and the size of the log that its slot
+    /// retains.
+    pub(crate) fn set_backlog(&self, source: &str, oldest_seconds: u64, retained_bytes: u64) {
         let mut sources = self.sources.lock();
         let record = sources.entry(source.to_owned()).or_default();
         record.oldest_seconds = oldest_seconds;

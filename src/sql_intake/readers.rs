@@ -1,4 +1,5 @@
-//! Starts and stops the readers and the monitors of all sources.
+//! Starts and stops the tasks of each source: the readers, which take requests from its table or its write-ahead log,
+//! and the monitor, which checks its health.
 
 use std::{sync::Arc, time::Duration};
 
@@ -41,10 +42,12 @@ impl Readers {
         let mut sources = Vec::new();
         for name in settings.intake.keys() {
             let source = Source::new(settings, name)?;
-            health.measure(name, 0, 0);
+            // Export the gauges as zero from the start.
+            health.set_backlog(name, 0, 0);
             let acceptor = Acceptor::new(intake.clone(), name, ClientId::new(source.settings.client.as_str()));
             let (positions, stop, health) = (positions.clone(), stop.clone(), health.clone());
             sources.push(ReaderContext { source, acceptor, positions, stop, health });
+            // Likewise for the counter.
             telemetry::count_unsigned_requests(name, 0);
         }
         Ok(Self { sources, health, stop })

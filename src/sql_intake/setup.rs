@@ -29,13 +29,13 @@ const PEEK_SLOT: &str = "select count(*) from pg_logical_slot_peek_binary_change
     (select 'postrider_intake_' || oid from pg_database where datname = current_database()), \
     null, null, 'proto_version', '1', 'publication_names', 'postrider_intake')";
 
-/// What [`resume`] has found.
+/// Whether [`resume`] had to skip a part of the write-ahead log.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum ResumeResult {
     /// The slot was intact, or was never read.
     NothingSkipped,
-    /// A part of the log was skipped. The gap begins after the last commit that was read, at this time, if there was
-    /// one.
+    /// A part of the log was skipped. The gap begins after the last commit that was read. The value is the time of that
+    /// commit, or `None` if no commit was read.
     AfterGap(Option<OffsetDateTime>),
 }
 
@@ -95,8 +95,8 @@ pub(crate) async fn resume(settings: &Settings, name: &str) -> Result<ResumeResu
     Ok(gap_begins_at.map_or(ResumeResult::NothingSkipped, |stored| ResumeResult::AfterGap(stored.committed_at)))
 }
 
-/// Tries to decode the slot once more, since the cause may be gone. A temporary error counts as success: the reader
-/// will find out.
+/// Tries to decode the slot once more, since the cause may be gone. A temporary error counts as success, because the
+/// log reader will run into a lasting failure again.
 async fn fails_to_decode(connection: &mut SourceConnection<'_>) -> bool {
     matches!(connection.transact(PEEK_SLOT).await.map_err(SetupError::from), Err(SetupError::Refused(_)))
 }

@@ -12,14 +12,14 @@ pub enum SetupError {
     /// The failure is temporary, so a retry may succeed.
     #[error("{0}")]
     Unavailable(String),
-    /// A database has refused, and something in it has to be changed before a retry.
+    /// The source or the outbox rejected a statement. An operator must fix that database before a retry.
     #[error("{0}")]
     Refused(String),
 }
 
 impl From<sqlx::Error> for SetupError {
     fn from(error: sqlx::Error) -> Self {
-        // The classes for connection errors, insufficient resources and operator intervention.
+        // The SQLSTATE classes for connection errors, insufficient resources and operator intervention.
         let code = error.as_database_error().and_then(|error| error.code());
         let is_temporary = code.is_none_or(|code| matches!(code.get(..2), Some("08" | "53" | "57")));
         let detail = SourceFault::from(error).detail;

@@ -28,7 +28,8 @@ pub(super) struct Source {
     pub name: String,
     pub settings: IntakeSource,
     servers: Servers,
-    /// Canceled when a connection times out. The others are then probably dead too, so all open ones are replaced.
+    /// Canceled when a connection times out. The other connections are then probably dead too, so they are all
+    /// replaced.
     timed_out: Mutex<CancellationToken>,
 }
 
@@ -47,13 +48,13 @@ impl Source {
         SourceConnection { source: self, open: None }
     }
 
-    /// The delay after a failure, and between two steps that are not urgent.
+    /// The delay before a retry, which is also the interval of work that is not urgent, such as waiting for the slot.
     pub(crate) fn delay(&self) -> Duration {
         self.settings.check_interval.min(Duration::from_secs(1))
     }
 
-    /// Returns the SQL that begins a transaction which the server ends if this process hangs. It sets all that it
-    /// needs, so the settings of the database and the role do not matter.
+    /// Returns the SQL that begins a transaction which the server ends if this process hangs. The SQL sets every
+    /// parameter that the readers rely on, so the defaults of the database and the role do not matter.
     pub(crate) fn begin(&self) -> String {
         let limit_ms = self.settings.timeout.as_millis();
         // Shorter than `timeout`, so that a statement that waits for a lock is not mistaken for a dead connection.
@@ -97,7 +98,7 @@ impl SourceConnection<'_> {
         Ok(())
     }
 
-    /// Runs statements in one round trip, and returns the rows of all.
+    /// Runs statements in one round trip, and returns the rows of all of them.
     pub(crate) async fn run(&mut self, statements: &str) -> sqlx::Result<Vec<PgRow>> {
         let mut open = self.take().await?;
         let limit = self.source.settings.timeout;

@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{config::IntakeReader, message::MessageId};
 
-/// The delay after the first empty poll. It doubles with each further one.
+/// The delay after the first empty poll. It doubles with each further empty poll.
 const MIN_POLL_DELAY: Duration = Duration::from_millis(5);
 
 /// While a long transaction keeps vacuum from removing deleted rows, each poll scans all of them. So after an empty
@@ -26,8 +26,8 @@ const SLOW_POLL: Duration = Duration::from_millis(5);
 const SLOW_POLL_FACTOR: u32 = 20;
 const MAX_SLOW_POLL_DELAY: Duration = Duration::from_secs(5);
 
-/// Forces an index scan. The table is usually empty, so by its statistics Postgres would scan a whole backlog for each
-/// batch.
+/// Forces an index scan. The table is usually empty, so its statistics lead Postgres to choose a sequential scan, which
+/// would read the whole backlog for each batch.
 const BY_INDEX: &str = "set local enable_seqscan = off; set local enable_bitmapscan = off; set local jit = off;";
 
 enum Poll {

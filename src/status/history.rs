@@ -11,13 +11,13 @@ use crate::{
 
 /// One item in the history of a message.
 pub(crate) enum HistoryItem {
-    /// What Postrider or an operator did.
+    /// An action of Postrider or an operator.
     Entry(HistoryEntry),
-    /// What a provider reported afterwards.
+    /// A delivery event that a provider reported.
     Delivery(RecordedEvent),
 }
 
-/// What is known about a recipient.
+/// A recipient with its state, latest verdict and latest delivery event.
 pub(crate) struct Recipient<'a> {
     pub address: &'a EmailAddress,
     pub state: RecipientState,
@@ -30,7 +30,7 @@ pub(crate) struct Recipient<'a> {
 }
 
 impl Recipient<'_> {
-    /// Whether it was left out because it was on Postrider's suppression list.
+    /// Whether the recipient was skipped because it was on Postrider's suppression list.
     pub(crate) fn is_suppressed(&self) -> bool {
         self.provider.is_none() && self.verdict.is_some_and(|verdict| verdict.code == SUPPRESSED)
     }

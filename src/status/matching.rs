@@ -30,6 +30,7 @@ fn has_cause(recipient: &Recipient<'_>, filter: &Filter) -> bool {
     recipient.delivery.is_some_and(|event| event.cause == Some(cause))
 }
 
+/// Compares the provider of the recipient's latest delivery event or, without an event, of its verdict.
 fn has_provider(recipient: &Recipient<'_>, filter: &Filter) -> bool {
     let provider = recipient.delivery.map(|event| &event.provider).or(recipient.provider);
     match filter.recipient_provider() {
@@ -42,7 +43,7 @@ fn has_provider(recipient: &Recipient<'_>, filter: &Filter) -> bool {
 fn has_delivery(message: &MessageStatus, recipient: &Recipient<'_>, wanted: DeliveryFilter) -> bool {
     match (wanted, recipient.delivery) {
         (DeliveryFilter::None, None) => {
-            // An event that names no recipient may be about this one.
+            // An event that names no recipient may be about this recipient.
             let has_unnamed_event = message.delivery_events.iter().any(|event| event.recipient_index.is_none());
             recipient.state == RecipientState::Accepted && !has_unnamed_event
         }

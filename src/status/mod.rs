@@ -1,4 +1,5 @@
-//! Finds a message by its ID or an alias, and says what has become of it. Callers and operators get the same answer.
+//! Finds a message by its ID or an alias, and describes its status. Callers and operators get the same answer. An alias
+//! is the ID of a duplicate request, which refers to the original message.
 
 mod history;
 mod matching;
@@ -44,7 +45,8 @@ pub(crate) enum NotFound {
 type FoundMessages = HashMap<MessageId, Result<MessageStatus, StoreError>>;
 
 impl StatusLookup {
-    /// `registry` tells which providers a message waits for, and `retention` why an old message is missing.
+    /// `registry` is used to explain which providers a message waits for, and `retention` to explain why an old message
+    /// is missing.
     pub fn new(outbox: Outbox, registry: ProviderRegistry, retention: &Retention) -> Self {
         Self { outbox, registry, retention: retention.clone() }
     }
@@ -89,12 +91,12 @@ impl StatusLookup {
         Ok(messages.into_iter().map(|message| (message.id, message.status)).collect())
     }
 
-    /// What the message is waiting for, in words; `None` once it is finished.
+    /// Describes what the message is waiting for; `None` once it is finished.
     pub(crate) fn waiting_for(&self, message: &MessageStatus, now: OffsetDateTime) -> Option<String> {
         pending_reason::pending_reason(message, &self.registry, now)
     }
 
-    /// What has become of the message, in one sentence.
+    /// Summarizes the status of the message in one sentence.
     pub(crate) fn summary(&self, message: &MessageStatus, now: OffsetDateTime, disclosure: Disclosure) -> String {
         let waiting_for = self.waiting_for(message, now).unwrap_or_default();
         summary::summary(message, &waiting_for, disclosure)

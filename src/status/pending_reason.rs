@@ -12,7 +12,7 @@ use crate::{
     store::{ContentFault, MessageStatus},
 };
 
-/// What the message is waiting for; `None` once it is finished.
+/// Describes what the message is waiting for; `None` once it is finished.
 pub(super) fn pending_reason(
     message: &MessageStatus,
     registry: &ProviderRegistry,
@@ -40,7 +40,7 @@ pub(super) fn pending_reason(
     }
 }
 
-/// Why a message is not retryable.
+/// Explains why a message is not retryable.
 fn rejection_text(message: &MessageStatus) -> String {
     if !message.skipped.is_empty() {
         return format!("no provider of chain {} can carry it: {}", message.chain, skips_text(message));
@@ -120,7 +120,8 @@ fn fault_text(fault: ContentFault) -> &'static str {
 }
 
 /// Explains why none of the message's providers can take it; `None` if one can. The registry has the latest state of
-/// each provider. The skips in the message's row add the providers that cannot send this particular message.
+/// each provider. `message.skipped` lists the providers that the last round skipped, which includes those that cannot
+/// send this particular message.
 fn unavailable_providers(message: &MessageStatus, registry: &ProviderRegistry, now: OffsetDateTime) -> Option<String> {
     let providers = match (&message.bound_to, registry.providers_of(&message.chain)) {
         (Some(only), _) => vec![only.clone()],
@@ -137,7 +138,7 @@ fn unavailable_providers(message: &MessageStatus, registry: &ProviderRegistry, n
     if reasons.is_empty() { None } else { Some(reasons.join("; ")) }
 }
 
-/// Describes the last skip of the provider in the message's row, if it still applies.
+/// Describes why the provider was last skipped for this message, if that reason still applies.
 fn current_skip_text(message: &MessageStatus, provider: &ProviderName, now: OffsetDateTime) -> Option<String> {
     let skip = message.skipped.iter().rev().find(|skip| skip.provider == *provider)?;
     let may_have_ended = match skip.until {

@@ -12,7 +12,7 @@ use crate::{
 /// How many characters of a provider's reply the sentence quotes. The history has all of it.
 const MAX_REPLY_CHARS: usize = 200;
 
-/// What the sentence may contain.
+/// Whether the sentence may contain personal data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Disclosure {
     /// The sentence may include addresses and the replies of providers.
@@ -21,7 +21,7 @@ pub(crate) enum Disclosure {
     Anonymous,
 }
 
-/// What has become of one recipient, in the order in which the sentence names them.
+/// The result for one recipient. The sentence lists results in the order of these variants.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Progress {
     Delivered,
@@ -104,7 +104,8 @@ fn not_sent(message: &MessageStatus, all: &[Recipient<'_>], waiting_for: &str, d
     }
 }
 
-/// The code and the text of the last failure: that of an open recipient, else that of a rejected one.
+/// Returns the code and the text of the last failure. The failure of an open recipient is preferred to that of a
+/// rejected recipient.
 fn last_failure<'a>(message: &'a MessageStatus, all: &[Recipient<'a>]) -> Option<(&'a str, &'a str)> {
     if all.is_empty() {
         // A message without recipients is an SQL request that could not be parsed.
@@ -132,6 +133,7 @@ fn describe_results(all: &[Recipient<'_>], disclosure: Disclosure) -> String {
     let mut parts = Vec::new();
     for (progress, members) in groups {
         let address = match members[..] {
+            // `Delayed` and all later variants are problems.
             [only] if progress >= Progress::Delayed => disclosure.address(only),
             _ => None,
         };

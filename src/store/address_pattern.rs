@@ -1,4 +1,5 @@
-//! Regular expressions with which statements find an address.
+//! Builds the regular expressions that SQL statements use to find an email address. The *key* of an address is its
+//! normalized lowercase form, and a *spelling* is any way to write it, or one of its letters, that gives the same key.
 //!
 //! Case-insensitive matching in Postgres depends on the locale of the database. So a pattern lists the spellings of
 //! each letter that [`address_key`] allows, and is matched case-sensitively.
@@ -34,11 +35,11 @@ static CAPITALS: LazyLock<HashMap<String, Vec<char>>> = LazyLock::new(|| {
 /// The spellings of one letter.
 type Spellings = Vec<String>;
 
-/// All spellings of an address. No `Debug`, since it is an address.
+/// All spellings of an address. It does not implement `Debug`, so that the address cannot be logged.
 #[derive(Clone)]
 pub(super) struct AddressPattern {
     local: Vec<Spellings>,
-    /// Lowercase A-labels.
+    /// The domain in lowercase ASCII (Punycode) form.
     domain: String,
 }
 
@@ -55,7 +56,8 @@ impl AddressPattern {
         format!("^{}@{}$", pattern(&self.local, literal), literal(&self.domain))
     }
 
-    /// Matches a text that contains the address anywhere, with either form of its domain, composed or decomposed.
+    /// Matches a text that contains the address anywhere, with its domain in Punycode or Unicode, and in composed (NFC)
+    /// or decomposed (NFD) form.
     pub(super) fn anywhere(&self) -> String {
         let mut domains = vec![self.domain.clone(), idna::domain_to_unicode(&self.domain).0];
         domains.dedup();
@@ -77,7 +79,8 @@ impl AddressPattern {
         let shortest: usize = self.local.iter().filter_map(|letter| letter.iter().map(String::len).min()).sum();
         let longest: usize = self.local.iter().filter_map(|letter| letter.iter().map(String::len).max()).sum();
 
-        // Spellings may differ in length. The lookahead checks that the "@" is where each length requires it.
+        // Spellings may differ in length. For each possible length, a lookahead checks that the "@" (hex 40) is at the
+        // matching offset. Hex 0a, below, is the protobuf tag of the address field.
         let mut lengths = Vec::new();
         for local_bytes in shortest..=longest.min(MAX_LOCAL_BYTES) {
             let mut varint = Vec::new();

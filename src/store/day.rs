@@ -1,4 +1,4 @@
-//! Days and the ranges of message ids that belong to them.
+//! Maps days to ranges of message IDs. Tables are partitioned by day, using the timestamp in the ID (UUIDv7).
 
 use time::{Date, OffsetDateTime, Time, macros::format_description};
 use uuid::Uuid;
@@ -12,7 +12,7 @@ impl Day {
         Self(time.to_utc().date())
     }
 
-    /// The day of a message's id, which begins with the milliseconds since 1970.
+    /// The day of a message's id, whose top 48 bits are the milliseconds since 1970.
     pub(super) fn from_id(id: Uuid) -> Self {
         let ms = i128::try_from(id.as_u128() >> 80).unwrap_or(0);
         Self::from_time(OffsetDateTime::from_unix_timestamp_nanos(ms * 1_000_000).unwrap_or(OffsetDateTime::UNIX_EPOCH))
@@ -32,7 +32,7 @@ impl Day {
         Uuid::from_u128(ms << 80)
     }
 
-    /// The bounds of the day's ids: the lowest, and the lowest of the next day.
+    /// The half-open range of the day's IDs: its first ID, and the first ID of the next day.
     pub(super) fn ids(self) -> (Uuid, Uuid) {
         (self.first_id(), self.plus(1).first_id())
     }
@@ -41,6 +41,7 @@ impl Day {
         self.0
     }
 
+    /// The name of this day's partition of the table `parent`.
     pub(super) fn table(self, parent: &str) -> String {
         let day = self.0.format(format_description!("[year][month][day]"));
         format!("{parent}_{}", day.expect("a date has year, month and day"))

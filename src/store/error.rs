@@ -9,7 +9,7 @@ use sqlx::{
 
 use crate::{content_store::RequestError, message::Priority};
 
-/// What is wrong with the database: a kind for programs, and a reason for people.
+/// A fault of the database, with a kind for code to match on and a human-readable reason.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct DatabaseFault {
@@ -145,7 +145,7 @@ fn is_fatal(error: &sqlx::Error) -> bool {
     postgres.is_some_and(|error| matches!(error.severity(), PgSeverity::Fatal | PgSeverity::Panic))
 }
 
-/// Whether there was no connection for the statement.
+/// Whether the statement never ran because no connection could be obtained.
 fn is_without_connection(error: &sqlx::Error) -> bool {
     let refused = error.as_database_error().and_then(|error| error.try_downcast_ref::<ConnectError>());
     refused.is_some() || matches!(error, sqlx::Error::PoolTimedOut)
@@ -181,7 +181,7 @@ fn from_sqlstate(error: &dyn sqlx::error::DatabaseError) -> StoreError {
         Some(error) => error.to_string(),
         None => format!("{message} (SQLSTATE {code})"),
     };
-    // A row has no partition, as when that of its day was not created.
+    // A check violation without a constraint name means that no partition exists for the row's day.
     if code == "23514" && error.constraint().is_none() {
         return StoreError::NotSetUp(DatabaseFault::new(FaultKind::NoTableForDay, text));
     }
@@ -283,7 +283,7 @@ impl ConnectError {
                 let reason = format!("{} (SQLSTATE {code})", answer.message());
                 (code.into(), reason)
             }
-            // A certificate file that is missing, an unknown method: configuration file error.
+            // A configuration error, such as a missing certificate file, maps to SQLSTATE `config_file_error`.
             sqlx::Error::Configuration(_) => ("F0000".into(), error.to_string()),
             // The client could not establish the connection.
             sqlx::Error::Io(cause) => ("08001".into(), cause.to_string()),
@@ -300,8 +300,7 @@ impl ConnectError {
         Self::with_code(READ_ONLY, format!("{server}: it takes no writes ({reason})"))
     }
 
-    /// Combines two errors. Of the codes the more specific one is kept: out of connections, then read-only, then the
-    /// rest.
+    /// Combines two errors. The more specific SQLSTATE is kept: out of connections, then read-only, then the rest.
     pub(super) fn and(self, other: Self) -> Self {
         let is_more_specific = self.specificity() > other.specificity();
         let code = if is_more_specific { self.code } else { other.code };

@@ -1,4 +1,5 @@
-//! The folder of a cluster: its data, password and log, and the lock that reserves it for one process.
+//! The folder of a Postgres cluster: its data, password and log, and the lock that reserves it for one process. An
+//! `account` parameter is the system user that Postgres runs as, if that differs from the user of this process.
 
 use std::{
     env,
@@ -89,7 +90,7 @@ impl DataDir {
         Ok(password)
     }
 
-    /// Takes the password of the cluster in another folder.
+    /// Copies the password file from the folder of another cluster.
     pub(super) fn copy_password(&self, other: &Path) -> Result<(), SandboxError> {
         let source = other.join(PASSWORD_FILE);
         fs::copy(&source, self.password_file()).map_err(folder_error(&source))?;
@@ -179,12 +180,12 @@ fn set_owner(path: &Path, account: Option<&Account>) -> io::Result<()> {
     account.map_or(Ok(()), |account| chown(path, Some(account.uid), Some(account.gid)))
 }
 
-/// Removes temporary folders whose program was killed, as far as possible.
+/// Removes the temporary folders that killed programs left behind. Errors are ignored.
 fn remove_leftovers() {
     let entries = fs::read_dir(env::temp_dir()).into_iter().flatten().flatten();
     for entry in entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(PREFIX)) {
-        // Remove only real folders that we own and nobody else can write to. In any other, another user could have
-        // planted the content.
+        // Remove only real folders that we own and nobody else can write to. In any other folder, another user could
+        // have planted the content.
         let is_ours = entry.metadata().is_ok_and(|metadata| {
             metadata.is_dir()
                 && metadata.uid() == rustix::process::geteuid().as_raw()

@@ -52,9 +52,10 @@ pub enum Mode {
 /// A running cluster. It listens on 127.0.0.1 and on a socket in its data folder. Its only user is `postgres`, with a
 /// generated password.
 ///
-/// Dropping it stops the server and waits for its end: some milliseconds for a temporary cluster, a checkpoint for a
-/// kept one. The server also stops when this program is killed, if `setpriv` is installed, as on most Linux
-/// distributions. Elsewhere the next start in the same folder stops a server that was left behind.
+/// Dropping it stops the server and waits for it to exit. That takes a few milliseconds for a temporary cluster; a
+/// persistent cluster writes a checkpoint first. The server also stops when this program is killed, if `setpriv` is
+/// installed, as on most Linux distributions. Without `setpriv`, the next start in the same folder stops a server that
+/// was left behind.
 pub struct Postgres {
     server: Arc<Server>,
 }

@@ -21,10 +21,10 @@ use super::{
 };
 use crate::sandbox::SandboxError;
 
-/// The longest start, including recovery after a crash.
+/// How long the server may take to start, including crash recovery.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The longest wait for a stop before a harder signal is sent.
+/// How long to wait for the server to exit before escalating to the next signal.
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How often `postmaster.pid` is checked during startup.
@@ -129,7 +129,7 @@ impl Server {
         Ok(())
     }
 
-    /// Stops the server, with harder signals if it does not stop in time.
+    /// Stops the server, escalating up to SIGKILL if it does not exit in time.
     pub(super) fn stop(&self, mode: Mode) -> Result<(), SandboxError> {
         let Some(process) = self.running.lock().process.take() else { return Ok(()) };
         let signals: &[Signal] = match mode {
@@ -208,6 +208,7 @@ impl Server {
             self.running.lock().port = port;
             tried += 1;
             match self.launch() {
+                // Another process took the port first, so try another port.
                 Err(_) if tried < PORT_TRIES && TcpListener::bind(("127.0.0.1", port)).is_err() => {}
                 result => return result,
             }
@@ -236,8 +237,8 @@ impl Server {
         Ok(prepare(command, self.account.as_ref(), &self.folder.data()))
     }
 
-    /// The folder for the Unix socket: the data folder. It is empty, which disables the socket, if the path is too long
-    /// or contains a comma or a double quote.
+    /// The folder for the Unix socket: the data folder. Returns an empty string, which disables the socket, if the path
+    /// is too long or contains a comma or a double quote.
     fn socket_folder(&self) -> String {
         let folder = self.folder.data().to_string_lossy().into_owned();
         // sun_path holds 104 bytes on some systems; the name of the socket's lock file is the longest.
@@ -283,7 +284,7 @@ fn copy_cluster(template: &Path, folder: &DataDir, account: Option<&Account>) ->
     folder.finish()
 }
 
-/// The server's settings. Those of the options come last, since the last value counts.
+/// The server's settings. The caller's settings come last, so that they override the defaults.
 fn settings(options: &PostgresOptions) -> Vec<(String, String)> {
     let defaults = [
         ("listen_addresses", "127.0.0.1"),
@@ -322,7 +323,7 @@ fn has_setpriv() -> bool {
 /// A child process that is spawned and waited for by a dedicated thread.
 ///
 /// Linux sends the parent-death signal when the thread that created the child ends, not the process. A thread of an
-/// async runtime may end at any time; this one waits until the child has ended.
+/// async runtime may end at any time, whereas the dedicated thread waits until the child has ended.
 struct ChildProcess {
     pid: Pid,
     exit_status: Mutex<Option<ExitStatus>>,
@@ -365,7 +366,7 @@ impl ChildProcess {
         }
     }
 
-    /// Waits for the end, at most this long. Returns whether the process has ended.
+    /// Waits up to `timeout` for the process to exit. Returns whether the process has ended.
     fn wait(&self, timeout: Duration) -> bool {
         let mut exit_status = self.exit_status.lock();
         self.ended.wait_while_for(&mut exit_status, |exit_status| exit_status.is_none(), timeout);

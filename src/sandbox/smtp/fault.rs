@@ -1,4 +1,4 @@
-//! The faults of the SMTP test provider, and their text form.
+//! The faults that can be injected into the SMTP test provider, and how they are parsed and printed.
 
 use std::{fmt, str::FromStr, time::Duration};
 
@@ -98,28 +98,28 @@ pub enum Fault {
     None,
     /// The port is closed: open connections are cut, new ones refused.
     Refuse,
-    /// From this stage on, everything is read and nothing is answered; nothing is kept.
+    /// From this stage on, the server reads its input but never replies, and stores no email.
     Silent {
         /// The first stage without a reply.
         stage: Stage,
     },
     /// The server always gives this reply at this stage; after 421 it closes the connection. At [`Stage::Dot`] the
-    /// email is read first and not kept.
+    /// email is read first, but not stored.
     Status { stage: Stage, reply: Reply },
-    /// The reply at this stage is delayed. At [`Stage::Dot`] the email is kept immediately.
+    /// The reply at this stage is delayed. At [`Stage::Dot`] the email is stored before the delay.
     Delay { stage: Stage, by: Duration },
     /// The connection is closed instead of a reply at this stage.
     Drop { stage: Stage },
     /// The connection is closed instead of a reply to the final dot.
     DropAfterDot {
-        /// Whether the email is kept.
+        /// Whether the email is stored in the inbox.
         stored: bool,
     },
     /// Matching recipients are rejected with 550 5.1.1.
     RejectRecipient(AddressPattern),
     /// Matching recipients are deferred with 450 4.2.0.
     DeferRecipient(AddressPattern),
-    /// Emails are accepted, and do not arrive.
+    /// The server accepts emails, but then stalls or bounces them.
     Delivery(DeliveryFault),
 }
 

@@ -90,10 +90,10 @@ impl SmtpServer {
     }
 }
 
-/// The header with the ID of a MIME email.
+/// The header that carries Postrider's message ID in a MIME email.
 const POSTRIDER_ID: &str = "X-Postrider-Id";
 
-/// What the sessions share.
+/// The state that all sessions of one server share.
 struct Shared {
     server: Arc<ServerState<Fault>>,
     options: SmtpOptions,
@@ -106,7 +106,7 @@ struct Shared {
 struct Envelope {
     sender: String,
     recipients: Vec<String>,
-    /// Whether addresses and headers may contain other characters than ASCII (RFC 6531).
+    /// Whether addresses and headers may contain non-ASCII characters (RFC 6531).
     smtputf8: bool,
 }
 

@@ -33,7 +33,7 @@ enum Next {
     End,
 }
 
-/// Serves a connection to its end. An error concerns only this connection.
+/// Serves a connection to its end. An error affects only this connection.
 pub(super) async fn serve(shared: Arc<Shared>, mut stream: Box<dyn Transport>) -> io::Result<()> {
     let secure = shared.options.is_implicit_tls();
     if secure {
@@ -61,6 +61,7 @@ impl Session {
         Self { shared, stream, secure, greeted: false, authenticated: false, envelope: None }
     }
 
+    /// Sends the greeting. Returns whether the session continues.
     async fn greet(&mut self) -> io::Result<bool> {
         let next = self.apply_fault(Stage::Banner).await?;
         if next.is_none() {
@@ -70,7 +71,8 @@ impl Session {
         Ok(!matches!(next, Some(Next::End)))
     }
 
-    /// Handles commands until the session ends. Returns whether it continues under TLS.
+    /// Handles commands until the session ends. Returns `true` if the client asked for STARTTLS, so that the session
+    /// restarts under TLS.
     async fn run(&mut self) -> io::Result<bool> {
         loop {
             let line = match timeout(TIMEOUT, self.stream.line()).await?? {

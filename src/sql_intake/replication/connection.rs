@@ -1,5 +1,5 @@
-//! A connection in replication mode: TLS and login. It uses the options, the sockets and the TLS of sqlx, so a URL
-//! means the same here as for every other connection.
+//! Opens a Postgres connection in replication mode: connects, negotiates TLS and logs in. It uses the options, the
+//! sockets and the TLS of sqlx, so a URL means the same here as for every other connection.
 
 use std::{io, time::Duration};
 
@@ -44,7 +44,7 @@ pub(super) struct ReplicationConnection {
 }
 
 impl ReplicationConnection {
-    /// Connects and logs in. The server closes the connection after a silence of `timeout`.
+    /// Connects and logs in. The server closes the connection if it receives nothing for `timeout`.
     pub(crate) async fn open(options: &PgConnectOptions, timeout: Duration) -> sqlx::Result<Self> {
         // sqlx exposes the password and the certificates only through a URL. It does not escape user and host there, so
         // placeholders replace them.
@@ -64,7 +64,7 @@ impl ReplicationConnection {
         connection.send(|out| frontend::startup_message(parameters, out)).await?;
         let password: Vec<u8> = percent_decode_str(url.password().unwrap_or_default()).collect();
         connection.log_in(user, &password).await?;
-        // ReadyForQuery.
+        // Skip frames until ReadyForQuery.
         while connection.receive().await?.into_result()?.tag != b'Z' {}
         Ok(connection)
     }
@@ -155,6 +155,7 @@ async fn negotiate_tls(
         (b"N", PgSslMode::Prefer) => return Ok(socket),
         _ => return Err(sqlx::Error::Tls("the server does not support TLS".into())),
     }
+    // In the URL that sqlx builds, the path of a certificate file has the prefix "file: ".
     let [root, certificate, key] = ["sslrootcert", "sslcert", "sslkey"].map(|parameter| {
         let (_, value) = url.query_pairs().find(|(name, _)| name == parameter)?;
         Some(CertificateInput::from(value.strip_prefix("file: ").unwrap_or(&value).to_owned()))

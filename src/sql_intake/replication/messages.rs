@@ -1,4 +1,5 @@
-//! Parses what the server sends: splits it into frames, and decodes those of a replication stream.
+//! Splits the bytes from the server into frames (messages of the Postgres wire protocol), and decodes the frames of a
+//! replication stream into events.
 
 use std::{borrow::Cow, io};
 
@@ -8,7 +9,7 @@ use time::{OffsetDateTime, macros::datetime};
 /// Longer frames are skipped. `install.sql` emits at most 16 MiB, but other programs may write larger messages.
 const MAX_FRAME_BYTES: usize = 17 << 20;
 
-/// A tag and a length.
+/// The size of a frame's header: a one-byte tag and a four-byte length.
 const HEADER_BYTES: usize = 5;
 
 /// The prefix of the logical decoding messages that `install.sql` emits, with the NUL that ends it on the wire.
@@ -104,6 +105,7 @@ impl Frames {
     pub(crate) fn take(&mut self) -> sqlx::Result<Option<Frame>> {
         if self.skip_bytes == 0 {
             let Some(&[tag, ref length @ ..]) = self.received.first_chunk::<HEADER_BYTES>() else { return Ok(None) };
+            // The length field counts itself, but not the tag.
             match u32::from_be_bytes(*length) as usize + 1 {
                 ..HEADER_BYTES => return Err(sqlx::Error::protocol("a frame is shorter than its header")),
                 bytes @ MAX_FRAME_BYTES.. => self.skip_bytes = bytes,
@@ -123,12 +125,14 @@ impl Frames {
 
 fn decode_copy_data(mut body: Bytes) -> Result<LogEvent, TryGetError> {
     match body.try_get_u8()? {
+        // Primary keepalive message.
         b'k' => {
             let lsn = body.try_get_i64()?;
             let _sent_at = body.try_get_i64()?;
             let wants_reply = body.try_get_u8()? == 1;
             Ok(LogEvent::Keepalive { lsn, wants_reply })
         }
+        // XLogData, which wraps a message of the `pgoutput` plugin.
         b'w' => {
             let _start_lsn = body.try_get_i64()?;
             let _end_lsn = body.try_get_i64()?;
@@ -180,7 +184,8 @@ mod tests {
         frame(b'd', &[b"w", &[0; 24], b"M", &[is_transactional.into()], &[0; 8], prefix, &length, content])
     }
 
-    /// A frame as Postgres sends it, and what it means. Some messages hold a frame themselves.
+    /// Generates a frame as Postgres sends it, with the event that it should decode to. The content of some messages
+    /// looks like a frame itself.
     fn sent() -> impl Strategy<Value = (Vec<u8>, LogEvent)> {
         let content = prop_oneof![vec(any::<u8>(), 0..40), Just(log_message(true, PREFIX, b"inner"))];
         let prefix = prop::sample::select(vec![PREFIX, b"postrider_intake2\0", b"postrider\0", b"\0"]);

@@ -1,5 +1,5 @@
-//! A client of logical replication that reads only messages and transaction boundaries (PostgreSQL documentation:
-//! Streaming Replication Protocol, and Logical Replication Message Formats).
+//! A client of logical replication that reads only logical decoding messages and transaction boundaries (PostgreSQL
+//! documentation: Streaming Replication Protocol, and Logical Replication Message Formats).
 //!
 //! sqlx has no replication mode. The crate `pgwire-replication` would add a second cryptography library, and stops at a
 //! message above its size limit, which any role can write.
@@ -78,8 +78,8 @@ impl LogStream {
 
     /// Shows the server that this process is alive, and asks it for a keepalive.
     ///
-    /// A heartbeat has no flush position. With one, a server that shuts down would wait until all is confirmed, which
-    /// never happens if the outbox is on that server.
+    /// A heartbeat reports 0 as its flush position. With a real position, a server that shuts down would wait until the
+    /// whole log is confirmed, which never happens if the outbox is on that server.
     pub(crate) async fn heartbeat_if_due(&mut self) -> sqlx::Result<()> {
         if Instant::now() < self.heartbeat_at {
             return Ok(());
@@ -87,15 +87,17 @@ impl LogStream {
         self.confirm(0).await
     }
 
-    /// Lets the slot advance to that position, by a standby status update.
+    /// Sends a standby status update, which lets the slot advance to `flushed_lsn`.
     pub(crate) async fn confirm(&mut self, flushed_lsn: i64) -> sqlx::Result<()> {
         let now_us = (OffsetDateTime::now_utc() - POSTGRES_EPOCH).whole_microseconds() as i64;
         let mut update = vec![b'r'];
+        // The written, flushed and applied positions, then the current time.
         for field in [self.received_lsn, flushed_lsn, flushed_lsn, now_us] {
             update.put_i64(field);
         }
         // Requests a reply.
         update.put_u8(1);
+        // Send several heartbeats per timeout, so that a late one does not lose the slot.
         self.heartbeat_at = Instant::now() + self.timeout / 6;
         let sent = self.connection.send(|out| frontend::CopyData::new(update.as_slice()).map(|data| data.write(out)));
         within(self.timeout, sent).await

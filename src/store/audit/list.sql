@@ -1,7 +1,8 @@
 -- Returns up to $5 entries with ids below $4, newest first. If given, $1 selects a client, $2 an action and $3 a
 -- message.
 --
--- It is planned for each call, so Postgres sees only one branch of the `case`. Each branch fits exactly one index.
+-- The statement is planned for each call's parameters, so the planner reduces the `case` to one branch. Each branch
+-- fits exactly one index.
 select
     id, at, client, source, action, target,
     nullif(concat_ws(', ', address, terms), '') as private,

@@ -32,7 +32,7 @@ named_enum! {
 }
 
 named_enum! {
-    /// What an operator did.
+    /// The kind of action that an operator performed.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum AuditAction {
         /// Signed in to the console.
@@ -82,13 +82,13 @@ pub struct Actor {
 }
 
 impl Actor {
-    /// The client's name without the user that a proxy has named, since the user may be an email address.
+    /// The client's name without the `:USER` suffix of a proxy, since the user name may be an email address.
     pub(crate) fn name_for_logs(&self) -> &str {
         self.client.as_str().split(':').next().unwrap_or_default()
     }
 }
 
-/// What an action applies to. No `Debug`, since it may contain an address.
+/// The target of an action. It does not implement `Debug`, since it may contain an address.
 #[derive(Default)]
 pub(crate) struct AuditTarget {
     /// The target in words. It must contain no personal data, because an erasure does not clean it.
@@ -100,7 +100,7 @@ pub(crate) struct AuditTarget {
     pub messages: Vec<MessageId>,
 }
 
-/// Identifies an entry for the process that wrote it.
+/// The key with which the process that wrote an entry updates or discards it later.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AuditKey(Uuid);
 
@@ -128,9 +128,10 @@ pub struct AuditEntry {
     pub source: String,
     /// The name of an [`AuditAction`].
     pub action: String,
-    /// What it applied to, in words. Never an address or a tag.
+    /// A description of the action's target. It never contains an address or a tag.
     pub target: String,
-    /// The address or tag that it applied to. It must not be shown to clients that have only the scope `monitor`.
+    /// The address or tag that the action applied to. It must not be shown to clients that have only the scope
+    /// `monitor`.
     pub private: Option<String>,
     /// The messages that were named by id.
     pub messages: Vec<MessageId>,
@@ -144,7 +145,7 @@ impl fmt::Debug for AuditEntry {
     }
 }
 
-/// The log of what operators did.
+/// The log of operator actions.
 #[derive(Clone)]
 pub struct AuditLog {
     pub(super) database: Arc<Database>,
@@ -152,7 +153,7 @@ pub struct AuditLog {
 
 impl AuditLog {
     /// Records an action that has no result. Views of a message by the same actor are recorded at most once in ten
-    /// minutes. One transaction.
+    /// minutes. Runs one transaction.
     pub async fn record(
         &self,
         actor: &Actor,
@@ -167,7 +168,7 @@ impl AuditLog {
         }
     }
 
-    /// Adds an entry. `result` is `None` for an action that is about to begin. One statement.
+    /// Adds an entry. `result` is `None` for an action that is about to begin. Runs one SQL statement.
     pub(crate) async fn add_audit_entry(
         &self,
         actor: &Actor,
@@ -180,7 +181,7 @@ impl AuditLog {
         Ok(AuditKey(entry.key))
     }
 
-    /// Adds the result to an entry. One statement.
+    /// Adds the result to an entry. Runs one SQL statement.
     pub(crate) async fn set_audit_result(&self, key: AuditKey, result: &str) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!("update audit_log set result = $2 where key = $1", key.0, result)
@@ -189,7 +190,7 @@ impl AuditLog {
         self.database.general.with_retries("audit", statement).await.map(drop)
     }
 
-    /// Adds a message that the action has created to its entry. One idempotent statement.
+    /// Adds a message that the action has created to its entry. Runs one idempotent SQL statement.
     pub(crate) async fn add_audit_message(&self, key: AuditKey, id: MessageId) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
@@ -202,7 +203,7 @@ impl AuditLog {
         self.database.general.with_retries("audit", statement).await.map(drop)
     }
 
-    /// Up to `limit` entries with ids below `before`, newest first. One transaction.
+    /// Up to `limit` entries with ids below `before`, newest first. Runs one transaction.
     pub async fn list(
         &self,
         filter: &AuditFilter,

@@ -21,7 +21,8 @@ impl AuditRetention {
         Self { log, settings, done_until: None }
     }
 
-    /// Removes the entries of whole days, in batches. It runs no statement until another day has passed retention.
+    /// Removes the entries of whole days, in batches. After a complete run, it does nothing until the next day's
+    /// entries have expired.
     pub async fn run_once(&mut self) -> Result<(), StoreError> {
         if self.done_until == Some(Day::from_time(self.log.database.clock.now() - self.settings.audit_log)) {
             return Ok(());
@@ -54,7 +55,8 @@ impl AuditRetention {
 }
 
 impl AuditLog {
-    /// Replaces an address in the entries that name it, or whose search terms contain it as a whole. One statement.
+    /// Replaces an address in the entries that name it, or whose search terms contain it as a complete address. Runs
+    /// one SQL statement.
     pub(crate) async fn erase_from_audit_log(&self, address: &EmailAddress) -> Result<(), StoreError> {
         let pattern = AddressPattern::new(address.as_str());
         let statement = || {
@@ -77,7 +79,7 @@ impl AuditLog {
         self.database.slow.with_retries("erase", statement).await.map(drop)
     }
 
-    /// Removes an entry that has no result yet. One statement.
+    /// Removes an entry that has no result yet. Runs one SQL statement.
     pub(crate) async fn discard_audit_entry(&self, key: AuditKey) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!("delete from audit_log where key = $1 and result is null", key.0)

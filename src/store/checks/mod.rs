@@ -27,7 +27,7 @@ pub struct CheckStore {
 pub struct ProviderRecord {
     /// The evidence of whether the provider works.
     pub evidence: Evidence,
-    /// The step at which its last check failed; empty if that did not fail.
+    /// The step at which its last check failed; empty if the check did not fail.
     pub failed_step: String,
     /// The chains that include the provider.
     pub chains: Vec<String>,
@@ -37,7 +37,8 @@ pub struct ProviderRecord {
     pub email_claimed_at: Option<OffsetDateTime>,
     /// When its last delivery event was stored.
     pub last_event_at: Option<OffsetDateTime>,
-    /// Whether another process waits for a test of it.
+    /// Whether another process has requested a test or a notice through this provider, and nobody has claimed the
+    /// request.
     pub has_request: bool,
     /// Set if our credentials lack the permission for a check. No regular check is due before this time.
     pub next_check_at: Option<OffsetDateTime>,
@@ -56,12 +57,13 @@ pub struct RefusedLogins {
     pub last_at: OffsetDateTime,
 }
 
-/// An attempt in which a provider accepted no recipient. No `Debug`, since the reply may hold an address.
+/// An attempt in which a provider accepted no recipient. It does not implement `Debug`, since the reply may hold an
+/// address.
 pub(crate) struct FailedAttempt {
     pub message_id: Uuid,
     /// When the attempt began.
     pub at: OffsetDateTime,
-    /// The provider's code and text. The text of an erased message is gone.
+    /// The provider's code and text. The text is missing if the message was erased.
     pub reply: String,
 }
 
@@ -69,7 +71,7 @@ pub(crate) struct FailedAttempt {
 pub(super) const FAILED_ATTEMPTS: usize = 5;
 
 impl CheckStore {
-    /// The record of each of these providers. One statement.
+    /// The record of each of these providers. Runs one SQL statement.
     pub async fn records(&self, providers: &[&str]) -> Result<BTreeMap<String, ProviderRecord>, StoreError> {
         let statement = || {
             sqlx::query_file_as!(RecordRow, "src/store/checks/read.sql", providers as _)
@@ -79,8 +81,8 @@ impl CheckStore {
         Ok(rows.into_iter().map(|row| (row.provider.clone(), row.into_record())).collect())
     }
 
-    /// Takes the right to check a provider. Returns `false` if another process has done so since `record` was read. One
-    /// statement.
+    /// Takes the right to check a provider. Returns `false` if another process has done so since `record` was read.
+    /// Runs one SQL statement.
     pub(crate) async fn claim_check(
         &self,
         provider: &ProviderName,
@@ -122,8 +124,8 @@ impl CheckStore {
         Ok(statement.execute(&self.database.general).await?.rows_affected() == 1)
     }
 
-    /// Saves the result of a check. `is_first` means that this process has not checked these settings before. One
-    /// statement.
+    /// Saves the result of a check. `is_first` means that this process has not checked these settings before. Runs one
+    /// SQL statement.
     pub(crate) async fn save_check(
         &self,
         provider: &ProviderName,
@@ -153,7 +155,7 @@ impl CheckStore {
     }
 
     /// Adds refused logins to the latest series, or starts another series if no login was refused for
-    /// `max_gap_in_series`. One statement.
+    /// `max_gap_in_series`. Runs one SQL statement.
     pub(crate) async fn add_refused_logins(
         &self,
         provider: &ProviderName,
@@ -183,8 +185,9 @@ impl CheckStore {
         Ok(())
     }
 
-    /// Saves the account that a process has used since `since`, in place of `previous`. If it differs from `previous`
-    /// or from the stored account, earlier successes and failures stop counting. One statement.
+    /// Saves the provider account that this process has used from the time `since` on. `previous` is the account that
+    /// it used before. If the account differs from `previous` or from the stored account, earlier successes and
+    /// failures stop counting. Runs one SQL statement.
     pub(crate) async fn save_account(
         &self,
         provider: &ProviderName,
@@ -212,7 +215,7 @@ impl CheckStore {
         Ok(())
     }
 
-    /// Saves which chains have a provider. One statement.
+    /// Saves the list of chains that include the provider. Runs one SQL statement.
     pub(crate) async fn save_chains(&self, provider: &ProviderName, chains: &[String]) -> Result<(), StoreError> {
         let statement = sqlx::query!(
             r#"
@@ -228,7 +231,7 @@ impl CheckStore {
         Ok(())
     }
 
-    /// Marks the earlier failures of a provider as cleared. One statement.
+    /// Marks the earlier failures of a provider as cleared. Runs one SQL statement.
     pub(crate) async fn clear_failures(&self, provider: &ProviderName) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
@@ -246,8 +249,8 @@ impl CheckStore {
         Ok(())
     }
 
-    /// The last failed attempts of a provider, newest first. Rejections of a recipient are left out. At most two
-    /// statements, which read the history of a few messages.
+    /// The last failed attempts of a provider, newest first. Rejections of a recipient are left out. Runs at most two
+    /// SQL statements, which read the history of a few messages.
     pub(crate) async fn failed_attempts(&self, provider: &str) -> Result<Vec<FailedAttempt>, StoreError> {
         let general = &self.database.general;
         let statement = || {

@@ -1,4 +1,6 @@
--- Reads what is recorded about providers. It returns a row for each, even if nothing is recorded.
+-- Reads the results of checks, emails and test emails. Returns one row per provider, even if nothing is recorded.
+-- `answered` is the latest test email that the provider accepted or refused. `decided` is the latest accepted test
+-- email for which no delivery event is awaited any more.
 --
 --  $1  the providers
 select

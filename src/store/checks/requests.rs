@@ -1,4 +1,5 @@
-//! Passes a test or a notice from a process that does not send through a provider to one that does.
+//! Requests between processes. A process that does not send through a provider stores a request to test it, or to send
+//! a notice through it. A process that uses the provider claims the request and stores the answer.
 
 use std::time::Duration;
 
@@ -46,7 +47,7 @@ struct StoredNotice {
 }
 
 impl CheckStore {
-    /// Adds a request, and returns its ID. One statement.
+    /// Adds a request, and returns its ID. Runs one SQL statement.
     pub(crate) async fn add_request(&self, provider: &str, request: &ProviderRequest) -> Result<Uuid, StoreError> {
         let id = Uuid::now_v7();
         let (email, notice) = match request {
@@ -68,7 +69,7 @@ impl CheckStore {
         Ok(id)
     }
 
-    /// Takes the requests for a provider that no other process has taken. One statement.
+    /// Takes the requests for a provider that no other process has taken. Runs one SQL statement.
     pub(crate) async fn claim_requests(
         &self,
         provider: &ProviderName,
@@ -100,7 +101,7 @@ impl CheckStore {
         Ok(requests)
     }
 
-    /// Answers a request. One statement.
+    /// Answers a request. Runs one SQL statement.
     pub(crate) async fn answer_request(&self, id: Uuid, steps: Vec<CheckStep>) -> Result<(), StoreError> {
         let steps: Vec<StoredStep> = steps.into_iter().map(StoredStep::from).collect();
         let steps = serde_json::to_value(steps).map_err(unreadable)?;
@@ -109,7 +110,7 @@ impl CheckStore {
         Ok(())
     }
 
-    /// Returns the answer to a request, or `None` if there is none yet. One statement.
+    /// Returns the answer to a request, or `None` if there is none yet. Runs one SQL statement.
     pub(crate) async fn request_answer(&self, id: Uuid) -> Result<Option<Vec<CheckStep>>, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select steps from provider_test_request where id = $1", id)
@@ -123,7 +124,7 @@ impl CheckStore {
         Ok(Some(steps.into_iter().map(StoredStep::into_step).collect()))
     }
 
-    /// Deletes the requests that stopped processes have left, since they hold addresses. One statement.
+    /// Deletes the requests that stopped processes have left, since they hold addresses. Runs one SQL statement.
     pub(crate) async fn remove_abandoned_requests(&self) -> Result<(), StoreError> {
         let statement = sqlx::query!(
             "delete from provider_test_request where requested_at <= now() - $1::interval",
@@ -133,7 +134,7 @@ impl CheckStore {
         Ok(())
     }
 
-    /// Deletes a request, answered or not. One statement.
+    /// Deletes a request, answered or not. Runs one SQL statement.
     pub(crate) async fn remove_request(&self, id: Uuid) -> Result<(), StoreError> {
         sqlx::query!("delete from provider_test_request where id = $1", id).execute(&self.database.general).await?;
         Ok(())

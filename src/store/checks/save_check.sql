@@ -3,7 +3,7 @@
 --  $1      the provider
 --  $2, $3  when the check began, and its result
 --  $4, $5  the cause and the reply, if it failed
---  $6      whether it was the first one with the settings of its process
+--  $6      whether it was the process's first check with its current settings
 --  $7      the step, if it failed
 --  $8      when the next check is due, if the credentials lack the permission for checks. Earlier passes are then
 --          cleared

@@ -1,5 +1,5 @@
-//! Test emails, with the provider's answer and what its events report. They belong to no client, and are not in the
-//! outbox.
+//! Stores test emails, with the provider's answer and the result from its delivery events. Test emails belong to no
+//! client, and are not in the outbox.
 
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -16,7 +16,7 @@ use crate::{
 pub enum TestEmailAnswer {
     /// The provider has accepted it.
     Accepted {
-        /// The provider's own ID of it.
+        /// The ID that the provider gave the email.
         provider_message_id: Option<String>,
         /// The deadline for a delivery event, if the provider reports deliveries.
         awaited_until: Option<OffsetDateTime>,
@@ -31,8 +31,8 @@ pub enum TestEmailAnswer {
 }
 
 impl CheckStore {
-    /// Records a test email before it is sent, and removes old ones. It keeps the newest accepted one that is over a
-    /// day old, which may be the last one with a final result. One statement.
+    /// Records a test email before it is sent, and removes old ones. Of the accepted test emails that are over a day
+    /// old, the newest is kept, because it may be the last with a final result. Runs one SQL statement.
     pub async fn add_test_email(
         &self,
         id: MessageId,
@@ -69,7 +69,7 @@ impl CheckStore {
         Ok(())
     }
 
-    /// Adds the provider's answer, and the text of its reply. One statement.
+    /// Adds the provider's answer, and the text of its reply. Runs one SQL statement.
     pub async fn finish_test_email(
         &self,
         id: MessageId,
@@ -113,7 +113,8 @@ impl CheckStore {
         Ok(())
     }
 
-    /// Removes an address from the test emails that have it, with the provider's replies. One statement.
+    /// Erases the addresses and the provider's replies from all test emails that were sent from or to this address.
+    /// Runs one SQL statement.
     pub(crate) async fn erase_test_emails(&self, address: &EmailAddress) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
@@ -136,8 +137,8 @@ impl CheckStore {
     }
 }
 
-/// Applies to test emails the events that are about them. A bounce overrides an earlier delivery. One statement, or
-/// none if there are no events other than delays.
+/// Marks test emails as delivered or bounced, according to the delivery events that refer to them. A bounce overrides
+/// an earlier delivery. Runs one SQL statement, or none if there are no events other than delays.
 pub(in crate::store) async fn record_test_events(
     tx: &mut Tx,
     events: impl Iterator<Item = &IncomingEvent>,

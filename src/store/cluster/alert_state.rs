@@ -1,4 +1,5 @@
-//! Stores the lease of the one process that sends notices, and the ledger of what it has reported.
+//! Stores the lease of the one process that sends notices, and the *ledger*: the record of the problems that have
+//! already been reported.
 
 use std::time::Duration;
 
@@ -8,22 +9,22 @@ use super::{Cluster, HEARTBEAT_TIMEOUT};
 use crate::store::{StoreError, error::interval};
 
 /// The answer to a process that asks to send the notices.
-pub(crate) enum AlertLease {
+pub(crate) enum NoticeLease {
     /// The calling process holds the lease.
-    Held {
+    Acquired {
         /// The ledger as it was last saved, in JSON.
         ledger: String,
     },
     /// Another process holds the lease.
-    Taken {
+    HeldByAnother {
         /// How many processes are running.
         processes: u32,
     },
 }
 
 impl Cluster {
-    /// Takes the lease for this long, unless another process has it. One statement.
-    pub(crate) async fn claim_alerts(&self, holder: Uuid, lease: Duration) -> Result<AlertLease, StoreError> {
+    /// Acquires the lease for the duration `lease`, unless another process has it. Runs one SQL statement.
+    pub(crate) async fn acquire_notice_lease(&self, holder: Uuid, lease: Duration) -> Result<NoticeLease, StoreError> {
         let statement = || {
             sqlx::query!(
                 r#"with claimed as (
@@ -47,14 +48,14 @@ impl Cluster {
         };
         let row = self.database.general.with_retries("alerts", statement).await?;
         Ok(match row.ledger {
-            Some(ledger) => AlertLease::Held { ledger },
-            None => AlertLease::Taken { processes: u32::try_from(row.processes).unwrap_or(u32::MAX) },
+            Some(ledger) => NoticeLease::Acquired { ledger },
+            None => NoticeLease::HeldByAnother { processes: u32::try_from(row.processes).unwrap_or(u32::MAX) },
         })
     }
 
     /// Sets the lease to expire after `lease`, and saves the ledger if one is given. Returns `false`, and changes
-    /// nothing, if another process has taken the lease. One statement.
-    pub(crate) async fn renew_alerts(
+    /// nothing, if another process has taken the lease. Runs one SQL statement.
+    pub(crate) async fn renew_notice_lease(
         &self,
         holder: Uuid,
         lease: Duration,

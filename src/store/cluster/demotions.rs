@@ -16,7 +16,7 @@ use crate::{
 };
 
 impl Cluster {
-    /// Makes a message the trial of a demotion, if a trial is due. Only one caller gets `true` for each trial. One
+    /// Makes a message the trial of a demotion, if a trial is due. Only one caller gets `true` for each trial. Runs one
     /// transaction.
     pub async fn claim_trial(
         &self,
@@ -31,8 +31,8 @@ impl Cluster {
         .await
     }
 
-    /// Changes the demotions of a provider under a lock. Other processes are not notified. One transaction, which may
-    /// be retried.
+    /// Changes the demotions of a provider under a lock. Other processes are not notified. Runs one transaction, which
+    /// may be retried.
     pub async fn change_demotions<T>(
         &self,
         provider: &ProviderName,
@@ -62,7 +62,8 @@ pub(in crate::store) struct DemotionColumns {
 }
 
 impl DemotionColumns {
-    /// The demotions, including those that an operator has ended. Those that only a newer version knows are left out.
+    /// The demotions, including those that an operator has ended. Demotions in a format that only a newer version can
+    /// read are left out.
     pub(in crate::store) fn all(&self) -> Vec<Demotion> {
         let stored = self.demotions.as_array().into_iter().flatten();
         stored.filter_map(|stored| StoredDemotion::deserialize(stored).ok()?.into_demotion()).collect()
@@ -123,7 +124,7 @@ impl TryFrom<i64> for StoredTime {
     }
 }
 
-/// The names of the fields are part of the stored data.
+/// A demotion as it is stored in JSON. Do not rename the fields: their names are the JSON keys.
 #[derive(Serialize, Deserialize)]
 struct StoredDemotion {
     recipient_domain: Option<String>,

@@ -13,7 +13,7 @@ pub(crate) struct EndedDemotion {
 }
 
 impl Cluster {
-    /// The last `max` demotions that have ended within a day, the latest first. One statement.
+    /// Returns up to `max` demotions that ended in the last 24 hours, newest first. Runs one SQL statement.
     pub(crate) async fn ended_demotions(&self, max: u32) -> Result<Vec<EndedDemotion>, StoreError> {
         let statement = || {
             sqlx::query!(

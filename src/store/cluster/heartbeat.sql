@@ -1,6 +1,6 @@
 -- Records that a process is running, and counts the other sending processes: in total, and for each of its providers.
--- Deletes processes that have had no heartbeat for a long time. Advances the sequences of events, in case the database
--- was restored.
+-- Deletes processes that have had no heartbeat for a long time. Advances the sequences that number events, in case the
+-- database was restored from a backup.
 --
 --  $1 … $4  the process: its id, version, roles, and the chains of its settings
 --  $5, $6   its providers, and the kind of each
@@ -48,6 +48,8 @@ others as (
         and seen_at > now() - $7::interval
         and 'dispatch' = any (roles)
 ),
+-- For each provider, counts the other processes that send through it. `before` counts those with a lower ID, which
+-- gives this process its rank when the provider's limits are divided.
 senders as (
     select configured.ordinal, count(others.id) as total, count(others.id) filter (where others.id < $1) as before
     from unnest($5::text[]) with ordinality as configured (provider, ordinal)

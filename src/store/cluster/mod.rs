@@ -45,7 +45,7 @@ pub struct Member {
 /// Why a process keeps its previous settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ReloadFailure {
-    /// The problems of the settings. No secret is in them.
+    /// The errors in the settings. They contain no secrets.
     pub error: String,
     /// When the reload failed.
     pub at: time::OffsetDateTime,
@@ -60,7 +60,7 @@ pub struct Membership {
     pub shares: BTreeMap<ProviderName, LimitShare>,
     /// Changes whenever the state of a provider changes: see [`Cluster::provider_states`].
     pub states_version: i64,
-    /// The highest content version that every running process can read, including this one.
+    /// The highest version of the stored content format that every running process can read, including this one.
     pub content_version: i16,
 }
 
@@ -68,7 +68,7 @@ pub struct Membership {
 pub(crate) enum Dispatchers {
     Running,
     Stopped {
-        /// Unknown once the rows of the processes are deleted.
+        /// When the last dispatcher began to count as stopped; `None` once its row has been deleted.
         since: Option<time::OffsetDateTime>,
     },
 }
@@ -121,7 +121,7 @@ impl Member {
     }
 }
 
-/// What processes share besides messages: heartbeats, provider states and notifications.
+/// The state that processes share besides messages: heartbeats, provider states and notifications.
 #[derive(Clone)]
 pub struct Cluster {
     pub(super) database: Arc<Database>,
@@ -133,7 +133,7 @@ impl Cluster {
         self.database.clock()
     }
 
-    /// Records a heartbeat, and returns what is known of the other processes. Call it at least every 30 seconds. One
+    /// Records a heartbeat, and returns the current membership. Call it at least every 30 seconds. Runs one SQL
     /// statement.
     pub async fn heartbeat(&self, member: &Member) -> Result<Membership, StoreError> {
         let statement = || {
@@ -170,7 +170,7 @@ impl Cluster {
         })
     }
 
-    /// Whether any process with the role `dispatch` is running. One statement.
+    /// Whether any process with the role `dispatch` is running. Runs one SQL statement.
     pub(crate) async fn dispatchers(&self) -> Result<Dispatchers, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select max(seen_at) from dispatcher where 'dispatch' = any (roles)")
@@ -186,7 +186,7 @@ impl Cluster {
         }
     }
 
-    /// The providers that a running process sends through, by name. One statement.
+    /// The providers that a running process sends through, by name. Runs one SQL statement.
     pub(crate) async fn providers_in_use(&self) -> Result<Vec<String>, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
@@ -203,7 +203,8 @@ impl Cluster {
         self.database.general.with_retries("dispatchers", statement).await
     }
 
-    /// Why running processes could not reload their settings, each error with the number of processes. One statement.
+    /// Returns each distinct error that kept running processes from reloading their settings, with the number of
+    /// processes that report it. Runs one SQL statement.
     pub(crate) async fn reload_failures(&self) -> Result<Vec<(u64, ReloadFailure)>, StoreError> {
         let statement = || {
             sqlx::query!(
@@ -224,7 +225,7 @@ impl Cluster {
     }
 
     /// Records that this process has stopped. Its row is kept for a while, so that its chains still count as configured
-    /// during a restart. One statement.
+    /// during a restart. Runs one SQL statement.
     pub async fn leave(&self, member: &Member) -> Result<(), StoreError> {
         sqlx::query!(
             "update dispatcher set seen_at = least(seen_at, now() - $2::interval) where id = $1",

@@ -41,10 +41,10 @@ struct Shared {
     others: AtomicUsize,
 }
 
-/// What was reported to a dispatcher since it last asked.
+/// The due messages that were reported since the dispatcher last called [`Notifier::take`].
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct DueWork {
-    /// Lanes in which something is due, and since when.
+    /// The lanes that have due messages, each with its earliest due time.
     pub now: BTreeMap<LaneId, OffsetDateTime>,
     /// Future due times, with their lanes.
     pub later: BTreeSet<(OffsetDateTime, LaneId)>,
@@ -55,11 +55,11 @@ pub struct DueWork {
 #[derive(Debug, Default)]
 struct UnreadDueWork {
     due_work: DueWork,
-    /// When the first lane in which something is due was added.
+    /// When the first entry was added to `due_work.now`.
     since: Option<Instant>,
 }
 
-/// Notifications that are not about messages, since they were last read.
+/// The unread notifications about processes and providers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PeerEvents {
     /// A sending process started or stopped.
@@ -68,6 +68,7 @@ pub struct PeerEvents {
     pub providers: bool,
 }
 
+/// The notifications that wait to be sent to the other processes.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(in crate::store) struct PeerMessage {
     /// For each lane, the earliest due time that the other processes do not know of.
@@ -110,7 +111,7 @@ impl Notifier {
     /// Tells only this process's dispatcher that a message is due in that lane.
     pub(crate) fn add_due(&self, lane: LaneId, due_at: OffsetDateTime) {
         let now = self.shared.clock.now();
-        // A notification from another process has no time if the message is due immediately.
+        // `UNIX_EPOCH` stands for "due now": another process omits the time if the message is due immediately.
         let due_at = if due_at == OffsetDateTime::UNIX_EPOCH { now } else { due_at };
         let mut unread_due_work = self.shared.due_work.lock();
         let UnreadDueWork { due_work, since } = &mut *unread_due_work;
@@ -187,17 +188,17 @@ impl Notifier {
         self.shared.next_event.notify_one();
     }
 
-    /// Waits for a notification. Its work may already have been taken when this returns.
+    /// Waits for a notification. The work that it announced may already have been taken when this returns.
     pub async fn next_event(&self) {
         self.shared.next_event.notified().await;
     }
 
-    /// When the first due message was reported that the dispatcher has not read yet.
+    /// When the oldest unread report of a due message arrived.
     pub(crate) fn unread_since(&self) -> Option<Instant> {
         self.shared.due_work.lock().since
     }
 
-    /// Takes what was reported since the last call.
+    /// Returns and clears the due work that was reported since the last call.
     pub fn take(&self) -> DueWork {
         std::mem::take(&mut *self.shared.due_work.lock()).due_work
     }

@@ -8,8 +8,8 @@ use time::{Duration, OffsetDateTime};
 use super::{Cluster, notifier::PeerMessage};
 use crate::store::{LaneId, Notifier, PeerEvents, StoreError, database::ListenConnection};
 
-/// For more lanes than this, receivers are asked to scan all lanes. A payload has 8000 bytes at most (PostgreSQL
-/// documentation, NOTIFY), and a lane takes 25.
+/// If more lanes than this have due messages, receivers are asked to scan all lanes. A payload has 8000 bytes at most
+/// (PostgreSQL documentation, NOTIFY), and a lane takes 25.
 const MAX_LANES: usize = 200;
 
 /// Asks receivers to scan all lanes.
@@ -22,8 +22,8 @@ const PROVIDERS: &str = "providers";
 const TEST_REQUEST: &str = "test";
 
 impl Cluster {
-    /// Sends the pending notifications of this process, if there are any. It is a statement of its own: within the one
-    /// that accepts messages, NOTIFY would make every commit wait for the one before.
+    /// Sends the pending notifications of this process, if there are any. This is a separate statement, because NOTIFY
+    /// in the transaction that accepts messages would serialize all commits.
     pub async fn notify_peers(&self, notifier: &Notifier) -> Result<(), StoreError> {
         let Some(payload) = encode(&notifier.take_for_others()) else { return Ok(()) };
         // This is not retried after a lost reply, because the notification would come too late.

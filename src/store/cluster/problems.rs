@@ -14,16 +14,17 @@ use crate::{
 /// Longer texts are cut, so that a heartbeat stays small.
 const MAX_TEXT_CHARS: usize = 1_000;
 
-/// What the running processes have reported.
+/// The problems that the running processes have reported.
 pub(crate) struct ProcessReports {
-    /// The problems of the oldest process come first. Several processes may report the same.
+    /// The problems of the oldest process come first. Several processes may report the same problem.
     pub problems: Vec<Problem>,
     /// Whether processes are running, and none has the role `maintain`.
     pub lacks_maintainer: bool,
 }
 
 impl Cluster {
-    /// What the running processes have reported. Problems that only a newer version knows are left out. One statement.
+    /// Reads the problems that the running processes have reported. Problems with a code that only a newer version
+    /// knows are left out. Runs one SQL statement.
     pub(crate) async fn process_reports(&self) -> Result<ProcessReports, StoreError> {
         let statement = || {
             sqlx::query!(
@@ -59,7 +60,7 @@ fn from_json(column: &Value) -> Vec<Problem> {
     stored.filter_map(|stored| StoredProblem::deserialize(stored).ok()?.into_problem()).collect()
 }
 
-/// The names of the fields are part of the stored data.
+/// A problem as it is stored in JSON. Do not rename the fields: their names are the JSON keys.
 #[derive(Serialize, Deserialize)]
 struct StoredProblem {
     code: String,

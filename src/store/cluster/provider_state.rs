@@ -19,16 +19,18 @@ use crate::{
     },
 };
 
-/// Since when a provider has been in its state. A time is `None` if it is not known.
+/// The times at which a provider entered its current mode and state. A time is `None` if it is not known.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ProviderTimes {
-    /// Since when it has had its mode.
+    /// When its current mode was set.
     pub mode_since: Option<OffsetDateTime>,
-    /// Since when the provider has been continuously unavailable: its circuit not closed, its account misconfigured, or
-    /// in cooldown. `None` if it is available.
+    /// When the provider's current period of unavailability began. It is unavailable while its circuit is not closed,
+    /// its account is misconfigured, or it is in cooldown. `None` if it is available.
     pub unavailable_since: Option<OffsetDateTime>,
 }
 
+/// A row of `provider_state`. The columns `resting_*` hold the cooldown, and `put_back_*` record when an operator last
+/// set the provider to `on`.
 struct ProviderRow {
     provider: String,
     kind: String,
@@ -47,7 +49,8 @@ struct ProviderRow {
 }
 
 impl Cluster {
-    /// The states of all providers that a process sends through, or did until recently, by name. One statement.
+    /// The states of all providers that a process sends through, or did until recently, by name. Runs one SQL
+    /// statement.
     pub async fn provider_states(&self) -> Result<Vec<ProviderStatus>, StoreError> {
         let statement = || {
             sqlx::query_as!(
@@ -75,14 +78,15 @@ impl Cluster {
         rows.into_iter().map(read_status).collect()
     }
 
-    /// Returns the modes of all providers by name, including those that no running process uses. One statement.
+    /// Returns the modes of all providers by name, including those that no running process uses. Runs one SQL
+    /// statement.
     pub(crate) async fn provider_modes(&self) -> Result<BTreeMap<String, ProviderMode>, StoreError> {
         let statement = || sqlx::query!("select provider, mode from provider_state").fetch_all(&self.database.general);
         let rows = self.database.general.with_retries("provider_state", statement).await?;
         Ok(rows.into_iter().filter_map(|row| Some((row.provider, ProviderMode::parse(&row.mode)?))).collect())
     }
 
-    /// The times of all providers, by name. One statement.
+    /// Returns the [`ProviderTimes`] of all providers, by name. Runs one SQL statement.
     pub async fn provider_times(&self) -> Result<BTreeMap<String, ProviderTimes>, StoreError> {
         let statement = || {
             sqlx::query!(
@@ -103,7 +107,7 @@ impl Cluster {
     }
 
     /// Saves a health change that this process observed, unless an operator has set the provider to `on` since. Returns
-    /// the state of the provider by then, or `None` if no process sends through it. One statement.
+    /// the resulting state of the provider, or `None` if no process sends through it. Runs one SQL statement.
     pub async fn save_health_change(
         &self,
         provider: &ProviderName,
@@ -160,7 +164,7 @@ impl Cluster {
     }
 
     /// Sets the mode of a provider for an operator. The mode `on` also clears its recorded problems and ends its
-    /// demotions. Returns the state of the provider, or `None` if no process sends through it. One statement.
+    /// demotions. Returns the state of the provider, or `None` if no process sends through it. Runs one SQL statement.
     pub async fn set_provider_mode(
         &self,
         provider: &ProviderName,

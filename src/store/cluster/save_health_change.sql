@@ -1,5 +1,6 @@
--- Saves what a process has observed of a provider, and returns the provider's whole state. The parts that the process
--- does not report are left unchanged. A cooldown is never shortened, since other processes may know of a longer one.
+-- Saves the health changes that a process has observed for a provider, and returns the provider's whole state. The
+-- parts that the process does not report are left unchanged. A cooldown is never shortened, since other processes may
+-- know of a longer one.
 --
 -- Nothing is saved if an operator has set the provider to `on` since the process last read the state: the problem may
 -- have been fixed, and if not, it will be observed again.
@@ -8,11 +9,14 @@
 --  $2 … $4  whether the circuit has changed; until when it is open (null if closed); how often it has reopened
 --  $5, $6   the end of the cooldown (null if unchanged), and its reason
 --  $7, $8   whether the account's state has changed; until when it counts as misconfigured (null if it does not)
---  $9       sender domains that are misconfigured, as in the table
---  $10      sender domains that are set up again
---  $11      causes that have changed, as in the table
+--  $9       sender domains that are misconfigured, in the format of the column `domains`
+--  $10      sender domains that work again
+--  $11      causes that have changed, in the format of the column `causes`
 --  $12      the reasons whose causes are no longer known
---  $13      the version of the state that the process has read; null: the newest
+--  $13      the version of the state that the process has read; null to save regardless of the version
+--
+-- The columns `resting_*` hold the cooldown, and `put_back_*` record when an operator last set the provider to `on`.
+-- `causes` is valid only while `causes_version` equals `version`.
 with updated as (
     update provider_state
     set open_until = case when $2 then $3 else open_until end,

@@ -19,7 +19,7 @@ use crate::{
     telemetry,
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::outbox::database::connect";
 
 /// A round trip this short measures the clock well enough.
@@ -48,7 +48,7 @@ impl Database {
 
     /// Creates the pools without connecting.
     pub(in crate::store) fn new(settings: &config::Database, servers: &Arc<Servers>) -> Self {
-        // Half of the connections are reserved for frequent statements, so that many readers cannot delay those.
+        // Half of the connections are reserved for frequent statements, so that heavy read traffic cannot delay them.
         let general_size = (settings.max_connections / 2).max(1);
         let frequent_size = settings.max_connections.div_ceil(2);
         let general = Runner::new(settings, servers, general_size, Plans::PerCall);
@@ -64,7 +64,7 @@ impl Database {
     /// Connects and runs a statement. A pooler accepts connections even if the database is down, so only a statement
     /// shows that it is up.
     async fn check_connection(&self) -> Result<(), StoreError> {
-        // Connect outside the pool first, because that error says why connecting failed.
+        // Connect outside the pool first: that fails immediately with the cause, whereas the pool would retry.
         self.general.dedicated_connection().await?.close().await?;
         self.check_encoding().await?;
         self.measure_clock().await
@@ -145,6 +145,7 @@ impl Database {
             Err(error) => {
                 transaction.rollback().await?;
                 match &error {
+                    // 55P03 is `lock_not_available`: the lock timeout has expired.
                     MigrateError::Execute(cause) | MigrateError::ExecuteMigration(cause, _)
                         if has_code(cause, &["55P03"]) =>
                     {
@@ -158,7 +159,8 @@ impl Database {
 
     async fn migrate_in(&self, migrator: &mut Migrator, connection: &mut PgConnection) -> Result<(), MigrateError> {
         sqlx::query!("select pg_advisory_xact_lock($1)", transaction::TABLES).execute(&mut *connection).await?;
-        // Postgres requires the right to create schemas even if the schema exists.
+        // Check first, because `create schema if not exists` needs the privilege to create schemas even if the schema
+        // exists.
         let schema = quoted(&self.schema);
         let is_present = sqlx::query_scalar!(r#"select to_regnamespace($1) is not null as "is_present!""#, schema)
             .fetch_one(&mut *connection)
@@ -169,7 +171,8 @@ impl Database {
         migrator.run_direct(None, connection, false).await
     }
 
-    /// Fails if the role may not use the schema. Postgres would answer as if its tables were missing.
+    /// Fails if the role may not use the schema. Without this check, Postgres would misleadingly report that the tables
+    /// are missing.
     async fn check_permission(&self, executor: impl sqlx::PgExecutor<'_>) -> Result<(), StoreError> {
         let owner = sqlx::query_scalar!(
             r#"select pg_get_userbyid(nspowner)::text as "owner!"
@@ -234,13 +237,13 @@ impl Database {
     }
 
     /// Reads the current time from the database. Code that deletes data uses this, because [`Database::clock`] follows
-    /// a jump of the local clock until the next measurement. One statement.
+    /// a jump of the local clock until the next measurement. Runs one SQL statement.
     pub(in crate::store) async fn read_time(&self) -> Result<OffsetDateTime, StoreError> {
         let statement = || sqlx::query_scalar!(r#"select now() as "now!""#).fetch_one(&self.general);
         self.general.with_retries("remove", statement).await
     }
 
-    /// Whether the database answers. One statement.
+    /// Whether the database answers. Runs one SQL statement.
     pub async fn ping(&self) -> Result<(), StoreError> {
         sqlx::query_scalar!(r#"select true as "is_there!""#).fetch_one(&self.general).await?;
         Ok(())

@@ -31,10 +31,10 @@ pub(super) struct ServerEndpoint {
     pub(super) name: String,
     /// The options from the URL, apart from TLS.
     options: Mutex<PgConnectOptions>,
-    /// The value of `hostaddr`.
+    /// The URL's `hostaddr` parameter: an IP address to connect to instead of resolving the host name.
     address: Option<String>,
     tls: DatabaseTls,
-    /// The sqlx TLS modes to try, in order. None of them verifies the certificate: the tunnel does that.
+    /// The sqlx TLS modes to try, in order. None of them verifies the certificate: [`TlsTunnel`] does that.
     modes: &'static [PgSslMode],
     /// The index of the mode that worked last.
     last_mode: AtomicUsize,
@@ -104,7 +104,7 @@ impl ServerEndpoint {
         self.options_with(self.modes[self.last_mode.load(Ordering::Relaxed)])
     }
 
-    /// The options of another URL, if it leads to the same database in the same way.
+    /// Returns the options of another URL, if it has the same server, database and TLS settings as this endpoint.
     pub(super) fn options_if_same_database(&self, url: &SecretString, tls: &DatabaseTls) -> Option<PgConnectOptions> {
         let (options, address) = parse(url)?;
         let is_same_server = name_of(&options) == self.name && address == self.address && *tls == self.tls;
@@ -112,7 +112,7 @@ impl ServerEndpoint {
         is_same_database.then_some(options)
     }
 
-    /// Uses options that [`ServerEndpoint::options_if_same_database`] gave.
+    /// Switches to the options that [`ServerEndpoint::options_if_same_database`] returned.
     pub(super) fn replace(&self, options: PgConnectOptions) {
         *self.options.lock() = options;
     }

@@ -25,6 +25,7 @@ pub(in crate::store) struct ListenConnection {
     listener: PgListener,
     servers: Arc<Servers>,
     server: usize,
+    /// Notified when another connection of this process fails.
     suspects: watch::Receiver<Option<Instant>>,
     limit: Duration,
 }
@@ -32,8 +33,8 @@ pub(in crate::store) struct ListenConnection {
 impl Runner {
     pub(in crate::store) async fn listen(&self, channel: &str) -> sqlx::Result<ListenConnection> {
         match self.try_listen(channel).await {
-            // The server refused the connection. A dedicated one finds out whether the login or the TLS mode must
-            // change.
+            // The server refused the connection. Opening a dedicated connection picks up a changed login or TLS mode,
+            // which the second try then uses.
             Err(sqlx::Error::Database(_)) => close_connection(self.dedicated_connection().await?).await,
             listening => return listening,
         }

@@ -83,10 +83,11 @@ pub(super) struct Runner {
     /// This is in an `Arc` because every message being sent holds a clone of the runner.
     servers: Arc<Servers>,
     pooling: Pooling,
-    /// The settings, sent when a session begins; empty behind a pooler in transaction mode.
+    /// The SQL that applies the settings when a session begins; empty behind a pooler in transaction mode.
     at_connect: Arc<str>,
-    /// The settings, sent with each transaction; empty with session pooling.
+    /// The SQL that applies the settings in each transaction; empty with session pooling.
     at_begin: Arc<str>,
+    /// The timeout for each statement.
     limit: Duration,
 }
 
@@ -158,7 +159,7 @@ impl Runner {
     /// immediately if the connection is closed, does not respond, or leads to a read-only server. The statement must be
     /// safe to retry after a lost reply.
     ///
-    /// Each try is measured under `operation`, which is a label of metrics: `claim`, `settle`.
+    /// The duration of each try is recorded in the metrics with the label `operation`, such as `claim` or `settle`.
     pub(super) async fn with_retries<T, Run>(
         &self,
         operation: &'static str,

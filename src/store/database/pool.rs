@@ -32,7 +32,7 @@ use crate::{
     telemetry::PoolUsage,
 };
 
-/// The results of a statement: rows, and how many there were.
+/// The results of a statement: its rows, and the number of rows affected.
 pub(super) type QueryResults = Vec<Either<PgQueryResult, PgRow>>;
 
 /// The timeout for pinging an idle connection. It is only a part of the acquire timeout, which leaves time to open
@@ -158,7 +158,7 @@ impl ConnectionPool {
     ) -> Self {
         let ping_timeout = (acquire_timeout / 4).min(PING_TIMEOUT);
         let connector = Connector { servers, ping_timeout, setup_sql, last_error: Mutex::default() };
-        // The connection used last is used next, so that the surplus ones become idle.
+        // The connection used last is used next, so that surplus connections stay idle and get closed.
         let connections = managed::Pool::builder(connector)
             .max_size(max_connections as usize)
             .queue_mode(QueueMode::Lifo)
@@ -221,7 +221,7 @@ async fn close_idle(connections: managed::WeakPool<Connector>) {
     }
 }
 
-/// A connection on loan. When dropped it goes back to the pool, if it is usable.
+/// A connection borrowed from the pool. When dropped it goes back to the pool, if it is usable.
 pub(super) struct PooledConnection {
     /// `None` once the connection has turned out to be unusable.
     open: Option<Object<Connector>>,
@@ -335,7 +335,7 @@ async fn clean_up(mut open: Object<Connector>, servers: Arc<Servers>, limit: Dur
     }
 }
 
-/// Waits for a reply, at most for `limit`. A wait with the long timeout ends as soon as another connection stops
+/// Waits for a reply, at most for `limit`. A wait with `LONG_TIMEOUT` ends as soon as another connection stops
 /// responding, so that background work does not withhold connections from the frequent statements.
 async fn wait_for<T>(
     answer: impl Future<Output = sqlx::Result<T>>,

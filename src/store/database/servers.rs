@@ -19,7 +19,7 @@ use crate::{
     store::{StoreError, error::ConnectError},
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::outbox::database::servers";
 
 /// How long to wait for one server before the next one is tried as well.
@@ -34,6 +34,7 @@ pub(super) const WRITE_CHECK: &str = "select case \
 /// The servers of a database, of which one is the primary.
 pub(crate) struct Servers {
     servers: Vec<Server>,
+    /// The kind of server to connect to, from the URL's `target_session_attrs`.
     target: Target,
     /// The URL whose login is in use.
     url: Mutex<SecretString>,
@@ -76,8 +77,8 @@ impl Servers {
     }
 
     /// Connects to a server that matches the target, and runs `setup_sql` there. If that fails and the URL's file has a
-    /// different login, retries with it. Any failure triggers this, since poolers have no error code for a refused
-    /// login.
+    /// different login, retries with it. Any failure causes the file to be read again, since poolers have no error code
+    /// for a refused login.
     pub(super) async fn connect(&self, setup_sql: &str) -> Result<ServerConnection, ConnectError> {
         let used_url = self.url.lock().clone();
         let error = match self.connect_in_turn(setup_sql).await {
@@ -119,7 +120,8 @@ impl Servers {
         self.url.lock().expose_secret() == url.expose_secret()
     }
 
-    /// Tries the next server when the one before has failed or is slow.
+    /// Tries the servers in order, and returns the first connection that succeeds. The next try starts when a try has
+    /// failed or has taken longer than `HEAD_START`.
     async fn connect_in_turn(&self, setup_sql: &str) -> Result<ServerConnection, ConnectError> {
         let first = self.first();
         let mut remaining = (0..self.servers.len()).map(|index| (first + index) % self.servers.len()).peekable();
@@ -176,8 +178,9 @@ impl Servers {
         self.first.load(Ordering::Relaxed)
     }
 
-    /// The options with which the last connection to that server was opened. If they fail, [`Servers::connect_plain`]
-    /// finds out whether the login or the use of TLS has to change. They are valid as long as `self` exists.
+    /// The options with which the last connection to that server was opened. If connecting with them fails, call
+    /// [`Servers::connect_plain`], which picks up a changed login or TLS mode. The options are valid only as long as
+    /// `self` exists, because they may point to its TLS tunnel.
     pub(crate) fn options_of(&self, server: usize) -> PgConnectOptions {
         self.servers[server].endpoint.options()
     }
@@ -246,10 +249,11 @@ impl Server {
 /// stops responding is seldom the only one.
 #[derive(Default)]
 pub(super) struct SuspectConnections {
-    /// When a connection was last lost or did not answer. Those that were idle then are checked before they are used.
+    /// When a connection was last lost or did not answer. Connections that were idle at that time are pinged before
+    /// they are used.
     last_failure: watch::Sender<Option<Instant>>,
-    /// When a connection last did not even answer a ping. Those that were idle then are dropped without a check, which
-    /// would have to wait for each of them in turn.
+    /// When a connection last did not even answer a ping. Connections that were idle at that time are dropped without a
+    /// ping, because each ping would probably time out too.
     last_ping_timeout: watch::Sender<Option<Instant>>,
 }
 

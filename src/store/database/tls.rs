@@ -1,4 +1,4 @@
-//! Verifies the certificate of a database server as libpq does, and says what to change if it is refused.
+//! Verifies the certificate of a database server as libpq does, and explains how to fix a rejected certificate.
 
 use std::{io, sync::Arc};
 
@@ -55,10 +55,10 @@ pub(super) fn explain(error: &Error) -> String {
 }
 
 fn verifier(verification: &Verification) -> Result<ServerVerifier, String> {
-    let named = verification.roots.as_ref().map(PemSource::certificates).transpose()?.unwrap_or_default();
+    let configured_cas = verification.roots.as_ref().map(PemSource::certificates).transpose()?.unwrap_or_default();
     let roots = if verification.roots.is_some() { RootCertStore::empty() } else { trusted_roots() };
     let revoked = verification.revoked.as_ref().map(PemSource::revocation_lists).transpose()?.unwrap_or_default();
-    let verifier = ServerVerifier::new(roots, named, revoked).map_err(explain_files)?;
+    let verifier = ServerVerifier::new(roots, configured_cas, revoked).map_err(explain_files)?;
     Ok(if verification.checks_name { verifier } else { verifier.for_any_name() })
 }
 

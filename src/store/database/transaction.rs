@@ -146,7 +146,8 @@ const SETTINGS: [(&str, &str); 5] = [
     ("jit", "off"),
     // A confirmed commit must be durable, whatever the server's default.
     ("synchronous_commit", "on"),
-    // A client that vanishes within a transaction must not keep its rows locked for those who take over.
+    // A client that vanishes within a transaction must not keep its rows locked against the processes that take over
+    // its work.
     ("idle_in_transaction_session_timeout", "'10s'"),
     // End a statement on the server when its connection was abandoned, so that it does not keep waiting for a lock.
     ("client_connection_check_interval", "'1s'"),
@@ -160,8 +161,9 @@ pub(super) const BEGIN: &str = "begin isolation level read committed;";
 
 /// Makes the Postgres backend keep up to 8 MB of freed memory. Otherwise it returns the buffers of a large email to the
 /// kernel after each statement, and spends a quarter of its time getting them again. glibc keeps twice the size of the
-/// largest block that it has freed (`M_MMAP_THRESHOLD` in mallopt(3)), so this allocates one. It returns no row.
-/// The subquery keeps the planner from evaluating the call, which would make a second copy of the block.
+/// largest block that it has freed (`M_MMAP_THRESHOLD` in mallopt(3)), so this statement allocates and frees a block of
+/// 4 MB. It returns no row. The subquery keeps the planner from evaluating the call, which would make a second copy of
+/// the block.
 const KEEP_MEMORY: &str = " select where octet_length(repeat(repeat('x', 1024), (select 4096))) = 0;";
 
 /// The settings that a session begins with, each statement ended by a semicolon.
@@ -187,10 +189,10 @@ pub(in crate::store) fn quoted(name: &str) -> String {
 }
 
 /// The advisory lock for DDL: migrations and the creation of partitions. This lock and those below are all held for one
-/// transaction.
+/// transaction. The value is "postrid" in ASCII.
 pub(in crate::store) const TABLES: i64 = 0x0070_6f73_7472_6964;
 
-/// The advisory lock for emptying a day.
+/// The advisory lock for emptying the partitions of one day.
 pub(in crate::store) const EMPTY_DAY: i64 = TABLES + 1;
 
 /// The advisory lock for compacting the tally.

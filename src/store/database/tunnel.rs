@@ -1,8 +1,9 @@
 //! Proxies sqlx's connections over TLS to a server whose certificate has to be verified.
 //!
 //! sqlx always trusts the public CAs in addition to `sslrootcert`, so anybody with a public certificate would pass as
-//! the server. It accepts neither TLS settings nor a stream from its caller. So it connects to a Unix socket of this
-//! process, and the tunnel forwards each connection over TLS. A failure reaches sqlx as an error from the server.
+//! the server. sqlx also accepts neither a TLS configuration nor an open stream from its caller. So sqlx connects to a
+//! Unix socket of this process, and the tunnel forwards each connection over TLS. A failure reaches sqlx as an error
+//! from the server.
 
 use std::{
     env, fs, io,
@@ -45,7 +46,7 @@ const HAS_ABSTRACT_NAMES: bool = cfg!(target_os = "linux");
 /// The server at the end of a tunnel.
 pub(super) struct Destination {
     pub host: String,
-    /// The IP address to connect to, in place of those of the host.
+    /// The IP address to connect to, instead of resolving the host name.
     pub address: Option<String>,
     pub port: u16,
     pub verification: Verification,
@@ -69,7 +70,7 @@ impl TlsTunnel {
         Ok(Self { folder, _accepting: AbortOnDropHandle::new(tokio::spawn(accept(listener, Arc::new(destination)))) })
     }
 
-    /// The folder of the socket, as sqlx takes it.
+    /// The folder that contains the socket. sqlx appends the socket's file name itself.
     pub(super) fn folder(&self) -> &Path {
         &self.folder
     }
@@ -87,14 +88,14 @@ async fn accept(listener: UnixListener, destination: Arc<Destination>) {
     loop {
         match listener.accept().await {
             // Another process must not log in with our client certificate.
-            Ok((client, _)) if is_of_this_process(&client) => drop(tokio::spawn(forward(client, destination.clone()))),
+            Ok((client, _)) if is_own_process(&client) => drop(tokio::spawn(forward(client, destination.clone()))),
             Ok(_) => {}
             Err(_) => sleep(ACCEPT_DELAY).await,
         }
     }
 }
 
-fn is_of_this_process(client: &UnixStream) -> bool {
+fn is_own_process(client: &UnixStream) -> bool {
     client.peer_cred().is_ok_and(|peer| peer.pid() == Some(process::id().cast_signed()))
 }
 

@@ -9,7 +9,7 @@ use crate::{
     store::{StoreError, error::unreadable},
 };
 
-/// How many of a client's latest events are read. No index finds events by time.
+/// How many of a client's latest events are read. The limit is a count because events have no index by time.
 const EVENTS_PER_CLIENT: i64 = 1_000;
 
 /// The bounces that a provider has reported for a client in the last hour.
@@ -29,7 +29,8 @@ pub(crate) struct RecentBounces {
 }
 
 impl EventLog {
-    /// The groups with at least `minimum` bounces, the largest first. One statement.
+    /// Returns the pairs of client and provider with at least `minimum` bounces, those with the most bounces first.
+    /// Runs one SQL statement.
     pub(crate) async fn recent_bounces(&self, minimum: u32) -> Result<Vec<RecentBounces>, StoreError> {
         let statement = || {
             sqlx::query!(

@@ -1,4 +1,4 @@
-//! An event as streams and webhooks pass it on to its client.
+//! A delivery event or status event in the form in which streams and webhooks send it to a client.
 
 use std::fmt;
 
@@ -44,7 +44,7 @@ impl fmt::Display for EventId {
 pub struct ClientEvent {
     /// Its ID, which includes that of the message.
     pub id: EventId,
-    /// Its place in the order of commits.
+    /// The event's position in the event log. Positions follow commit order.
     pub position: i64,
     /// What happened.
     pub event: EventBody,
@@ -58,7 +58,7 @@ pub struct ClientEvent {
     pub copy_of: Option<Uuid>,
 }
 
-/// What happened to a message.
+/// The content of an event: a provider's report, or a final status.
 #[derive(Clone)]
 pub enum EventBody {
     /// A provider reported on it.
@@ -87,14 +87,14 @@ pub(in crate::store) struct ClientEventRow {
     pub(in crate::store) correlation_id: Option<String>,
     pub(in crate::store) idempotency_key: Option<String>,
     pub(in crate::store) copy_of: Option<Uuid>,
-    /// How many recipients a status event has; 0 for a webhook.
+    /// How many recipients a status event has; 0 if the row was read for a webhook.
     pub(in crate::store) recipients: i32,
     /// The number of attempts of the webhook; 0 in a stream.
     pub(in crate::store) attempts: i32,
 }
 
 impl EventLog {
-    /// The events of these rows, in their order. One statement if there are status events among them.
+    /// The events of these rows, in their order. Runs one SQL statement if there are status events among them.
     pub(in crate::store) async fn read_events(
         &self,
         rows: Vec<ClientEventRow>,

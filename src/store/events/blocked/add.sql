@@ -1,17 +1,19 @@
--- Queues the recipients that bounced with a known cause in the next batch of delivery events, and advances the cursor.
--- Removes the copies that are too old to count toward a limit. Returns whether there are more events; no row if there
--- were none.
+-- Reads the next batch of delivery events, queues the blocked recipients in it for resending, and advances the cursor.
+-- A recipient is blocked if its bounce is the provider's fault, in which case the event has a `cause`. Also deletes the
+-- rows of recipients whose copy is too old to count toward the domain's limit. Returns whether there are more events;
+-- no row if there were none.
 --
 --  $1, $2  whether blocked emails are resent by default, and the clients that are exceptions
 --  $3      the size of a batch
 --  $4      how long a copy counts toward the limit of its domain
 --
--- The index of positions begins with the client, so it is read for each client. `lane` lists all that have sent.
+-- The index is on (client, position), so events are read per client. Every client that has sent an email has a row in
+-- `lane`.
 with clients as materialized (
     select distinct client
     from lane
 ),
--- A batch begins at the next event, since a restore leaves a wide gap in the positions.
+-- Start at the oldest unread event, not at the cursor: restoring a backup leaves a wide gap in the positions.
 batch as materialized (
     select
         max(unread.newest) as newest,
@@ -40,6 +42,7 @@ added as (
             and recipient is not null
         limit $3::bigint
     ) as bounce
+    -- If resending is the default ($1), take the clients that are not in $2; otherwise take those in $2.
     where (clients.client = any ($2::text[])) <> $1::boolean
     on conflict do nothing
 ),

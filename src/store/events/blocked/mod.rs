@@ -1,7 +1,8 @@
-//! The queue of recipients whose email was blocked (it bounced with a known cause), for `policy.resend_blocked`.
+//! The queue of blocked recipients, whose email bounced through the provider's fault. The background job for
+//! `policy.resend_blocked` sends them a copy.
 //!
-//! A cursor over the delivery events fills it. So receiving an event takes no further work, and the work of a run does
-//! not depend on how many events are stored.
+//! Each run of the job fills the queue by advancing a cursor over the delivery events. So receiving an event takes no
+//! extra work, and the cost of a run does not depend on how many events are stored.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -60,8 +61,8 @@ impl ResendingClients<'_> {
 }
 
 impl EventLog {
-    /// Claims the run of this period, and returns whether this process got it. The very first run starts after the
-    /// newest event. One statement.
+    /// Claims the job's next run, which is due once per `period`, and returns whether this process got it. The very
+    /// first run starts after the newest event. Runs one SQL statement.
     pub(crate) async fn claim_resend_run(&self, period: Duration) -> Result<bool, StoreError> {
         let statement = || {
             query_with_newest_position!(
@@ -80,8 +81,8 @@ impl EventLog {
         Ok(self.database.slow.with_retries("resend_blocked", statement).await?.rows_affected() > 0)
     }
 
-    /// Adds the recipients of the bounces that have arrived since the last call. One statement for each batch of
-    /// events.
+    /// Adds the recipients of the bounces that have arrived since the last call. Runs one SQL statement for each batch
+    /// of events.
     pub(crate) async fn queue_blocked(&self, clients: &ResendingClients<'_>) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query_file_scalar!(
@@ -97,7 +98,7 @@ impl EventLog {
         Ok(())
     }
 
-    /// The recipients that have waited longest at each domain. One statement.
+    /// The recipients that have waited longest at each domain. Runs one SQL statement.
     pub(crate) async fn blocked_recipients(&self) -> Result<BlockedRecipients, StoreError> {
         let statement =
             || sqlx::query_file!("src/store/events/blocked/waiting.sql", MAX_WAITING).fetch_all(&self.database.slow);
@@ -112,7 +113,8 @@ impl EventLog {
         Ok(blocked)
     }
 
-    /// Ends the wait of these recipients. `copy` is the copy that they got, or `None` if they get none. One statement.
+    /// Takes these recipients of the first message off the queue. `copy` is the copy that they got, or `None` if they
+    /// get none. Runs one SQL statement.
     pub(crate) async fn settle_blocked(
         &self,
         first: MessageId,
@@ -146,7 +148,7 @@ impl EventLog {
     }
 
     /// Removes the cursor and the queue if no process runs the job, so that turning the setting on later sends no
-    /// copies for earlier bounces. One statement.
+    /// copies for earlier bounces. Runs one SQL statement.
     pub(crate) async fn remove_abandoned_blocked(&self) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(

@@ -1,7 +1,7 @@
 -- Returns up to $1 recipients that wait for a copy, round-robin by domain, so that one long queue delays no other.
 --
 -- Each row also has the number of copies sent to its domain since the last refused one. A copy counts as refused if it
--- bounced or was deferred with a known cause.
+-- bounced or was deferred through the provider's fault, in which case its event has a `cause`.
 with waiting as materialized (
     select message_id, recipient_index, domain
     from blocked_recipient
