@@ -1,7 +1,8 @@
 //! Checks how deeply the parts of an email are nested, before it is parsed.
 //!
-//! The parser, and the drop of its result, recurse for each nested message: thousands of them overflow the stack. This
-//! check uses a loop, and the parser's own functions for headers.
+//! `mail-parser` recurses for each nested message, both when it parses and when its result is dropped, so thousands of
+//! levels overflow the stack. This check uses a loop instead, and calls the parser only for headers. In this file, a
+//! "message" is a MIME part that holds a whole email (`message/rfc822`).
 
 use std::borrow::Cow;
 
@@ -14,11 +15,11 @@ use memchr::memmem;
 /// How deeply multiparts and messages may be nested. Postfix has the same limit (`mime_nesting_limit`).
 pub(super) const MAX_DEPTH: usize = 100;
 
-/// Whether and how a part can contain others.
+/// Whether and how a MIME part can contain other parts.
 enum Kind {
     Multipart(Level),
     Message,
-    /// A message that must be decoded first.
+    /// A message in base64 or quoted-printable, with the function that decodes it.
     Encoded(fn(&[u8]) -> Option<Vec<u8>>),
     Leaf,
 }
@@ -45,7 +46,8 @@ pub(crate) enum Unreadable {
     Malformed,
 }
 
-/// The work that parsing an email may still cost, in bytes. An email that uses it up is refused as `TooManyParts`.
+/// The remaining allowance for parsing one email, counted in bytes scanned or allocated. An email that uses up its
+/// allowance is refused as `TooManyParts`.
 struct Budget(usize);
 
 impl Budget {
@@ -76,7 +78,7 @@ impl Budget {
         Ok(())
     }
 
-    /// The position after the next delimiter of a multipart.
+    /// Returns the position after the next delimiter of a multipart, and charges the search to the budget.
     fn after_delimiter(&mut self, email: &[u8], at: usize, level: &Level) -> Result<Option<usize>, Unreadable> {
         let Some(delimiter) = &level.delimiter else { return Ok(None) };
         let found = memmem::find(&email[at..], delimiter);
@@ -98,6 +100,7 @@ pub(super) fn check(email: &[u8]) -> Result<(), Unreadable> {
     Ok(())
 }
 
+/// Walks through the parts of one email. Encoded messages are decoded and added to `decoded`, to be checked later.
 fn check_one(
     email: &[u8],
     outer_depth: usize,
@@ -180,7 +183,7 @@ fn kind(headers: Option<&Message<'_>>, parent: Option<&Level>) -> Kind {
     }
 }
 
-/// Moves to the headers of the next part, and closes the levels that end before it. Returns false if there is none.
+/// Moves to the headers of the next part, and closes the levels that end before it. Returns false if no part is left.
 fn go_to_next_part(
     email: &[u8],
     at: &mut usize,

@@ -18,7 +18,7 @@ pub enum Origin {
 }
 
 impl Email {
-    /// Its original, if it was submitted as MIME and is not converted.
+    /// Returns the original, if the email was submitted as MIME and has not been converted.
     pub fn original(&self) -> Option<&Original> {
         match &self.origin {
             Origin::Mime(original) => Some(original),
@@ -26,7 +26,7 @@ impl Email {
         }
     }
 
-    /// What it keeps of its original, if it is converted.
+    /// Returns the details kept from the original, if the email has been converted to fields.
     pub(crate) fn converted(&self) -> Option<&Converted> {
         match &self.origin {
             Origin::Converted(converted) => Some(converted),
@@ -61,16 +61,17 @@ fn is_within(domain: &str, parent: &str) -> bool {
 pub struct Original {
     /// Headers and body. Each line ends in CRLF, and may begin with a dot.
     pub mime: Bytes,
-    /// What a provider must support to send it.
+    /// The SMTP extensions that a provider needs to send this email unchanged.
     pub requirement: Requirement,
     /// The address of `MAIL FROM`, if it is a valid one.
     pub mail_from: Option<EmailAddress>,
-    /// The addresses that occur in its headers but in none of the email's mailbox fields. Erasure searches them too.
-    /// The policy refuses an email with more than [`MAX_OTHER_ADDRESSES`](crate::policy::MAX_OTHER_ADDRESSES).
+    /// The addresses that occur in its headers but in none of the email's mailbox fields. A request to erase the
+    /// messages of an address searches these addresses too. The policy refuses an email with more than
+    /// [`MAX_OTHER_ADDRESSES`](crate::policy::MAX_OTHER_ADDRESSES).
     pub other_addresses: Vec<EmailAddress>,
 }
 
-/// What a provider must support to send an original unchanged. Each level includes those before it.
+/// The SMTP extensions that a provider needs to send an original unchanged. Each level includes the earlier levels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Requirement {
     /// The email is all ASCII, so it needs no extension.
@@ -84,7 +85,7 @@ pub enum Requirement {
     Conversion,
 }
 
-/// What a converted email keeps of its original, besides its fields.
+/// The details of an original that the fields of the converted email cannot hold.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Converted {
     /// The value of the header Message-ID, in printable ASCII with its angle brackets, if it is valid.
@@ -93,11 +94,11 @@ pub struct Converted {
     pub date: Option<String>,
     /// The address of `MAIL FROM`, if it is a valid one.
     pub mail_from: Option<EmailAddress>,
-    /// What the conversion has repaired.
+    /// The repairs made during the conversion.
     pub repairs: Repairs,
 }
 
-/// Why an original cannot be converted to fields. The text has no content of the email.
+/// Why an original cannot be converted to fields. The error text never quotes the email.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConversionError {
     /// A conversion would break a signature.

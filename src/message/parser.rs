@@ -1,7 +1,8 @@
 //! Parses emails written by other programs, which may be malformed.
 //!
-//! `mail-parser` promises not to panic, but does on some malformed emails: with overflow checks, for example, where an
-//! encoded part ends in the middle of a line. It keeps no state between emails, so a panic affects one email only.
+//! `mail-parser` promises not to panic, but it does panic on some malformed emails. For example, an encoded part that
+//! ends in the middle of a line causes a panic in builds with overflow checks. It keeps no state between emails, so a
+//! panic affects one email only.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -13,7 +14,8 @@ pub(crate) use super::nesting::Unreadable;
 /// How deeply multiparts and messages may be nested.
 pub(crate) const MAX_DEPTH: usize = nesting::MAX_DEPTH;
 
-/// Parses an email, after checking its nesting, and turns a panic into an error. Returns `None` if it is not an email.
+/// Parses an email, after checking its nesting, and turns a panic into an error. Returns `None` if the bytes are not an
+/// email.
 pub(crate) fn parse<'a>(parser: &MessageParser, email: &'a [u8]) -> Result<Option<Message<'a>>, Unreadable> {
     let read = || nesting::check(email).map(|()| parser.parse(email));
     catch_unwind(AssertUnwindSafe(read)).unwrap_or(Err(Unreadable::Malformed))

@@ -26,15 +26,15 @@ pub enum Repair {
     HeaderLeftOut,
     /// The provider accepts raw MIME, but could not send this original unchanged.
     Converted,
-    /// Fields cannot express a report (RFC 6522).
+    /// The email is a report (RFC 6522), such as a bounce, whose structure the converted form cannot express.
     Report,
     /// A text had bytes that are invalid in its declared charset.
     Charset,
     /// The email had several alternatives of one type.
     Alternatives,
-    /// A text beside the HTML was too large to be copied into it.
+    /// A plain text part that accompanies the HTML body was too large to be copied into the HTML.
     TextAttached,
-    /// The subject was too long for a field.
+    /// The subject was too long for the converted form.
     SubjectCut,
     /// The provider requires a subject.
     SubjectAdded,
@@ -42,7 +42,7 @@ pub enum Repair {
     EmptyFile,
     /// A file name was invalid, or the provider refuses its extension.
     FileRenamed,
-    /// The provider refuses the extension of a file, and no other one fits its content.
+    /// The provider refuses the extension of a file, and no other extension fits the file's content.
     FileZipped,
     /// An image cannot be shown inside the HTML.
     ImageAttached,
@@ -57,7 +57,7 @@ pub enum Repair {
 }
 
 impl Repair {
-    /// The text that the history shows for this repair. It has no content of the email.
+    /// The text that the history shows for this repair. It never quotes the email.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::BrokenHeader => "broken header joined",

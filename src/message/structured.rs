@@ -19,7 +19,8 @@ pub(crate) enum HeaderKind {
     Ids,
     /// URLs in angle brackets, and keywords (RFC 2369, RFC 8058).
     Urls,
-    /// A display name in any script, followed by an identifier or an address in angle brackets (RFC 2919, RFC 8098).
+    /// A display name, which may be non-ASCII, followed by an identifier or an address in angle brackets (RFC 2919, RFC
+    /// 8098).
     Named,
 }
 
@@ -45,8 +46,8 @@ impl HeaderKind {
         }
     }
 
-    /// Normalizes a value on one line: one space between its parts, none inside angle brackets, URLs in ASCII. Text is
-    /// not changed.
+    /// Normalizes an unfolded header value: its parts are separated by one space, angle brackets contain no spaces, and
+    /// URLs are converted to ASCII. Unstructured text is not changed.
     pub(crate) fn normalize(self, value: &str) -> Result<Cow<'_, str>, NotAscii> {
         match self {
             Self::Text => Ok(Cow::Borrowed(value)),
@@ -90,7 +91,8 @@ pub(crate) fn unfold(value: &str) -> String {
     joined
 }
 
-/// Collapses white space: to one space, or to `escape` inside angle brackets.
+/// Replaces each run of white space with one space, or with `escape` inside angle brackets. If the brackets are
+/// unbalanced, nothing counts as inside them.
 fn collapse_whitespace(value: &str, escape: &str) -> String {
     let is_balanced = value.matches('<').count() == value.matches('>').count();
     let mut out = String::with_capacity(value.len());
@@ -117,7 +119,8 @@ fn collapse_whitespace(value: &str, escape: &str) -> String {
     out
 }
 
-/// Puts each part of the value in angle brackets, if it has none yet and every part passes `is_part`.
+/// Puts each part of the value in angle brackets, if the value has no brackets, comments or quotes and every part
+/// passes `is_part`.
 fn add_brackets(value: String, separator: &str, is_part: impl Fn(&str) -> bool) -> String {
     let parts: Vec<&str> = value.split([' ', ',']).filter(|part| !part.is_empty()).collect();
     if value.contains(['<', '>', '(', '"']) || !parts.iter().all(|part| is_part(part)) {
@@ -130,7 +133,7 @@ fn is_url(text: &str) -> bool {
     ["https://", "http://", "mailto:"].iter().any(|scheme| text.starts_with(scheme))
 }
 
-/// Converts each URL to ASCII: the host to A-labels, the rest with percent-encoding.
+/// Converts each URL to ASCII: the host is encoded with Punycode, and the rest is percent-encoded.
 fn urls_in_ascii(value: &str) -> Result<String, NotAscii> {
     let parts = value.split_inclusive('>').map(|part| match part.split_once('<') {
         _ if part.is_ascii() => Ok(part.to_owned()),

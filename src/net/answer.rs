@@ -38,10 +38,10 @@ impl AnswerMemory {
     }
 }
 
-/// A result of [`Body::poll_frame`].
+/// A result of [`Body::poll_frame`]: a frame, an error, or `None` at the end of the body.
 type Piece = Option<Result<Frame<Bytes>, BoxError>>;
 
-/// The body of an answer whose memory is reserved.
+/// A response body that receives its data piece by piece from the task that holds the memory reservation.
 pub(crate) struct PacedBody {
     pieces: mpsc::Receiver<Piece>,
     /// How many bytes are left, if that is known.
@@ -60,7 +60,7 @@ where
             && let Some(data) = frame.data_ref()
         {
             for piece in data.chunks(PIECE_BYTES) {
-                // A slice would keep the whole answer in memory.
+                // A slice would keep the whole response in memory, so the piece is copied.
                 send(sender, Some(Ok(Frame::data(Bytes::copy_from_slice(piece))))).await?;
             }
             continue;

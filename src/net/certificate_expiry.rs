@@ -20,13 +20,13 @@ const SETTING: &str = "server.tls.certificate_file";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Expiry {
     at: OffsetDateTime,
-    /// Whether it is the certificate of an issuer, and not the server's own.
+    /// Whether the certificate that expires first belongs to an issuer (a CA) and not to the server.
     is_issuer: bool,
 }
 
 impl Expiry {
-    /// Finds the earliest expiry. `chain` begins with the server's own certificate. Those that cannot be parsed are
-    /// skipped.
+    /// Finds the earliest expiry. `chain` begins with the server's own certificate. Certificates that cannot be parsed
+    /// are skipped.
     pub(super) fn earliest_in(chain: &[CertificateDer<'_>]) -> Option<Self> {
         let mut expiries = Vec::new();
         for (index, certificate) in chain.iter().enumerate() {

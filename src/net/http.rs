@@ -1,4 +1,4 @@
-//! Serves HTTP/1.1 without TLS, with limits on connections, headers and waits.
+//! Serves HTTP/1.1 without TLS, with timeouts and with limits on the number of connections and the size of headers.
 
 use std::{convert::Infallible, io, pin::pin, sync::Arc, time::Duration};
 
@@ -16,7 +16,7 @@ use super::{AcceptedConnection, OpenConnections, Protocol, UnauthenticatedConnec
 /// fails if we close it first.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 
-/// The longest time a connection is used. It also limits a peer that does not read our answers.
+/// The longest time a connection is used. This also disconnects a peer that never reads our responses.
 const MAX_CONNECTION_AGE: Duration = Duration::from_secs(10 * 60);
 
 /// Answers the requests of a port.

@@ -15,7 +15,7 @@ use super::{UnauthenticatedConnection, unauthenticated::UnauthenticatedConnectio
 /// The delay after a failed accept. Usually the process has too many open files, so an immediate retry would fail too.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
-/// What a port does with its connections.
+/// The protocol that a port speaks. It handles the connections that the accept loop admits or refuses.
 pub(crate) trait Protocol {
     /// Serves a connection. The future must end soon after `unauthenticated.evicted` is canceled: the accept loop
     /// waits for it.
@@ -37,7 +37,7 @@ pub(crate) struct AcceptedConnection {
     pub(crate) unauthenticated: Arc<UnauthenticatedConnection>,
 }
 
-/// The connections of one port, or of several that share a limit. Clones share them.
+/// The open connections of one port, or of several ports that share a limit. Clones refer to the same connections.
 ///
 /// At the limit, the oldest unauthenticated connection is evicted to make room. If there is none, the incoming
 /// connection is refused.
@@ -60,7 +60,7 @@ impl OpenConnections {
         self.max - self.permits.available_permits()
     }
 
-    /// Never returns. Dropping the future closes the port, and leaves its connections open.
+    /// Accepts connections forever. Dropping the future closes the port, and leaves its connections open.
     pub(crate) async fn accept_all(&self, socket: TcpListener, protocol: &impl Protocol) {
         loop {
             match socket.accept().await {
@@ -96,8 +96,8 @@ impl OpenConnections {
         let served = protocol.serve(connection);
         self.tasks.spawn(async move {
             served.await;
-            // Take it off the eviction list first: whoever evicts a connection waits for its permit, so it must still
-            // hold one.
+            // Take it off the eviction list first: the accept loop waits for the permit of the connection that it
+            // evicts, so every connection on the list must still hold a permit.
             unauthenticated.mark_authenticated();
             drop(permit);
         });

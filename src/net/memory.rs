@@ -6,8 +6,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::byte_budget::{ByteBudget, ReservedBytes};
 
-/// Requests up to this size may also use the last part of the budget, so that large ones do not block the many small
-/// ones.
+/// Requests up to this size count as small. They may also use a reserved part of the budget, so that a few large
+/// requests cannot block them.
 const SMALL_BYTES: usize = 64 * 1024;
 
 /// This fraction of the budget (one eighth) is reserved for small requests.
@@ -23,7 +23,8 @@ pub struct MemoryBudget(Arc<Limits>);
 #[derive(Debug)]
 struct Limits {
     total: ByteBudget,
-    /// Limits the share of stored content, so that operators who read emails leave memory for clients that send.
+    /// Limits the memory for reading stored emails to half of the budget, so that operators who read emails leave
+    /// memory for clients that send.
     content: Arc<Semaphore>,
 }
 
@@ -45,7 +46,7 @@ impl MemoryBudget {
         Self(Arc::new(Limits { total: ByteBudget::new(limit), content }))
     }
 
-    /// An empty reservation.
+    /// Creates an empty reservation, which the caller can grow.
     pub(crate) fn reserve(&self) -> ReservedMemory {
         ReservedMemory { budget: self.clone(), reserved: self.0.total.empty_reservation() }
     }
@@ -61,8 +62,8 @@ impl MemoryBudget {
     }
 
     /// Reserves memory for stored content before it is read. These reservations take at most half of the budget
-    /// together, and queue in order; one that is larger than that half runs alone. Fails if other requests and
-    /// responses leave no room.
+    /// together, and wait for their turn in order. A larger reservation is capped at that half, so it runs alone. Fails
+    /// if other requests and responses leave no room.
     pub(crate) async fn reserve_content(&self, bytes: usize) -> Result<AnswerMemory, MemoryFull> {
         let bytes = bytes.min(self.limit() / 2);
         // The semaphore is never closed.

@@ -1,5 +1,5 @@
 //! Parts of a server that do not depend on what it serves: the accept loop, TLS certificates that are reloaded, the
-//! closing of unauthenticated connections, the memory of requests and answers, HTTP/1.1, and the wire format of SMTP.
+//! closing of unauthenticated connections, the memory of requests and responses, HTTP/1.1, and the wire format of SMTP.
 
 mod answer;
 mod certificate_expiry;

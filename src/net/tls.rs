@@ -30,7 +30,7 @@ use crate::{
     sha256,
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::api::connections::tls";
 
 pub(crate) struct Tls {
@@ -41,7 +41,7 @@ pub(crate) struct Tls {
     current: watch::Sender<Loaded>,
 }
 
-/// What was read from the files.
+/// The TLS configuration built from the certificate files, and the earliest expiry of its certificates.
 struct Loaded {
     config: Arc<ServerConfig>,
     expiry: Option<Expiry>,
@@ -50,7 +50,7 @@ struct Loaded {
 /// The protocols that are offered by ALPN, the preferred one first.
 type Protocols = &'static [&'static str];
 
-/// A hash of all files; `None` if one cannot be read.
+/// A hash of the certificate, key and CA files; `None` if any of them cannot be read.
 type FilesHash = Option<[u8; 32]>;
 
 impl Tls {
@@ -106,7 +106,7 @@ impl Tls {
     }
 }
 
-/// The problem is about the certificates in use, so a renewed file that cannot be loaded does not end it.
+/// Reports the expiry of the certificates in use. If a renewed file cannot be loaded, the problem therefore remains.
 impl ProblemSource for Tls {
     fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
         self.current.borrow().expiry.and_then(|expiry| expiry.problem(now)).into_iter().collect()
@@ -147,8 +147,8 @@ fn configure(settings: &ServerTls, protocols: Protocols) -> Result<Option<Loaded
     let expiry = Expiry::earliest_in(&identity.cert);
     let mut config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(identity)));
     config.alpn_protocols = protocols.iter().map(|name| name.as_bytes().to_vec()).collect();
-    // A resumed session presents no certificate, so one that has expired since would be accepted. Connections are few
-    // and long, so resumption would save little.
+    // A resumed session presents no certificate, so a client whose certificate has expired in the meantime would be
+    // accepted. Resumption is therefore disabled; it would save little, because connections are few and long-lived.
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
     Ok(Some(Loaded { config: Arc::new(config), expiry }))

@@ -26,9 +26,9 @@ const METADATA_BYTES_PER_CALL: usize = 2 * 1024;
 
 /// The connections without an authenticated call so far. Clones share the list.
 ///
-/// At the connection limit, the oldest of these is evicted. Clients with credentials authenticate quickly; others could
-/// otherwise occupy all connections. Connections with unfinished headers have a lower limit, since no key is checked
-/// before the headers are complete.
+/// At the connection limit, the oldest of these is evicted. Clients with credentials authenticate quickly. Without
+/// eviction, peers without credentials could occupy all connections. Connections with unfinished headers have a lower
+/// limit, since no key is checked before the headers are complete.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct UnauthenticatedConnections(Arc<Mutex<EvictionList>>);
 
@@ -38,7 +38,7 @@ struct EvictionList {
     count: u64,
     /// The connections by order of arrival, each with the token that evicts it.
     evictions: BTreeMap<u64, CancellationToken>,
-    /// Those with headers that have begun and are not complete.
+    /// The numbers of the connections that have started sending request headers and have not finished.
     unfinished: BTreeSet<u64>,
 }
 
@@ -48,7 +48,7 @@ pub(crate) struct UnauthenticatedConnection {
     number: u64,
     connections: UnauthenticatedConnections,
     authenticated: Once,
-    /// Permits for open calls that need no client.
+    /// Permits for concurrent calls that need no authentication.
     calls: Arc<Semaphore>,
     /// Canceled when the connection has to make room for another.
     pub(crate) evicted: CancellationToken,
@@ -106,8 +106,8 @@ impl EvictionList {
 }
 
 impl UnauthenticatedConnection {
-    /// Marks the headers of a call as unfinished until the returned guard is dropped. If too many connections have such
-    /// headers, the oldest of them is closed.
+    /// Marks the headers of a call as unfinished until the returned guard is dropped. If too many connections have
+    /// unfinished headers, the oldest of them is evicted.
     pub(crate) fn begin_headers(self: &Arc<Self>) -> UnfinishedHeaders {
         let mut list = self.connections.0.lock();
         if list.evictions.contains_key(&self.number) {
@@ -135,8 +135,8 @@ impl UnauthenticatedConnection {
         self.authenticated.is_completed()
     }
 
-    /// Acquires a permit for a call that needs no authentication, to be held until the call ends. If too many are open,
-    /// the error is the limit.
+    /// Acquires a permit for a call that needs no authentication, to be held until the call ends. If too many calls are
+    /// open, returns the limit as the error.
     pub(crate) fn open_call(&self, metadata_bytes: usize) -> Result<OwnedSemaphorePermit, usize> {
         let counts_as = metadata_bytes.div_ceil(METADATA_BYTES_PER_CALL).max(1);
         let permit = self.calls.clone().try_acquire_many_owned(u32::try_from(counts_as).unwrap_or(u32::MAX));

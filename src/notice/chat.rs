@@ -1,8 +1,9 @@
 //! The JSON of a notice: fields for programs, and a `text` that Slack and Mattermost show.
 //!
-//! The two use different markup, and Mattermost's cannot be turned off. Both show a code span literally, so any text
-//! that could be markup is put in one. Both translate `<!channel>` and `<URL|label>`, and Mattermost always links
-//! `@name` (docs.mattermost.com, "Slack compatibility"), so these characters are replaced even inside code spans.
+//! Slack and Mattermost use different markup, and Mattermost's cannot be turned off. Both show a code span literally,
+//! so any text that could be markup is wrapped in a code span. Both translate `<!channel>` and `<URL|label>`, and
+//! Mattermost always links `@name` (docs.mattermost.com, "Slack compatibility"), so `<`, `>` and `@` are replaced with
+//! lookalikes even inside code spans.
 
 use serde_json::{Value, json};
 
@@ -22,7 +23,7 @@ pub(super) fn payload(notice: &Notice, installation: &Installation) -> Value {
     let entries = entries(notice);
     json!({
         "text": text(notice, &entries, installation),
-        // Slack would otherwise fetch a URL that a reply contains.
+        // Slack would otherwise fetch any URL in a provider's reply that the notice quotes.
         "unfurl_links": false,
         "unfurl_media": false,
         "installation": installation.name,
@@ -71,7 +72,8 @@ fn text(notice: &Notice, entries: &[Entry<'_>], installation: &Installation) -> 
 fn escape_around_commands(text: &str) -> String {
     let mut escaped = String::new();
     for (index, part) in text.split('`').enumerate() {
-        let part = if index % 2 == 1 { code_span(part) } else { escape(part) };
+        let is_in_backticks = index % 2 == 1;
+        let part = if is_in_backticks { code_span(part) } else { escape(part) };
         // Two backticks in a row would not close a span.
         if escaped.ends_with('`') && part.starts_with('`') {
             escaped.push(' ');

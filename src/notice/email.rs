@@ -45,13 +45,14 @@ enum Rank {
     Sandbox,
 }
 
+/// A provider that might send the notice.
 struct Candidate {
     name: String,
     rank: Rank,
     is_off: bool,
-    /// This process's own adapter.
+    /// This process's adapter for the provider, if it has one.
     adapter: Option<Arc<dyn Provider>>,
-    /// Whether a running process sends through it.
+    /// Whether any running process sends emails through this provider.
     is_in_use: bool,
 }
 
@@ -63,7 +64,7 @@ struct SharedState {
     in_use: Vec<String>,
 }
 
-/// Returns a warning if the policy refuses the addresses of notices, so that none could be sent by email.
+/// Returns a warning if the policy refuses the addresses of notices, so that no notice could be sent by email.
 pub(crate) fn email_warning(settings: &Settings) -> Option<String> {
     let email = build_email(&Notice::test(), settings)?;
     let violations = notice_message(settings, &email, OffsetDateTime::now_utc()).err()?;
@@ -71,7 +72,7 @@ pub(crate) fn email_warning(settings: &Settings) -> Option<String> {
 }
 
 impl NoticeSender {
-    /// Tries the providers in order. Returns an error only if none could be tried.
+    /// Tries the providers in order. Returns an error only if no provider could be tried.
     pub(super) async fn send_email(&self, notice: &Notice) -> Result<NoticeEmailResult, String> {
         let settings = self.settings.get();
         let mut email = build_email(notice, &settings).ok_or("alerts.from is not set")?;

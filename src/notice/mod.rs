@@ -1,4 +1,4 @@
-//! Sends notices about problems to operators, by email and to a webhook. The `alerts` module decides when.
+//! Sends notices about problems to operators, by email and to a webhook. The `alerts` module decides when to send them.
 //!
 //! `wording.rs` writes the text, `chat.rs` builds the JSON for the webhook, and `email.rs` chooses the provider.
 
@@ -21,7 +21,7 @@ use crate::{
 };
 pub(crate) use email::email_warning;
 
-/// What operators are told in one email or chat message.
+/// The problems that one email or chat message reports to operators.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Notice {
     /// Problems that are reported for the first time, or have become critical.
@@ -45,12 +45,12 @@ named_enum! {
     }
 }
 
-/// What became of a test notice in one channel. No `Debug`, since the detail may hold an address.
+/// The result of sending a test notice on one channel. It has no `Debug`, since the detail may hold an address.
 pub struct ChannelTest {
     pub channel: Channel,
     /// Whether the webhook failed, or any recipient of the email was not accepted.
     pub has_failed: bool,
-    /// What happened, with the replies of providers.
+    /// A description of the result, including the providers' replies.
     pub detail: String,
 }
 
@@ -110,7 +110,8 @@ impl NoticeSender {
 
     /// Makes one attempt, which can take half a minute for each provider. The error is safe to log.
     ///
-    /// An email counts as sent if any recipient was accepted, so that one wrong address does not flood the others.
+    /// An email counts as sent if any recipient was accepted, so that retries for one wrong address do not flood the
+    /// other recipients with duplicates.
     pub(crate) async fn send_by(&self, channel: Channel, notice: &Notice) -> Result<(), String> {
         match channel {
             Channel::Email => Box::pin(self.send_email(notice)).await?.into_result(),

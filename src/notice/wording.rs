@@ -41,7 +41,7 @@ pub(super) struct Entry<'a> {
     pub(super) state: State,
     pub(super) problem: &'a Problem,
     pub(super) summary: String,
-    /// Empty if the problem has ended, as is `next_step`.
+    /// This field and `next_step` are empty if the problem has ended.
     pub(super) detail: String,
     pub(super) next_step: String,
 }
@@ -90,7 +90,7 @@ impl<'a> Entry<'a> {
         }
     }
 
-    /// Such as ` (since 2026-12-01 12:00 UTC)`; empty if the start is not known.
+    /// Returns a suffix such as ` (since 2026-12-01 12:00 UTC)`, or an empty string if the start is not known.
     pub(super) fn since_text(&self) -> String {
         let word = if self.state == State::Ended { "began" } else { "since" };
         self.problem.since.map(|since| format!(" ({word} {})", format_minute(since))).unwrap_or_default()
@@ -144,7 +144,8 @@ pub(super) fn clean(text: &str) -> String {
             words.push(word);
             continue;
         }
-        // A quoted local part may have spaces, and so begin in an earlier word.
+        // A quoted local part may have spaces, so the address may have begun in an earlier word. Remove those words
+        // too.
         if word.contains("\"@") && word.matches('"').count() == 1 {
             let start = words.iter().rposition(|earlier| earlier.contains('"'));
             words.truncate(start.unwrap_or(words.len()));

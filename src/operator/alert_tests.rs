@@ -30,7 +30,7 @@ impl Operator {
             ));
         };
         let (operator, actor, sender) = (self.clone(), actor.clone(), sender.clone());
-        // In a task of its own, so that the audit log gets the result even if the caller stops waiting.
+        // The test runs in a separate task, so that the audit log gets the result even if the caller stops waiting.
         let tests = tokio::spawn(async move {
             let target = target::described("test notice".to_owned());
             let entry = operator.begin_audit(&actor, AuditAction::TestAlerts, target).await?;

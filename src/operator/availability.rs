@@ -1,4 +1,4 @@
-//! Combines the mode and the health of a provider into one state.
+//! Combines a provider's mode (on, draining or off, as set by an operator) and its health into one state.
 
 use time::OffsetDateTime;
 
@@ -12,7 +12,7 @@ use crate::{
 pub(crate) struct ProviderView {
     pub provider: ProviderSummary,
     pub state: Availability,
-    /// Since when it has not been fully available, if that is known.
+    /// When the provider stopped being fully available, if that is known.
     pub since: Option<OffsetDateTime>,
 }
 
@@ -26,7 +26,7 @@ pub(crate) enum Availability {
     Failing,
     /// It refuses some sender domains, and takes all other messages.
     PartlyAvailable,
-    /// It does not deliver what it accepts, so it comes after the other providers.
+    /// It accepts emails and does not deliver them, so it is tried after the other providers.
     Demoted,
     /// It is demoted only for some sender or recipient domains.
     PartlyDemoted,
@@ -38,7 +38,7 @@ pub(crate) enum Availability {
 }
 
 impl Availability {
-    /// Completes "the provider is …".
+    /// Returns the words that complete the sentence "the provider is …".
     pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Available => "available",
@@ -70,6 +70,7 @@ impl ProviderView {
         let has_failed_test = matches!(problem_origin, Some(ProblemOrigin::Check | ProblemOrigin::TestEmail));
         let is_demoted = provider.demotions.iter().any(|demotion| demotion.scope.is_all());
 
+        // The first state that applies wins, so the order of the arms matters.
         let (state, since) = match provider.mode {
             ProviderMode::Off => (Availability::Off, mode_since),
             ProviderMode::Drain => (Availability::Draining, mode_since),

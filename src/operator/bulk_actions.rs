@@ -14,10 +14,10 @@ use crate::{
     store::{Actor, AuditAction, AuditTarget, ErasureMode, Filter, PageCursor, RetryOptions},
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::api::bulk_actions";
 
-/// How many of a filter's messages are handled in one batch.
+/// How many of the messages that match a filter are handled in one batch.
 const BATCH_SIZE: usize = 1_000;
 
 /// A request to retry or to cancel.
@@ -40,7 +40,7 @@ pub(crate) struct BulkCounts {
     pub scheduled: u64,
 }
 
-/// The messages of a request.
+/// The messages that a request applies to.
 #[derive(Clone)]
 pub(crate) enum Selection {
     Ids(Vec<MessageId>),
@@ -55,7 +55,7 @@ pub(crate) struct NotRetryable {
     pub reason: &'static str,
 }
 
-/// What one page of an erasure has erased, or would erase in a dry run.
+/// The result of one page of an erasure. In a dry run, the counts say how many messages would be erased.
 pub(crate) struct ErasedPage {
     pub count: u64,
     /// How many of the erased messages have the address as their sender.
@@ -74,7 +74,8 @@ enum SelectedMessages {
 }
 
 impl Operator {
-    /// Erases the content of messages that name an address. It examines about `page_size` messages, or all.
+    /// Erases the content of messages that name an address. It examines about `page_size` messages, or all messages if
+    /// that is `None`.
     pub(crate) async fn erase(
         &self,
         actor: &Actor,
@@ -183,7 +184,8 @@ impl Operator {
     async fn retry_selected(&self, mut selected: SelectedMessages, retry: RetryOptions) -> Result<BulkCounts, Error> {
         let RetryOptions { include_outcome_unknown, dry_run, limit, .. } = retry;
         let mut count = 0;
-        // The SQL statement applies the limit, not the batch size: a batch may hold messages that cannot be retried.
+        // The SQL statement enforces the limit. Shrinking the batch would not be exact, because a batch may hold
+        // messages that cannot be retried.
         while limit != Some(count)
             && let Some(ids) = self.next_batch(&mut selected, BATCH_SIZE).await?
         {
@@ -246,7 +248,8 @@ impl Operator {
         Ok(total)
     }
 
-    /// Resolves aliases, and describes the selection for the audit log.
+    /// Replaces each alias (a second ID for a message) with the message's own ID, and describes the selection for the
+    /// audit log. A filter is narrowed to the statuses for which `is_eligible` holds.
     async fn select(
         &self,
         selection: Selection,
@@ -267,7 +270,8 @@ impl Operator {
         }
     }
 
-    /// All IDs, or the next `size` messages of a filter; `None` at the end.
+    /// Returns the next batch: all IDs of a selection by ID, or the next `size` messages that match the filter. Returns
+    /// `None` when no messages are left.
     async fn next_batch(&self, selected: &mut SelectedMessages, size: usize) -> Result<Option<Vec<MessageId>>, Error> {
         match std::mem::replace(selected, SelectedMessages::Nothing) {
             SelectedMessages::Nothing => Ok(None),

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::{Availability, Operator, ProviderView};
 use crate::{config::Settings, provider_health::DemotionScope};
 
-/// The states in which a provider still gets emails, best first. Each comes with its quality as a fallback, and with
-/// the caveat that follows the provider's name in the text.
+/// The states in which a provider still gets emails, best first. Each entry also says how good a fallback a provider in
+/// that state is, and has the caveat that is printed after the provider's name.
 const ALTERNATIVES: [(Availability, Fallback, &str); 7] = [
     (Availability::Available, Fallback::Working, ""),
     (Availability::Untested, Fallback::Uncertain, ", which is not known to work"),
@@ -17,7 +17,7 @@ const ALTERNATIVES: [(Availability, Fallback, &str); 7] = [
     (Availability::Demoted, Fallback::Failing, ", which is demoted"),
 ];
 
-/// What a problem does to the traffic of its provider.
+/// The effect of a provider's problem on the emails that the provider gets.
 #[derive(Clone, Copy)]
 pub(crate) enum TrafficEffect<'a> {
     /// The provider gets none of the affected emails.
@@ -26,7 +26,8 @@ pub(crate) enum TrafficEffect<'a> {
     Demoted(&'a DemotionScope),
     /// It keeps its position in the chain.
     Unchanged,
-    /// Its account is a sandbox. Whether the dispatchers skip it depends on the kind of provider.
+    /// The provider's account is in sandbox (test) mode. Whether the dispatchers skip it depends on the kind of
+    /// provider.
     Sandbox,
 }
 
@@ -41,17 +42,17 @@ pub(crate) enum Fallback {
     None,
 }
 
-/// What a provider's problem means for one chain.
+/// The effect of a provider's problem on one chain.
 pub(crate) struct ChainEffect {
     pub chain: String,
     pub fallback: Fallback,
     pub text: String,
 }
 
-/// The providers at each position of a chain.
+/// The names of the providers at each position of a chain. Providers at the same position share the traffic.
 type Positions<'a> = Vec<Vec<&'a str>>;
 
-/// The other providers of a chain that are in the best state.
+/// The best fallback in a chain: among the other providers, all that share the best state.
 struct Alternative {
     state: Availability,
     fallback: Fallback,
@@ -81,7 +82,7 @@ impl Fallback {
 }
 
 impl Operator {
-    /// The effect on each chain that has this provider.
+    /// Returns the effect on each chain that contains the provider `name`.
     pub(crate) fn chain_effects(
         &self,
         views: &[ProviderView],

@@ -9,17 +9,17 @@ use crate::{
     store::{DeliveryCounts, DeliveryStatistics},
 };
 
-/// What providers have reported in the last 7 days.
+/// The delivery events that providers have reported in the last 7 days.
 pub(crate) struct Deliveries {
     pub statistics: DeliveryStatistics,
     /// Deliveries, bounces and complaints.
     pub figures: [DeliveryFigure; 3],
-    /// `false` if no event was counted and none of the configured providers has `events`. It is `true` in a process
-    /// that has no providers in its settings.
+    /// `false` if no event was counted and no configured provider has an `events` section in its settings. It is `true`
+    /// in a process that has no providers in its settings.
     pub events_are_set_up: bool,
 }
 
-/// The events of one kind.
+/// The number of events of one kind, and the number of recipients that it is compared with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct DeliveryFigure {
     pub kind: DeliveryEventKind,
@@ -69,7 +69,8 @@ fn figures<'a>(
         let reports_deliveries = delivered > 0 || settings.is_some_and(config::Provider::reports_deliveries);
         let has_event_settings = settings.is_some_and(|provider| provider.events.is_some());
         let reports_any = delivered + bounced + complained > 0 || has_event_settings;
-        // Events also arrive for emails that were sent before the period, or by a version that did not count them.
+        // Events also arrive for emails that were sent before the period, or by a version that did not count them. So
+        // `sent` can be too low, and is raised to keep the rates at or below 100%.
         let recipients = sent.max(delivered + bounced).max(complained);
         let counts = [(delivered, reports_deliveries), (bounced, reports_any), (complained, reports_any)];
         for (figure, (count, is_reported)) in figures.iter_mut().zip(counts) {

@@ -4,13 +4,13 @@
 use super::ResendRefusal;
 use crate::{intake, message::ClientId, net::MemoryFull, policy::Violations, status::NotFound, store::StoreError};
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::api::errors";
 
 const SEE_THE_LOG: &str = "internal error; the server's log has the details";
 
-/// Why a request has failed, classified by what the operator does next. The text goes to callers and to the audit log,
-/// so it never quotes a database error.
+/// Why a request has failed, classified by what the operator should do next. The text goes to callers and to the audit
+/// log, so it never quotes a database error.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Error {
     /// The request is invalid. The violations name fields as the gRPC contract does.

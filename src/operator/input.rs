@@ -1,4 +1,5 @@
-//! Validates the text that an operator has entered. `field` is its name in the error; empty text means "not given".
+//! Validates the text that an operator has entered. In each function, `field` is the name that an error uses for the
+//! input. For optional inputs, empty text means "not given".
 
 use super::Error;
 use crate::{
@@ -29,7 +30,7 @@ pub(crate) fn address(field: &str, text: &str) -> Result<EmailAddress, Error> {
     EmailAddress::parse(text).map_err(|error| Error::invalid(field, error.to_string()))
 }
 
-/// Converts a domain to the form that it has in addresses.
+/// Normalizes a domain in the same way as the domain of an email address, by parsing a dummy address.
 pub(crate) fn domain(field: &str, text: &str) -> Result<Option<String>, Error> {
     if text.is_empty() {
         return Ok(None);

@@ -15,15 +15,15 @@ use crate::{
     store::{Acceptance, Actor, Filter, LastProvider, ListQuery, MessageStatus, Page, PageCursor, StoreError},
 };
 
-/// The maximum length of a search term in bytes. No value in a message is longer.
+/// The maximum length of a search term in bytes. No searchable value of a message is longer.
 const MAX_TERM_BYTES: usize = 1_000;
 
 /// The bytes of memory to reserve for each byte of content. The content, its MIME form and a response with both take
-/// five times the content's size. JSON and MIME escaping can take more, so the manual allows for three times the
-/// reservation.
+/// five times the content's size. JSON and MIME escaping can take more, so the manual's memory estimate assumes three
+/// times the reservation.
 const RESERVED_PER_BYTE: usize = 5;
 
-/// Names the owner of the searched messages in the error for an unknown message ID.
+/// The "not found" error names the client whose messages were searched. Operators search the messages of all clients.
 const OWNER: &str = "any client";
 
 /// The text conditions of a message filter, as the operator entered them. An empty string means "not set".
@@ -58,12 +58,12 @@ impl Operator {
         Ok(self.store.outbox.list(query, from, page_limit(page_size)).await?)
     }
 
-    /// The message with this ID or alias.
+    /// Returns the message with this ID, which may be an alias (a second ID for the message).
     pub(crate) async fn message(&self, id: MessageId) -> Result<MessageStatus, Error> {
         Ok(self.statuses.find(id, None).await?.ok_or_else(|| self.statuses.not_found(id, OWNER))?)
     }
 
-    /// How a message was accepted, with the idempotency key that its client chose.
+    /// Returns how a message was accepted, with the idempotency key that its client chose.
     pub(crate) async fn acceptance(&self, message: &MessageStatus) -> Result<Acceptance, Error> {
         let acceptance = self.store.outbox.acceptance(message.id).await?;
         let mut acceptance = acceptance.ok_or_else(|| self.statuses.not_found(message.id, OWNER))?;
@@ -108,7 +108,8 @@ impl Operator {
 }
 
 impl FilterText {
-    /// Parses the conditions into a filter. Invalid ones are added to `violations`, under the field `prefix`.
+    /// Parses the conditions into a filter. Invalid conditions are added to `violations`, with field names that begin
+    /// with `prefix`.
     pub(crate) fn read(self, prefix: &str, violations: &mut Violations) -> Filter {
         if !self.client.is_empty() && !is_client_name(&self.client) {
             violations.add(format!("{prefix}.client"), "is not the name of a client");

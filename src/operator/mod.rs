@@ -1,6 +1,7 @@
-//! What operators can do: list and read messages; retry, resend, cancel and erase them; set the modes of providers and
-//! lanes; test providers; manage suppressions and failed webhooks. gRPC and the console both call this module, so they
-//! share its rules and its audit log. Each of them checks the client's scope itself.
+//! Implements the actions of operators. They can list and read messages; retry, resend, cancel and erase them; set the
+//! modes of providers and lanes; test providers; manage suppressions and failed webhooks. gRPC and the console both
+//! call this module, so they share its rules and its audit log. gRPC and the console each check the caller's permission
+//! scopes before they call it.
 //!
 //! To add an action:
 //!
@@ -92,7 +93,7 @@ pub(crate) struct ListPage<T> {
 
 impl Operator {
     /// `provider_lists` are the suppression lists that providers keep. `notifier` tells dispatchers about changes.
-    /// Content that is read counts against `memory`.
+    /// Email content that operators read counts against the budget `memory`.
     pub fn new(
         settings: &Reloadable<Settings>,
         store: Store,
@@ -125,7 +126,8 @@ impl Operator {
         Self { checker, ..self }
     }
 
-    /// Sets the process state, so that the list of problems includes those that this process's readiness shows.
+    /// Sets the process state, so that the list of problems includes a database outage that this process's readiness
+    /// check has found.
     pub(crate) fn with_process_state(self, process: SharedProcessState) -> Self {
         Self { process, ..self }
     }

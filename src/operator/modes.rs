@@ -8,7 +8,7 @@ use crate::{
     store::{Actor, AuditAction, LaneMode},
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::api::operator_service";
 
 /// Names a lane, which need not exist yet.
@@ -19,7 +19,7 @@ pub(crate) struct LaneName {
 }
 
 impl Operator {
-    /// Sets the mode for all processes. `On` also clears the provider's recorded problems.
+    /// Sets a provider's mode in all processes. `On` also clears the provider's recorded problems.
     pub(crate) async fn set_provider_mode(
         &self,
         actor: &Actor,
@@ -48,7 +48,7 @@ impl Operator {
         self.summaries(&[state]).await?.pop().ok_or_else(unknown_provider)
     }
 
-    /// Sets the mode for all processes. The chain must be known.
+    /// Pauses or resumes a lane in all processes. Fails if no message or process uses the lane's chain.
     pub(crate) async fn set_lane_mode(&self, actor: &Actor, lane: LaneName, mode: LaneMode) -> Result<(), Error> {
         let LaneName { chain, priority, client } = lane;
         let outbox = &self.store.outbox;

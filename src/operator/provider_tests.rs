@@ -1,4 +1,5 @@
-//! Tests providers for an operator. A provider that this process does not send through is tested by one that does.
+//! Tests providers for an operator. If this process does not send through a provider, it asks a process that does to
+//! run the test.
 
 use futures_util::future::try_join_all;
 
@@ -23,7 +24,8 @@ impl ProviderTest {
 }
 
 impl Operator {
-    /// Tests one provider, or all if `provider` is empty. With `from` and `to`, each also gets a test email.
+    /// Tests one provider, or all providers if `provider` is empty. If `from` and `to` are given, a test email is also
+    /// sent through each tested provider.
     pub(crate) async fn test_providers(
         &self,
         actor: &Actor,
@@ -42,7 +44,7 @@ impl Operator {
             None => target::described(format!("{providers}: check")),
         };
         let (operator, actor) = (self.clone(), actor.clone());
-        // In a task of its own, so that a caller who stops waiting does not abort a test email midway.
+        // The tests run in a separate task, so that a caller who stops waiting does not abort a test email midway.
         let tests = tokio::spawn(async move {
             let entry = operator.begin_audit(&actor, AuditAction::TestProvider, target).await?;
             let tests = try_join_all(names.into_iter().map(|name| operator.test_provider(name, email.as_ref()))).await;

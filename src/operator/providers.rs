@@ -24,18 +24,18 @@ pub(crate) struct ProviderSummary {
     pub circuit: CircuitState,
     /// The end of its cooldown, open circuit or other unavailability, if that is known.
     pub unavailable_until: Option<OffsetDateTime>,
-    /// All reasons why it is not used; empty if there is none.
+    /// All reasons why the provider is not used, joined by semicolons; empty if there is no reason.
     pub reason: String,
     /// Its current demotions. A demoted provider is still used, after the others, so `reason` leaves them out.
     pub demotions: Vec<Demotion>,
     pub assessment: Assessment,
-    /// Whether a check has shown that its account is a sandbox.
+    /// Whether a check has shown that the provider's account is in sandbox (test) mode.
     pub is_sandbox: bool,
     /// When it last accepted an email or a test email.
     pub accepted_at: Option<OffsetDateTime>,
     /// When its last delivery event arrived.
     pub last_event_at: Option<OffsetDateTime>,
-    /// When its last check began, and how that ended.
+    /// The start time and the result of the provider's last check.
     pub check: Option<(OffsetDateTime, StepResult)>,
     /// The names of the chains that include it, as the dispatchers have stored them.
     pub(super) chains: Vec<String>,
@@ -47,8 +47,8 @@ impl Operator {
         self.summaries(&self.store.cluster.provider_states().await?).await
     }
 
-    /// The condition of each chain in the settings. If this process has no chains, it uses those that the dispatchers
-    /// have stored.
+    /// Returns the condition of each chain in the settings. If this process has no chains, it uses the chains that the
+    /// dispatchers have stored.
     pub(crate) fn chains<'a>(&self, providers: impl IntoIterator<Item = &'a ProviderSummary>) -> Vec<ChainCondition> {
         let settings = self.settings();
         let providers: Vec<_> = providers.into_iter().collect();

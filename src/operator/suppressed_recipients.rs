@@ -11,7 +11,7 @@ use crate::{
 /// The recipients of a retry that are suppressed for the message's client.
 #[derive(Default)]
 pub(crate) struct SuppressedOnRetry {
-    /// Each address with its entries: the client's own, the one for all clients, or both.
+    /// Each address with its suppression entries: the client's own entry, the entry for all clients, or both.
     pub recipients: Vec<(EmailAddress, Vec<SuppressionEntry>)>,
     /// Whether the retry also has recipients that are not suppressed.
     pub has_others: bool,
@@ -21,7 +21,7 @@ impl Operator {
     /// Finds the suppressed recipients that a retry would skip. The result is empty unless the message has failed.
     pub(crate) async fn suppressed_on_retry(&self, message: &MessageStatus) -> Result<SuppressedOnRetry, Error> {
         let all = status::recipients(message);
-        // As in `retry.sql`: if no recipient is open, the rejected ones are tried again.
+        // As in `retry.sql`: if no recipient is open, the rejected recipients are tried again.
         let has_open = all.iter().any(|recipient| recipient.state == RecipientState::Open);
         let retried = if has_open { RecipientState::Open } else { RecipientState::Rejected };
         let addresses: Vec<EmailAddress> = all
@@ -37,7 +37,8 @@ impl Operator {
         if entries.is_empty() {
             return Ok(SuppressedOnRetry::default());
         }
-        // If a recipient was suppressed before, the message does not ignore the list. That saves reading its content.
+        // A message can opt out of the suppression list, and finding that out requires reading its content. If a
+        // recipient was suppressed before, the message has clearly not opted out, so the read is skipped.
         let was_suppressed = all.iter().any(Recipient::is_suppressed);
         if !was_suppressed && self.store.outbox.ignores_suppression(message.id).await? {
             return Ok(SuppressedOnRetry::default());
@@ -65,8 +66,8 @@ impl Operator {
         Ok(self.store.suppressions.list(&filter, &SuppressionCursor::default(), PAGE_LIMIT).await?)
     }
 
-    /// Lets a client send to an address again, by removing the client's own entry and the one for all clients. If other
-    /// clients have entries, those stay, and the address also stays on the providers' lists.
+    /// Lets a client send to an address again, by removing the client's own entry and the entry for all clients. If
+    /// other clients have entries, those entries stay, and the address also stays on the providers' lists.
     pub(crate) async fn remove_suppression_for(
         &self,
         actor: &Actor,

@@ -18,7 +18,7 @@ use crate::{
     suppression_csv::{CSV_HEADER, Import, ImportOptions, csv_rows, import_id},
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::api::suppressions";
 
 /// The maximum size of a CSV file in one call. It limits the memory that the parsed entries take.
@@ -27,15 +27,15 @@ const MAX_FILE_BYTES: usize = 4 * 1024 * 1024;
 /// A request to remove one address.
 pub(crate) struct AddressRemoval {
     pub address: EmailAddress,
-    /// Only the entry of this client; `None` for all entries of the address.
+    /// If set, only this client's entry is removed. `None` removes all entries of the address.
     pub client: Option<ClientId>,
-    /// Leave the lists of providers as they are.
+    /// Whether to leave the providers' own suppression lists unchanged.
     pub local_only: bool,
-    /// For providers that keep a list for each sender domain.
+    /// Selects the list at providers that keep a separate suppression list for each sender domain.
     pub sender_domain: Option<String>,
 }
 
-/// What the removal of an address has done.
+/// The result of removing an address from the suppression list.
 pub(crate) struct RemovedAddress {
     pub count: u64,
     /// Whether the address is still on the list, for other clients.
@@ -61,7 +61,7 @@ pub(crate) struct ImportRequest {
     pub dry_run: bool,
 }
 
-/// What an import has read and done.
+/// The result of an import: the parsed file, and how many addresses were added.
 pub(crate) struct ImportResult {
     pub file: Import,
     /// How many addresses were not on the list before.
@@ -70,7 +70,7 @@ pub(crate) struct ImportResult {
 }
 
 impl Operator {
-    /// A page of the entries that match. An empty token begins the list.
+    /// Returns a page of the entries that match. An empty token requests the first page.
     pub(crate) async fn list_suppressions(
         &self,
         filter: &SuppressionFilter,
@@ -82,7 +82,8 @@ impl Operator {
         Ok(ListPage::new(entries, limit, write_token))
     }
 
-    /// A page as CSV, and the token of the next one. The first page has the header, and is recorded in the audit log.
+    /// Returns a page as CSV, and the token for the next page. The first page has the header, and is recorded in the
+    /// audit log.
     pub(crate) async fn export_suppressions(
         &self,
         actor: &Actor,
@@ -124,7 +125,8 @@ impl Operator {
         Ok(added)
     }
 
-    /// Removes an address here and, once it has no entry left, at the providers.
+    /// Removes an address from Postrider's suppression list. If it has no entry left, also removes it from the
+    /// providers' own lists.
     pub(crate) async fn remove_suppression(
         &self,
         actor: &Actor,
@@ -139,7 +141,7 @@ impl Operator {
         let remove = async {
             let removed = self.store.suppressions.unsuppress(&address, client.as_ref()).await?;
             tracing::info!(target: LOG_TARGET, removed, "an operator removed an address from the suppression list");
-            // The lists of providers apply to all clients, so they keep an address that still has an entry here.
+            // The providers' lists apply to all clients, so they keep an address that still has an entry here.
             let filter = SuppressionFilter { address: Some(address.clone()), ..Default::default() };
             let remaining = self.store.suppressions.list(&filter, &SuppressionCursor::default(), 1).await?;
             let has_other_entries = !remaining.is_empty();
@@ -187,7 +189,7 @@ impl Operator {
         Ok((removed, page))
     }
 
-    /// Adds the addresses of a file. With an invalid row nothing is added, unless such rows are to be skipped.
+    /// Adds the addresses of a file. If any row is invalid, nothing is added, unless `skip_invalid` is set.
     pub(crate) async fn import_suppressions(
         &self,
         actor: &Actor,
@@ -226,7 +228,7 @@ impl Operator {
         Ok(ImportResult { file, added, import_id })
     }
 
-    /// Returns how many were not on the list before.
+    /// Adds the entries in batches. Returns how many of them were not on the list before.
     async fn add_all(&self, entries: &[SuppressionEntry], import_id: &str) -> Result<u64, Error> {
         let mut added = 0;
         for part in entries.chunks(PAGE_LIMIT) {
@@ -245,7 +247,7 @@ impl RemovedAddress {
         })
     }
 
-    /// The result for the audit log. The texts of providers are left out, since they may quote the address.
+    /// The result for the audit log. The providers' error texts are left out, since they may quote the address.
     fn describe(&self) -> String {
         let at_providers = self.providers.iter().filter_map(|(provider, removal)| match removal {
             Removal::Removed => Some(format!(", removed at {provider}")),

@@ -7,11 +7,11 @@ use crate::{
     store::{Actor, AuditAction, EventId, FailedWebhook},
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::api::webhooks";
 
 impl Operator {
-    /// A page of the failed webhooks of one client, or of all. An empty token begins the list.
+    /// Returns a page of the failed webhooks of one client, or of all clients. An empty token requests the first page.
     pub(crate) async fn failed_webhooks(
         &self,
         client: Option<&ClientId>,
@@ -23,7 +23,8 @@ impl Operator {
         Ok(ListPage::new(found, limit, |last| format!("{}/{}", last.client, last.position)))
     }
 
-    /// Queues one failed webhook of a client again, or all of them. Returns how many.
+    /// Queues a client's failed webhook for `event` again, or all its failed webhooks if `event` is `None`. Returns how
+    /// many were queued.
     pub(crate) async fn retry_webhooks(
         &self,
         actor: &Actor,

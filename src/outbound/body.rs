@@ -46,7 +46,7 @@ impl MultipartForm {
         self.push_part(head.into(), Some(content))
     }
 
-    /// The value of Content-Type, and the body.
+    /// Ends the form. Returns the value of the Content-Type header, and the body.
     pub(crate) fn finish(self) -> (HeaderValue, RequestBody) {
         let content_type = HeaderValue::from_str(&format!("multipart/form-data; boundary={}", self.boundary));
         let end = format!("--{}--\r\n", self.boundary);
@@ -100,7 +100,7 @@ pub(crate) struct RequestBody {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BodyStarted(Arc<AtomicBool>);
 
-/// How much of a body the connection took.
+/// How much of a request body the HTTP connection has read for sending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BodyProgress {
     Nothing,
@@ -157,7 +157,8 @@ impl RequestBody {
 /// Attachments inside JSON, which are encoded in base64 only while they are sent.
 #[derive(Debug)]
 pub(crate) struct JsonAttachments {
-    /// Random, so that no text of a message can contain it.
+    /// The prefix of the placeholders that stand for attachments in the JSON. It is random, so that no text of a
+    /// message can contain it.
     prefix: String,
     attachments: Vec<Bytes>,
 }
@@ -170,7 +171,7 @@ impl JsonAttachments {
     /// Stores the content of an attachment and returns its placeholder for the JSON.
     pub(crate) fn placeholder_for(&mut self, content: &Bytes) -> String {
         self.attachments.push(content.clone());
-        // Digits of a fixed length, so that no placeholder is the beginning of another.
+        // The index always has eight digits, so that no placeholder is a prefix of another.
         format!("{}{:08}", self.prefix, self.attachments.len() - 1)
     }
 
@@ -180,6 +181,7 @@ impl JsonAttachments {
         let mut pieces = Vec::new();
         while let Some(start) = memmem::find(&json, self.prefix.as_bytes()) {
             pieces.push(Piece::Plain(json.split_to(start)));
+            // A placeholder is the prefix followed by an index of eight digits.
             let text = json.split_to(self.prefix.len() + 8);
             let digits = std::str::from_utf8(&text[self.prefix.len()..]).unwrap_or_default();
             if let Ok(index) = digits.parse::<usize>()

@@ -1,4 +1,4 @@
-//! The HTTP client of an account, and the outcome when there is no response.
+//! The HTTP client for one provider account. Also maps a request that got no response to the outcome of the attempt.
 //!
 //! The client follows no redirects and never retries. A message counts as not sent only if the connection has read no
 //! byte of the request body.
@@ -50,7 +50,7 @@ impl<'a> From<&'a ApiProvider> for ClientOptions<'a> {
 /// A client whose connections belong to one account.
 pub(crate) struct Client {
     http: reqwest::Client,
-    /// The longest wait for a complete response, by the settings.
+    /// The configured timeout for a complete response.
     pub(crate) timeout: Duration,
     pub(crate) connect_timeout: Duration,
     pub(crate) has_proxy: bool,
@@ -95,7 +95,7 @@ impl Client {
     }
 }
 
-/// What the clients for providers and for webhooks have in common.
+/// Returns a builder with the options that the HTTP clients for providers and for webhooks share.
 ///
 /// Ignores proxies in the environment: only the settings say where requests go.
 pub(crate) fn http_client_builder(ca_file: Option<&Path>) -> Result<reqwest::ClientBuilder, SettingsError> {
@@ -116,7 +116,7 @@ pub(crate) fn http_client_builder(ca_file: Option<&Path>) -> Result<reqwest::Cli
     Ok(builder)
 }
 
-/// Why there is no response.
+/// Why a request got no response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum RequestFailure {
     /// The connection failed or broke.
@@ -132,7 +132,7 @@ pub(crate) enum RequestFailure {
     Proxy(ProxyFailure),
     /// The timeout in the settings has expired.
     Timeout,
-    /// The deadline of the dispatcher has passed, before the timeout in the settings.
+    /// The dispatcher's deadline passed before the configured timeout expired.
     Deadline,
 }
 
@@ -161,14 +161,14 @@ impl RequestFailure {
         Self::Broken { code, detail, cause }
     }
 
-    /// What the failure says about the provider if no message was sent.
+    /// Returns the health signal and its cause, for a failed request that carried no message.
     pub(crate) fn signal(self) -> (ProviderSignal, Option<HealthCause>) {
         let outcome = self.outcome(&[], BodyProgress::Nothing);
         (outcome.signal, outcome.cause)
     }
 
-    /// The message counts as not sent if the connection read no byte of the body. Otherwise the outcome is unknown,
-    /// since we cannot tell how much was sent.
+    /// Converts the failure to the outcome of an attempt. The message counts as not sent if the connection read no byte
+    /// of the body. Otherwise the outcome is unknown, since we cannot tell how much was sent.
     pub(crate) fn outcome(self, recipients: &[RecipientIndex], progress: BodyProgress) -> Outcome {
         let failing = ProviderSignal::Failing { retry_after: None };
         let timed_out =

@@ -1,4 +1,4 @@
-//! Parts of outgoing connections: the HTTP client, trusted certificates and the forward proxy.
+//! Building blocks for outgoing connections: the HTTP client, trusted certificates and the forward proxy.
 //!
 //! Provider adapters, webhooks, the content store and the requests for credentials all use them.
 

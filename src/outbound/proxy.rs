@@ -1,7 +1,7 @@
 //! The forward proxy of a provider, and what its failures mean.
 //!
 //! Every connection is a tunnel (`CONNECT`, RFC 9110, section 9.3.6). The proxy answers before the provider gets a
-//! byte, so after its refusal nothing was sent.
+//! byte, so if the proxy refuses, the message was certainly not sent.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use reqwest::{Url, header::HeaderValue};
@@ -43,8 +43,8 @@ impl Proxy {
     }
 }
 
-/// Refuses a URL from the environment that would bypass the proxy. URLs in the settings are checked when those are
-/// validated.
+/// Refuses a URL from the environment that would bypass the proxy. Only https:// URLs use the proxy. URLs in the
+/// settings get the same check during validation.
 pub(crate) fn require_https(proxy: &config::Proxy, url: &Url) -> Result<(), SettingsError> {
     if proxy.url.is_some() && url.scheme() != "https" {
         return Err(SettingsError::new("proxy", format_args!("expected an https:// URL to connect to, not {url}")));

@@ -1,4 +1,4 @@
-//! An HTTP request, and the path of its URL.
+//! An outgoing HTTP request, and a function that builds its URL.
 
 use reqwest::{
     Method, Url,
@@ -7,7 +7,7 @@ use reqwest::{
 
 use super::body::{Piece, RequestBody};
 
-/// A request to a provider, without credentials that differ from request to request.
+/// A request to a provider. Credentials that differ for each request, such as a signature, are added later.
 #[derive(Debug)]
 pub(crate) struct Request {
     pub(crate) method: Method,
@@ -19,7 +19,7 @@ pub(crate) struct Request {
 }
 
 impl Request {
-    /// A POST whose whole body counts as its size.
+    /// Creates a POST request whose `size` is the length of the whole body.
     pub(crate) fn post(url: Url, headers: HeaderMap, body: RequestBody) -> Self {
         let size = body.remaining();
         Self { method: Method::POST, url, headers, body, size }

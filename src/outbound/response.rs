@@ -74,14 +74,15 @@ impl ApiResponse {
     }
 
     /// The delay that a provider-specific header asks for. The value is either seconds to wait, or a Unix timestamp in
-    /// seconds or milliseconds. No delay lasts for years, so the size of the number tells which.
+    /// seconds or milliseconds. No delay lasts for years, so the size of the number shows which of the three it is.
     pub(crate) fn delay_in(&self, name: &str) -> Option<Duration> {
         let number: u64 = self.header(name)?.parse().ok()?;
         let now = self.sent_at().duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs();
         let now = Duration::from_secs(now);
         let retry_after = match number {
+            // Less than about three years, so this is a number of seconds to wait.
             ..100_000_000 => Duration::from_secs(number),
-            // In seconds this would be after the year 5000.
+            // A timestamp in milliseconds: in seconds it would be after the year 5000.
             100_000_000_000.. => Duration::from_millis(number).checked_sub(now)?,
             _ => Duration::from_secs(number).checked_sub(now)?,
         };
@@ -109,8 +110,9 @@ fn starts_with_ignore_case(text: &[u8], prefix: &str) -> bool {
     text.get(..prefix.len()).is_some_and(|start| start.eq_ignore_ascii_case(prefix.as_bytes()))
 }
 
-/// Reads a body as a JSON object. Lenient, since a refusal that cannot be read would be taken for an acceptance: some
-/// bodies start with a byte order mark (RFC 8259, section 8.1, allows to ignore it), some are not in UTF-8.
+/// Reads a body as a JSON object. Parsing is lenient, because a refusal that cannot be read would be mistaken for an
+/// acceptance. Some bodies start with a byte order mark, which a parser may ignore (RFC 8259, section 8.1), and some
+/// are not valid UTF-8.
 pub(crate) fn json_object(body: &[u8]) -> Option<Value> {
     let body = body.strip_prefix(b"\xef\xbb\xbf").unwrap_or(body);
     serde_json::from_str(&String::from_utf8_lossy(body)).ok().filter(Value::is_object)
@@ -118,7 +120,7 @@ pub(crate) fn json_object(body: &[u8]) -> Option<Value> {
 
 #[cfg(test)]
 impl ApiResponse {
-    /// A complete response at the beginning of 1970.
+    /// Builds a complete response for tests, received at the Unix epoch.
     pub(crate) fn example(status: u16, headers: &[(&'static str, &'static str)], body: &str) -> Self {
         use reqwest::header::{HeaderName, HeaderValue};
         let header = |&(name, value)| (HeaderName::from_static(name), HeaderValue::from_static(value));

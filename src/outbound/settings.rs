@@ -10,7 +10,8 @@ use secrecy::{ExposeSecret, SecretString};
 
 use crate::config::ApiProvider;
 
-/// Why a client cannot be created: the setting, and what is wrong with it. A value that may be a secret is not shown.
+/// Why an HTTP or SMTP client cannot be created. The text names the setting, and says what is wrong with it. A value
+/// that may be a secret is not shown.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct SettingsError(String);
@@ -31,7 +32,7 @@ pub(crate) fn authorization_header(
     Ok((AUTHORIZATION, sensitive_value(setting, secret, &text)?))
 }
 
-/// A header value that is a secret. `setting` names it in errors.
+/// Converts a secret to a header value. `setting` names the secret in errors.
 pub(crate) fn secret_header(setting: &'static str, secret: &SecretString) -> Result<HeaderValue, SettingsError> {
     sensitive_value(setting, secret, secret.expose_secret())
 }

@@ -8,7 +8,7 @@ use time::{Date, OffsetDateTime};
 use super::SettingsError;
 use crate::{config, delivery::HealthCause};
 
-/// TLS that trusts the public CAs, those of this machine and those in `ca_file`.
+/// Builds a TLS configuration that trusts the public CAs, the CAs installed on this machine, and the CAs in `ca_file`.
 pub(crate) fn client_config(ca_file: Option<&Path>) -> Result<ClientConfig, SettingsError> {
     Ok(builder_with_roots(ca_file)?.with_no_client_auth())
 }
@@ -50,7 +50,7 @@ pub(crate) fn cause_of(error: &rustls::Error) -> Option<HealthCause> {
     })
 }
 
-/// The text of an error, with advice where that of rustls has none.
+/// Describes a TLS error, and adds a date or advice where the rustls message is not helpful.
 pub(crate) fn describe(error: &rustls::Error) -> String {
     match error {
         rustls::Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }) => {

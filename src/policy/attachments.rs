@@ -31,7 +31,8 @@ impl AttachmentRules {
     }
 }
 
-/// The attachments as they will be sent. Without `rules`, types are not checked.
+/// Validates the attachments, and returns them as they will be sent. Without `rules`, media types are not checked, and
+/// the result is empty.
 pub(super) fn parse(
     drafts: Vec<DraftAttachment>,
     max: usize,
@@ -72,7 +73,8 @@ pub(super) fn parse(
 /// Checks a part of a MIME email.
 pub(super) fn check_part(part: &DraftPart, rules: &AttachmentRules, violations: &mut Violations) {
     let DraftPart { label, role, content, .. } = part;
-    // An external body is empty, but a mail client fetches the file that it names.
+    // A `message/external-body` part has no content, but is still checked: a mail client fetches the file that it
+    // names.
     let is_empty = content.is_empty() && !part.is_forwarded && part.content_type != "message/external-body";
     if *role == PartRole::Body || is_empty {
         return;
@@ -110,14 +112,15 @@ fn check_type_of_part(part: &DraftPart, rules: &AttachmentRules, violations: &mu
     } else {
         check(content, filename, declared.as_ref(), allowed, 0)
     };
-    // Mail clients cut a name at a control character, or replace it.
+    // Mail clients cut a file name at a control character, or replace that character, so each piece of a name is
+    // checked.
     let mut names = part.filenames.iter().flat_map(|name| name.trim_end_matches(['/', '\\']).split(char::is_control));
     checked.refused_extension = names.find_map(|name| refused_extension(name, content, allowed));
     report(field, &checked, rules, violations);
 }
 
-/// The Content-Type to send: the declared type under its registered name, else the detected one. Missing parameters are
-/// read from the file.
+/// The Content-Type to send: the declared type under its standard name, or the detected type if none was declared.
+/// Missing parameters, such as the charset, are derived from the file's content.
 fn content_type(draft: &DraftAttachment, declared: Option<&MediaType>, checked: &MediaTypeCheck<'_>) -> String {
     let essence = checked.declared.unwrap_or(checked.detected);
     let mut missing = detect_parameters(essence, &draft.content);
@@ -158,7 +161,7 @@ fn report(
         let description = format!("ends in \".{extension}\" and may be run as a program; {advice}");
         violations.add(field("filename"), description);
     }
-    // If the content has the same type, the violation has been reported already.
+    // If the declared type equals the detected type, the violation for the content above already covers it.
     let is_reported = !checked.content_allowed && *declared == Some(*detected);
     if let Some(declared) = *declared
         && !checked.declared_allowed

@@ -24,7 +24,7 @@ pub(super) fn check_bodies(text: Option<&str>, html: Option<&str>, violations: &
 
 pub(crate) const MAX_HEADERS: usize = 50;
 
-/// The longest name: it must fit on one line with its colon.
+/// The longest header name: it must fit on one line with its colon.
 const MAX_NAME: usize = 76;
 
 /// The longest value of a text header, in characters. Lists of message ids and URLs are limited only by the total.
@@ -62,13 +62,13 @@ const RESERVED: [&str; 24] = [
     "bimi-location",
 ];
 
-/// Prefixes of such headers.
+/// Name prefixes of further reserved headers.
 const RESERVED_PREFIXES: [&str; 5] = ["content-", "resent-", "arc-", "x-arc-", "x-postrider-"];
 
-/// Instructions to a provider, with which a caller could add recipients or change account settings.
+/// Headers that providers treat as instructions, with which a caller could add recipients or change account settings.
 const INSTRUCTIONS: [&str; 5] = ["x-smtpapi", "x-msys-api", "x-mandrill-mailclass", "sender.ip", "idempotencykey"];
 
-/// Prefixes of such instructions.
+/// Name prefixes of further headers that providers treat as instructions.
 const INSTRUCTION_PREFIXES: [&str; 9] =
     ["x-mailgun-", "x-ses-", "x-pm-", "x-mc-", "x-mj-", "x-sib-", "x-mailin-", "x-sg-", "resend-"];
 
@@ -116,11 +116,12 @@ pub(super) fn parse(drafts: Vec<DraftHeader>, violations: &mut Violations) -> Ve
     headers.collect()
 }
 
-/// The value without white space at its ends. Values of structured headers are normalized.
+/// Validates a header value, and returns it trimmed. Values of structured headers are normalized.
 fn parse_value(field: &str, name: &str, value: &str, violations: &mut Violations) -> String {
     let kind = HeaderKind::for_name(name);
     let max_chars = if kind == HeaderKind::Text { MAX_VALUE } else { MAX_TOTAL_BYTES };
-    // A value this long exceeds the limit in any case. Return early, because each step below would copy it.
+    // A character has at most four bytes, so a value this long exceeds the limit in any case. Return early, because
+    // each step below would copy it.
     if value.len() > 4 * MAX_TOTAL_BYTES {
         check_line(field, value, max_chars, violations);
         return String::new();

@@ -1,4 +1,4 @@
-//! Checks the sender and the recipients, and matches addresses and domains against those in the settings.
+//! Checks the sender and the recipients, and matches addresses and domains against the allowlists in the settings.
 
 use std::collections::{BTreeSet, HashSet};
 
@@ -35,7 +35,7 @@ pub(super) fn sender(
 }
 
 /// Parses the three recipient lists, each given with its field name, and deduplicates them. An address keeps only its
-/// first position: mailboxes drop duplicate emails, and some providers refuse duplicate addresses.
+/// first position: receiving servers drop duplicate emails, and some providers refuse duplicate addresses.
 pub(super) fn recipients(
     lists: [(&str, Vec<DraftMailbox>); 3],
     max: usize,
@@ -116,14 +116,15 @@ impl DomainPatterns {
 
     /// Whether a domain, in lower case, matches.
     pub(crate) fn matches(&self, domain: &str) -> bool {
-        self.is_empty() || self.lists(domain)
+        self.is_empty() || self.has_pattern_for(domain)
     }
 
     fn is_empty(&self) -> bool {
         self.exact.is_empty() && self.suffixes.is_empty()
     }
 
-    fn lists(&self, domain: &str) -> bool {
+    /// Whether a pattern matches the domain. Unlike `matches`, this is false for an empty list.
+    fn has_pattern_for(&self, domain: &str) -> bool {
         self.exact.contains(domain) || self.suffixes.iter().any(|suffix| domain.ends_with(suffix.as_str()))
     }
 }
@@ -131,7 +132,7 @@ impl DomainPatterns {
 /// Addresses and domains that may get email. An empty list allows everybody.
 #[derive(Clone, Debug)]
 pub(super) struct RecipientAllowlist {
-    /// In lower case.
+    /// The allowed addresses, in lower case.
     addresses: BTreeSet<String>,
     domains: DomainPatterns,
 }
@@ -150,7 +151,7 @@ impl RecipientAllowlist {
 
     /// Whether the address may get email. Case is ignored.
     pub(super) fn allows(&self, address: &EmailAddress) -> bool {
-        let has_allowed_domain = self.domains.lists(address.domain()) && !is_source_route(address.local());
+        let has_allowed_domain = self.domains.has_pattern_for(address.domain()) && !is_source_route(address.local());
         self.is_empty() || has_allowed_domain || self.addresses.contains(&address.key())
     }
 }

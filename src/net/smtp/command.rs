@@ -38,7 +38,7 @@ const VERBS: [(&str, Verb); 11] = [
 /// A command line. It has no `Debug`, since it may hold an address or a password.
 pub(crate) struct Command<'a> {
     pub(crate) verb: Verb,
-    /// What follows the first space.
+    /// The text after the first space.
     pub(crate) arguments: &'a str,
 }
 
@@ -67,7 +67,7 @@ pub(crate) struct Path<'a> {
 }
 
 impl<'a> Path<'a> {
-    /// Reads what follows the verb; `keyword` is expected before the colon (`FROM` or `TO`).
+    /// Parses the arguments of MAIL or RCPT. `keyword` is expected before the colon (`FROM` or `TO`).
     pub(crate) fn parse(arguments: &'a str, keyword: &str, syntax: Syntax) -> Option<Self> {
         let (prefix, rest) = arguments.split_once(':')?;
         match syntax {
@@ -109,7 +109,7 @@ impl<'a> Path<'a> {
     }
 }
 
-/// Splits what follows the opening bracket into the address and the parameters. Some programs put a mailbox in header
+/// Splits the text after the opening bracket into the address and the parameters. Some programs put a mailbox in header
 /// syntax between the brackets: `<Ada <ada@example.org>>`, `<ada@example.org (Ada)>`.
 fn split_after_path(text: &str) -> Option<(&str, &str)> {
     let (mut path, mut parameters) = split_unquoted(text, '>')?;
@@ -158,7 +158,8 @@ fn split_unquoted(text: &str, separator: char) -> Option<(&str, &str)> {
     None
 }
 
-/// A source route is ignored (RFC 5321, appendix C).
+/// Removes a source route, such as `@relay.example:`, which servers should ignore (RFC 5321, appendix C). Returns
+/// `None` if the route has no closing colon.
 fn without_route(path: &str) -> Option<&str> {
     match path.strip_prefix('@') {
         Some(route) => route.split_once(':').map(|(_, address)| address),

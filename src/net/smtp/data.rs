@@ -15,7 +15,8 @@ static DOT_AFTER_LF: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(b"
 pub(super) struct DataDecoder {
     syntax: Syntax,
     state: State,
-    /// The previous two bytes, for detecting a line end. They are exact only where they are CR or LF.
+    /// The previous two bytes, for detecting a line end. Only CR and LF matter here, so other bytes may be
+    /// placeholders.
     last: [u8; 2],
 }
 
@@ -24,10 +25,10 @@ enum State {
     Text,
     /// After a dot at the beginning of a line.
     Dot,
-    /// After such a dot and a CR, which has not been passed on yet.
+    /// After a dot at the beginning of a line and a CR. The CR has not been passed to the sink yet.
     DotCr,
-    /// After a bare LF and a dot, which has been passed on. Some clients double a dot there and others do not, so a
-    /// second one is removed.
+    /// After a bare LF and a dot, both already passed to the sink. Some clients double a dot there and others do not,
+    /// so a second dot is removed.
     DotAfterBareLf,
 }
 
@@ -36,7 +37,8 @@ impl DataDecoder {
         Self { syntax, state: State::Text, last: *b"\r\n" }
     }
 
-    /// Passes the content of `input` to `sink`. If the data ends in it, returns the bytes after the end.
+    /// Passes the content of `input` to `sink`. If `input` contains the end of the data, returns the bytes after that
+    /// end.
     pub(super) fn decode<'a>(&mut self, mut input: &'a [u8], sink: &mut impl FnMut(&[u8])) -> Option<&'a [u8]> {
         while let Some((&next, rest)) = input.split_first() {
             (self.state, input) = match (self.state, next) {
@@ -67,6 +69,7 @@ impl DataDecoder {
         };
         let Some(rest) = rest.strip_prefix(b".") else { return (State::Text, rest) };
         let is_line_start = self.last == *b"\r\n";
+        // The last byte read is the dot. The byte before it does not matter, so it is a placeholder.
         self.last = *b"..";
         if is_line_start {
             return (State::Dot, rest);

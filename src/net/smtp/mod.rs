@@ -1,5 +1,6 @@
-//! The server side of the SMTP wire format (RFC 5321): commands, logins, the data of an email, and replies. The servers
-//! that use it decide what each command does: submission, and the test provider of the sandbox.
+//! The server side of the SMTP wire format (RFC 5321): commands, logins, the data of an email, and replies. Two servers
+//! use this module, and each decides what the commands do: the submission server, and the fake SMTP provider in the
+//! `sandbox` module.
 
 mod command;
 mod data;

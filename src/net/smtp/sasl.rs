@@ -24,10 +24,10 @@ pub(crate) enum LoginError {
 }
 
 impl SaslCredentials {
-    /// The line in the reply to EHLO.
+    /// The line that advertises AUTH in the reply to EHLO.
     pub(crate) const EXTENSION: &'static str = "AUTH PLAIN LOGIN";
 
-    /// Runs the exchange that the arguments of AUTH begin.
+    /// Runs the rest of the AUTH exchange. `arguments` holds the mechanism and an optional initial response.
     pub(crate) async fn read(stream: &mut SmtpStream, arguments: &str) -> io::Result<Result<Self, LoginError>> {
         let mut words = arguments.split_ascii_whitespace();
         let mechanism = words.next().unwrap_or_default().to_ascii_uppercase();
@@ -63,7 +63,8 @@ impl LoginError {
     }
 }
 
-/// The client's decoded response. Asks for it unless it came with the command.
+/// Returns the client's decoded response, or `None` if it is invalid. Sends the challenge first, unless the response
+/// came with the AUTH command.
 async fn read_response(stream: &mut SmtpStream, challenge: &str, initial: Option<&str>) -> io::Result<Option<Vec<u8>>> {
     let encoded = match initial {
         // An empty initial response (RFC 4954, section 4).

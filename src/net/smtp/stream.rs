@@ -16,8 +16,8 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _, ReadBuf};
 
 use super::{Syntax, data::DataDecoder};
 
-/// The longest command line with its end, in octets. RFC 5321, section 4.5.3.1.4, requires 512 plus what extensions
-/// add; AUTH (RFC 4954, section 4) requires 12,288.
+/// The longest command line including its CRLF, in octets. RFC 5321, section 4.5.3.1.4, requires 512 plus what
+/// extensions add; AUTH (RFC 4954, section 4) requires 12,288.
 pub(super) const MAX_COMMAND_BYTES: usize = 12_288 + 2;
 
 /// The read size for commands. It is also how many bytes of replies may be buffered before a flush, and the capacity
@@ -36,7 +36,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Transport for T {}
 pub(crate) struct SmtpStream {
     transport: Box<dyn Transport>,
     syntax: Syntax,
-    /// What has arrived. The bytes before `start` have been used.
+    /// The bytes received from the client. The bytes before `start` have already been consumed.
     input: Vec<u8>,
     start: usize,
     output: Vec<u8>,
@@ -58,8 +58,8 @@ impl SmtpStream {
         Self { transport, syntax, input: Vec::new(), start: 0, output: Vec::new() }
     }
 
-    /// Takes the transport out for a TLS handshake, and leaves a closed one. Flush the replies first. Input that was
-    /// pipelined after STARTTLS is discarded, so that plaintext cannot be injected into the TLS session.
+    /// Takes the transport out for a TLS handshake, and leaves this stream closed. Flush the replies first. Input that
+    /// was pipelined after STARTTLS is discarded, so that plaintext cannot be injected into the TLS session.
     pub(crate) fn take_transport(&mut self) -> Box<dyn Transport> {
         let closed = Self::new(Box::new(tokio::io::empty()), self.syntax);
         mem::replace(self, closed).transport
@@ -71,7 +71,7 @@ impl SmtpStream {
         write!(self.output, "{reply}\r\n").unwrap_or_default();
     }
 
-    /// Adds the reply to EHLO: the server's name, the extensions of all our servers, and those in `extra`.
+    /// Adds the reply to EHLO: the server's name, the extensions of all our servers, and the extensions in `extra`.
     pub(crate) fn reply_to_ehlo(&mut self, name: &str, max_bytes: usize, extra: &[&str]) {
         self.reply(format_args!("250-{name}\r\n250-SIZE {max_bytes}"));
         let common = ["8BITMIME", "PIPELINING", "ENHANCEDSTATUSCODES", "SMTPUTF8"];
@@ -103,8 +103,8 @@ impl SmtpStream {
         self.transport.shutdown().await
     }
 
-    /// The next command line, without its end. In lenient syntax a bare LF ends it too, and bytes that are not UTF-8
-    /// become U+FFFD.
+    /// Reads the next command line, without its CRLF. In lenient syntax a bare LF also ends a line, and bytes that are
+    /// not UTF-8 become U+FFFD.
     pub(crate) async fn line(&mut self) -> io::Result<Result<String, LineError>> {
         // A client that only writes must not make the replies pile up.
         if self.output.len() > COMMAND_CHUNK {

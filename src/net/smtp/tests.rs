@@ -16,7 +16,7 @@ use crate::generated;
 
 const SYNTAXES: [Syntax; 2] = [Syntax::Strict, Syntax::Lenient];
 
-/// Returns at most one piece for each read.
+/// A reader that returns at most one piece for each read.
 struct Pieces(VecDeque<Vec<u8>>);
 
 impl AsyncRead for Pieces {
@@ -46,19 +46,19 @@ fn stream(mut bytes: &[u8], sizes: &[usize], syntax: Syntax) -> SmtpStream {
     SmtpStream::new(Box::new(tokio::io::join(Pieces(pieces), tokio::io::sink())), syntax)
 }
 
-/// `None` at the end of the input.
+/// Reads a command line. Returns `None` at the end of the input.
 fn line(stream: &mut SmtpStream) -> Option<Result<String, LineError>> {
     stream.line().now_or_never().expect("nothing waits").ok()
 }
 
-/// `None` without a final dot.
+/// Reads the data of an email. Returns `None` if the final dot is missing.
 fn data(stream: &mut SmtpStream) -> Option<Vec<u8>> {
     let mut data = Vec::new();
     stream.data(|piece| data.extend_from_slice(piece)).now_or_never().expect("nothing waits").ok()?;
     Some(data)
 }
 
-/// All that a server would read: each line, and what follows DATA or AUTH.
+/// Lists everything that a server would read: each command line, the email after DATA, and the credentials after AUTH.
 fn transcript(mut stream: SmtpStream, syntax: Syntax) -> Vec<String> {
     let mut all = Vec::new();
     while let Some(line) = line(&mut stream) {
@@ -88,11 +88,11 @@ fn transcript(mut stream: SmtpStream, syntax: Syntax) -> Vec<String> {
 fn model(sent: &[u8], syntax: Syntax) -> Option<(Vec<u8>, &[u8])> {
     let all = [b"\r\n", sent].concat();
     let end = all.windows(5).position(|bytes| bytes == b"\r\n.\r\n")?;
-    let is_added = |at: usize| {
+    let is_stuffed_dot = |at: usize| {
         let is_doubled = syntax == Syntax::Lenient && all[..at].ends_with(b"\n") && all[at + 1] == b'.';
         all[at] == b'.' && (all[..at].ends_with(b"\r\n") || is_doubled)
     };
-    Some(((2..end + 2).filter(|at| !is_added(*at)).map(|at| all[at]).collect(), &sent[end + 3..]))
+    Some(((2..end + 2).filter(|at| !is_stuffed_dot(*at)).map(|at| all[at]).collect(), &sent[end + 3..]))
 }
 
 fn text(words: &'static [&'static [u8]], max: usize) -> impl Strategy<Value = Vec<u8>> {

@@ -1,7 +1,7 @@
 //! Records the calls of operators in the audit log.
 //!
-//! A change is recorded before it begins, so that an interrupted one is on record too. If that fails, the change is
-//! not made. A reading call is answered even if it cannot be recorded.
+//! A change is recorded before it begins, so that an interrupted change is on record too. If the entry cannot be
+//! written, the change is not made. A read-only call is answered even if it cannot be recorded.
 //!
 //! To record another change, add it to [`AuditAction`]. In its method, validate the request, call `begin_audit`, make
 //! the change, and pass its result to `close`. An early return in between leaves the entry without a result.
@@ -16,7 +16,7 @@ use crate::{
     store::{Actor, AuditAction, AuditKey, AuditLog, AuditTarget, StoreError},
 };
 
-/// The released name of this module in logs and log filters.
+/// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::api::audit";
 
 /// How long a read-only call waits for its audit entry. A database may answer reads while its commits hang.
@@ -83,7 +83,7 @@ impl OpenAuditEntry<'_> {
     }
 }
 
-/// A result such as "3 canceled, 1 may have been sent". Counts of zero are left out, except the first.
+/// Formats a result such as "3 canceled, 1 may have been sent". Counts of zero are left out, except the first.
 pub(super) fn counts(counts: &[(u64, &str)]) -> String {
     let mut parts = Vec::new();
     for (index, (count, label)) in counts.iter().enumerate() {

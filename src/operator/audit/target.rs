@@ -1,4 +1,5 @@
-//! Describes for the audit log what a call applies to, and keeps personal data out of the description.
+//! Builds the target of an audit entry: the messages or suppressions that an operator's call applies to. Personal data
+//! is kept out of the description, and goes into separate fields.
 
 use std::fmt::Display;
 
@@ -20,7 +21,7 @@ pub(in crate::operator) fn ids(ids: &[MessageId]) -> AuditTarget {
     AuditTarget { messages: ids.to_vec(), ..described(counted(ids.len() as u64, "message", "messages")) }
 }
 
-/// The messages that match a filter.
+/// Describes the messages that match a filter.
 pub(in crate::operator) fn messages(filter: &Filter) -> AuditTarget {
     // All fields are named, so that the compiler reports one that is missing here.
     let Filter {
@@ -59,7 +60,7 @@ pub(in crate::operator) fn messages(filter: &Filter) -> AuditTarget {
         .into_target("messages")
 }
 
-/// The entries of the suppression list that match a filter.
+/// Describes the entries of the suppression list that match a filter.
 pub(in crate::operator) fn suppressions(filter: &SuppressionFilter) -> AuditTarget {
     // All fields are named, so that the compiler reports one that is missing here.
     let SuppressionFilter {
@@ -90,7 +91,7 @@ pub(in crate::operator) fn suppressions(filter: &SuppressionFilter) -> AuditTarg
         .into_target("suppressions")
 }
 
-/// One address on the suppression list.
+/// Describes one address on the suppression list.
 pub(in crate::operator) fn suppression(address: &EmailAddress, client: Option<&ClientId>) -> AuditTarget {
     let clients = client.map_or("all clients".to_owned(), |client| format!("client {client}"));
     AuditTarget { address: Some(address.clone()), ..described(format!("an address, for {clients}")) }
@@ -101,7 +102,7 @@ pub(in crate::operator) fn suppression(address: &EmailAddress, client: Option<&C
 struct Conditions {
     parts: Vec<String>,
     address: Option<EmailAddress>,
-    /// The values of the private conditions, which the description leaves out.
+    /// The values of the conditions that may contain personal data. The description leaves them out.
     terms: Vec<String>,
 }
 

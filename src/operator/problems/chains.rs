@@ -1,8 +1,8 @@
 //! Finds chains that send nothing, or that have no provider to fall back on. The causes are listed as separate problems
 //! of the providers.
 //!
-//! This uses only the known state of the providers, so it works without any waiting message. An untested provider
-//! counts as working, because checks may be turned off.
+//! This module looks only at the recorded state of the providers, so it finds a problem even if no message is waiting.
+//! An untested provider counts as working, because checks may be turned off.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ use crate::{
 
 const NEXT_STEP: &str = "Repair the providers, or turn them on. `postrider providers` shows the state of each.";
 
-/// What a provider does with the emails of its chains.
+/// Whether a provider is sending the emails of its chains.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum SendingState {
     Sends,
@@ -27,15 +27,16 @@ enum SendingState {
     Stopped,
 }
 
+/// A provider in a chain.
 struct Member<'a> {
     name: &'a str,
     state: SendingState,
-    /// Since when it has not been fully available, if that is known.
+    /// When the provider stopped being fully available, if that is known.
     since: Option<OffsetDateTime>,
 }
 
-/// Finds the problems of all chains. Returns none if no dispatcher runs: then nothing is sent anyway, and nothing tests
-/// the providers.
+/// Finds the problems of all chains. Returns no problems if no dispatcher is running: then nothing is sent anyway, and
+/// nothing tests the providers.
 pub(super) fn find(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
     if !snapshot.has_dispatcher {
         return Vec::new();
@@ -87,10 +88,10 @@ fn chain_problems(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
     for (chain, members) in chains {
         let (sending, not_sending): (Vec<_>, Vec<_>) =
             members.iter().partition(|member| member.state == SendingState::Sends);
-        let lacks_second = members.len() >= 2 && sending.len() < 2;
+        let lacks_second_provider = members.len() >= 2 && sending.len() < 2;
         let problem = if is_stopped(members) {
             nothing_sent(format!("Chain {chain} sends no email: none of its providers works"), &not_sending)
-        } else if lacks_second && reported.insert((names(&sending), names(&not_sending))) {
+        } else if lacks_second_provider && reported.insert((names(&sending), names(&not_sending))) {
             // Of several chains with the same providers, only the first is reported.
             no_second_provider(chain, &not_sending)
         } else {
@@ -133,8 +134,8 @@ impl SendingState {
         Self::new(view.state, view.problem().map(|problem| problem.source))
     }
 
-    /// A provider that only throttles has no `failure`, and counts as sending. So does a demoted provider, whose own
-    /// problem says where the emails go.
+    /// A provider that only throttles us has no `failure`, and counts as sending. A demoted provider also counts as
+    /// sending, because the demotion is reported as a separate problem.
     fn new(state: Availability, failure: Option<ProblemOrigin>) -> Self {
         match (state, failure) {
             (Availability::Off | Availability::Draining, _) => Self::Stopped,

@@ -1,4 +1,5 @@
-//! Finds providers that accept emails and do not deliver them, and the emails that such a provider has left behind.
+//! Finds providers that accept emails and do not deliver them, and the emails that are still undelivered after a
+//! demotion has ended.
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -19,17 +20,18 @@ use crate::{
 /// How many ended demotions are searched for undelivered emails.
 const MAX_ENDED_DEMOTIONS: u32 = 5;
 
-/// The time limit and the page size for searching one period for an email that has no copy.
+/// The time limit and the page size of each search for an undelivered email that has not been resent.
 const SEARCH_TIMEOUT: Duration = Duration::from_millis(300);
 const SEARCH_PAGE_SIZE: usize = 200;
 
-/// How long to cache that a search found no such email. The result expires because copies can be canceled later.
+/// How long to remember that a search found no email to resend. The result expires because copies can be canceled
+/// later.
 const RESOLVED_CACHE_TTL: Duration = Duration::from_mins(1);
 
-/// The keys of ended demotions whose emails need no attention, each with the time of its search.
+/// The problem keys of ended demotions that have no email left to resend, each with the time when that was checked.
 pub(crate) type ResolvedDemotions = Arc<Mutex<HashMap<String, Instant>>>;
 
-/// The demotions that are in force, the oldest first.
+/// Returns a problem for each current demotion, the oldest first.
 pub(super) fn current(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
     let mut problems = Vec::new();
     for view in &snapshot.providers {
@@ -71,7 +73,7 @@ fn demotion_problem(operator: &Operator, snapshot: &Snapshot, name: &str, demoti
             detail += &snapshot.affected_clients(&effect.chain);
         }
     }
-    // Critical in the same case as the alert PostriderProviderDemoted: the provider delivers none of its emails.
+    // As in the Prometheus alert PostriderProviderDemoted, the problem is critical if the demotion covers all emails.
     let severity = if demotion.scope.is_all() { Severity::Critical } else { Severity::Warning };
     let messages = affected_messages(name, demotion, None);
     let next_step = format!("Check the account and the provider's status page. {}", resend_step(&messages));
@@ -131,7 +133,7 @@ fn resend_step(messages: &AffectedMessages) -> String {
     format!("Decide whether to send the emails again. {} counts them.", command("resend --dry-run", messages))
 }
 
-/// "Emails", or "Emails to outlook.com".
+/// Names the affected emails at the start of a sentence: "Emails", or "Emails to outlook.com".
 fn emails(demotion: &Demotion) -> String {
     if demotion.scope.is_all() { "Emails".to_owned() } else { wording::capitalized(&demotion.scope.to_string()) }
 }
@@ -159,7 +161,7 @@ fn affected_messages(provider: &str, demotion: &Demotion, ended_at: Option<Offse
     ])
 }
 
-/// Whether a current demotion covers the ended one, so that its problem already lists the same emails.
+/// Whether a current demotion covers the ended demotion. The current demotion's problem then lists the same emails.
 fn is_continued(ended: &EndedDemotion, providers: &[ProviderView]) -> bool {
     let Some(view) = providers.iter().find(|view| view.provider.name == ended.provider) else { return false };
     view.provider.demotions.iter().any(|current| {

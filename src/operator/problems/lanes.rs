@@ -15,10 +15,11 @@ use crate::{
 /// A lane needs attention if a message has waited in it for longer than this.
 const LONG_WAIT: Duration = Duration::minutes(5);
 
-/// The limit for a deferred message. It is longer because greylisting delays some emails by minutes every day.
+/// The wait limit for a message that a provider has deferred. It is longer than `LONG_WAIT` because greylisting delays
+/// some emails by minutes every day.
 const LONG_DEFERRAL: Duration = Duration::HOUR;
 
-/// The limit for any bulk message. A newsletter can take hours.
+/// The wait limit for a message with the priority `BULK`. A newsletter can take hours.
 const LONG_BULK_WAIT: Duration = Duration::hours(4);
 
 /// Sorts lanes: the paused ones first, then by client, chain and priority.
@@ -55,8 +56,8 @@ fn lane_problem(due: &LaneDue, backlog: LaneBacklog, now: OffsetDateTime) -> Opt
     })
 }
 
-/// Returns `None` if the lane is not delayed. A delay is critical if a due message stays unclaimed, as in the alert
-/// PostriderMailLate. A message that only waits for its next attempt does not hold up the others.
+/// Returns `None` if the lane is not delayed. A delay is critical if a due message stays unclaimed, as in the
+/// Prometheus alert PostriderMailLate. A message that only waits for its next attempt does not hold up the others.
 fn delay_severity(due: &LaneDue, backlog: LaneBacklog, now: OffsetDateTime) -> Option<Severity> {
     let oldest = backlog.oldest.map(|message| message.since);
     let oldest_not_deferred = backlog.oldest_not_deferred.map(|message| message.since);

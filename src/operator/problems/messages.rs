@@ -22,10 +22,11 @@ const UNKNOWN_OUTCOME_MAX_AGE: Duration = Duration::days(3);
 
 /// Wrong addresses are a problem if there are at least this many, and they also reach `WRONG_ADDRESS_PERCENT`.
 const MANY_WRONG_ADDRESSES: u64 = 20;
-/// The threshold for wrong addresses per 100 sent messages. The alert PostriderManyRefused has the same thresholds.
+/// The threshold for wrong addresses per 100 sent messages. The Prometheus alert PostriderManyRefused has the same
+/// thresholds.
 const WRONG_ADDRESS_PERCENT: u64 = 5;
 
-/// Expired messages need attention if they are at least this percentage of those accepted today and yesterday.
+/// Expired messages need attention if they are at least this percentage of the messages accepted today and yesterday.
 const EXPIRED_PERCENT: u64 = 1;
 
 pub(super) async fn find(
@@ -132,7 +133,8 @@ fn outcome_label(outcome: OutcomeClass) -> String {
     wording::label(outcome.as_str()).to_lowercase()
 }
 
-/// `in_period` gives the count of a group in the period, and `sent` is the number of sent messages in it.
+/// Returns a problem if many addresses were wrong in one period. `in_period` returns a group's number of wrong
+/// addresses in that period, and `sent` is the number of messages sent in the same period.
 fn many_wrong_addresses(
     backlog: &Backlog,
     in_period: fn(&WrongAddresses) -> u64,
@@ -168,7 +170,8 @@ fn many_wrong_addresses(
     })
 }
 
-/// Expired messages are not in the backlog. The tally counts them by the day on which they were accepted.
+/// Returns a problem if many messages have expired. Expired messages are not in the backlog, so `counts` comes from the
+/// tally. The tally counts messages by the day on which they were accepted.
 fn expired_messages(counts: &[(Status, u64)], yesterday: Date) -> Option<Problem> {
     let expired = status_count(counts, Status::Expired);
     let total: u64 = counts.iter().map(|(_, count)| count).sum();

@@ -1,9 +1,10 @@
-//! Makes the list of what needs attention. The console, the API, `/problems` and the alerts all show it.
+//! Builds the list of problems that need an operator's attention. The console, the API, `/problems` and the alerts all
+//! show it.
 //!
-//! To add a problem, give it a [`ProblemCode`], and find it in the file of its subject, or in a
-//! [`ProblemSource`](crate::problem::ProblemSource) if only one process can see it. Make it critical only if email is
-//! not being accepted, sent or delivered at present: a single message or a past failure must not page anybody. If it
-//! replaces another problem, add that to [`Problem::supersedes`].
+//! To add a problem, give it a [`ProblemCode`], and detect it in the submodule for its topic. If only one process can
+//! see the problem, detect it in a [`ProblemSource`](crate::problem::ProblemSource) instead. Make it critical only if
+//! email is not being accepted, sent or delivered at present: a single message or a past failure must not page anybody.
+//! If it replaces another problem, add the pair to [`Problem::supersedes`].
 
 mod chains;
 mod demotions;
@@ -38,7 +39,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(4);
 /// The time limit for all other queries together. Problems found before it expires are still listed.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How many clients a sentence names. The rest are counted.
+/// How many affected clients a problem lists by name. For the rest, it gives only their number.
 const NAMED_CLIENTS: usize = 5;
 
 /// Keeps the text of a store error for the log. The operator's `Error` would drop it, to hide it from callers.
@@ -65,7 +66,8 @@ impl Operator {
     pub async fn problems(&self) -> Vec<Problem> {
         let mut problems: Vec<Problem> = self.process.get().and_then(process::find).into_iter().collect();
         let result = Box::pin(self.read_problems(&mut problems)).await;
-        // The database monitor logs the outages that it knows of.
+        // If the list already has a database problem, the database monitor has logged the outage, so it is not
+        // repeated.
         if let Err((read_problem, error)) = result
             && !has_database_problem(&problems)
         {
@@ -99,7 +101,8 @@ impl Operator {
     async fn find_problems(&self, dispatchers: Dispatchers, problems: &mut Vec<Problem>) -> Result<(), ReadError> {
         let store = &self.store;
         let mut has_dispatcher = true;
-        // Dispatchers cannot record their heartbeats while the database refuses writes.
+        // Dispatchers cannot record their heartbeats while the database refuses writes, so during a database problem a
+        // missing heartbeat does not mean that they have stopped.
         if let Dispatchers::Stopped { since } = dispatchers
             && !has_database_problem(problems)
         {

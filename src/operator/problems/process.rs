@@ -9,7 +9,7 @@ use crate::{
     wording::capitalized,
 };
 
-/// Returns the database problem that this process's readiness shows. It runs no query.
+/// Returns the database problem that this process's readiness check has found, if any. It runs no query.
 pub(super) fn find(process: ProcessState) -> Option<Problem> {
     database_problem(process.readiness.database, process.database_since)
 }
@@ -32,7 +32,8 @@ fn database(state: DatabaseState) -> Problem {
     Problem::new(ProblemCode::DatabaseUnavailable, Severity::Critical, capitalized(&state.to_string()), next_step)
 }
 
-/// The problem for a failed first query. The list can notice an outage before the readiness check does.
+/// The problem to report if the first query for the list of problems fails. That query can notice an outage before the
+/// readiness check does.
 pub(super) fn database_not_read() -> Problem {
     database(DatabaseState::Unreachable)
 }
@@ -52,6 +53,7 @@ pub(super) fn no_dispatcher(since: Option<OffsetDateTime>) -> Problem {
     Problem { since, ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, next_step) }
 }
 
+/// The problem to report if no process deletes unused objects from the content store, which is called sweeping.
 pub(super) fn no_sweeper() -> Problem {
     let summary = "The content store is not swept: no process with the role maintain is running";
     Problem::new(ProblemCode::ContentStoreNotSwept, Severity::Warning, summary, "Start a process with that role.")

@@ -29,14 +29,14 @@ const FAILURE_PERCENT: u64 = 20;
 
 /// A client's bounces are reported only if there are at least this many in an hour.
 const MANY_BOUNCES: u32 = 20;
-/// The bounce rate from which a client is reported, in percent of its delivery events. If the provider reports only
-/// bounces, the base is what the provider has sent.
+/// A client is reported if its bounces reach this percentage of its delivery events. If the provider reports only
+/// bounces, the percentage refers to the number of emails that the provider has sent.
 const BOUNCE_PERCENT: u64 = 5;
 
 const HALF_OPEN: &str =
     "its circuit is half-open: calls have failed or were slow, and the next ones will show whether it has recovered";
 
-/// The providers that are off or do not work.
+/// Returns a problem for each provider that is off or does not work.
 pub(super) fn impaired(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
     // Demotions are reported separately, in `demotions.rs`.
     let not_reported =
@@ -82,11 +82,12 @@ fn impaired_provider(operator: &Operator, snapshot: &Snapshot, view: &ProviderVi
     }
     let chains = operator.chains(snapshot.providers.iter().map(|view| &view.provider));
     for effect in operator.chain_effects(&snapshot.providers, name, TrafficEffect::from_view(view)) {
-        let lacks_second = chains.iter().any(|chain| chain.chain == effect.chain && !chain.has_second_provider());
+        let lacks_second_provider =
+            chains.iter().any(|chain| chain.chain == effect.chain && !chain.has_second_provider());
         detail += &format!(" {}", effect.text);
         if effect.fallback != Fallback::Working {
             detail += &snapshot.affected_clients(&effect.chain);
-        } else if lacks_second {
+        } else if lacks_second_provider {
             detail += " It has no working second provider.";
         }
         if stops_chain(view.state, provider.assessment.condition, effect.fallback) {
@@ -131,15 +132,16 @@ fn stops_chain(state: Availability, condition: Condition, fallback: Fallback) ->
     }
 }
 
-/// Returns when the current run of slow minutes began, and the median of the latest one. Minutes without attempts are
-/// skipped.
+/// Returns when the current series of slow minutes began, and the median attempt duration in the latest slow minute.
+/// Minutes without attempts are skipped.
 fn slow_since(provider: &str, last_hour: &Statistics) -> Option<(OffsetDateTime, std::time::Duration)> {
     let minutes = last_hour.providers.get(provider)?;
     // The index and the median of each slow minute, the latest first.
     let mut slow = Vec::new();
     for (index, minute) in minutes.iter().enumerate().rev() {
         let Some(median) = minute.percentile(50) else { continue };
-        // In the current minute the fast calls end first, so it cannot show that the provider has recovered.
+        // Fast calls end first, so a low median in the unfinished minute does not prove that the provider has
+        // recovered.
         let is_complete = index + 1 < minutes.len();
         if median > SLOW_MEDIAN {
             slow.push((index, median));
@@ -155,7 +157,8 @@ fn slow_since(provider: &str, last_hour: &Statistics) -> Option<(OffsetDateTime,
     is_slow.then(|| (last_hour.start + last_hour.step * first as u32, median))
 }
 
-/// Reports a slow provider. A hanging call is in no statistics until it ends, so messages in process count too.
+/// Reports a slow provider. A call that hangs does not appear in the statistics until it ends, so long calls that are
+/// still running (`hanging`) count too.
 fn slow_provider(
     provider: &str,
     slow_since: Option<(OffsetDateTime, std::time::Duration)>,

@@ -1,8 +1,9 @@
-//! The job behind `policy.resend_blocked`: after a bounce that is blamed on the provider (one with a cause), it sends a
-//! copy through another provider.
+//! The job behind `policy.resend_blocked`. After a bounce that is the provider's fault, it sends a copy through another
+//! provider. A bounce event has a `cause` only if it is the provider's fault.
 //!
-//! The first provider has given up, so the copy is not a duplicate. But the sender may be the one at fault. So a
-//! recipient domain gets few copies at first, and none once the other providers are demoted for it too.
+//! The first provider has given up, so the copy is not a duplicate. But the receiver may really be blocking the sender,
+//! and then the copies bounce too. So a recipient domain gets only a few copies at first, and no copies once the other
+//! providers are also demoted for that domain.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -19,8 +20,8 @@ use crate::{
     store::{BlockedMessage, MessageStatus, ResendingClients, StoreError},
 };
 
-/// In each run, a recipient domain may get this many copies, plus one for each recent copy since the last refusal. So
-/// the allowance doubles with each run.
+/// In each run, a recipient domain may get this many copies, plus one for each recent copy sent since the domain last
+/// refused a copy. So the allowance doubles with each run, as long as no copy is refused.
 const FIRST_COPIES: u64 = 3;
 
 /// An email gets no copy if its first attempt is older than this.
@@ -36,7 +37,7 @@ struct Run<'a> {
     allowances: BTreeMap<String, u64>,
 }
 
-/// The clients that have `policy.resend_blocked`.
+/// Returns the clients for which `policy.resend_blocked` is on.
 pub(crate) fn resending_clients(settings: &Settings) -> ResendingClients<'_> {
     let is_default = settings.policy.resend_blocked;
     let exceptions =
@@ -117,7 +118,8 @@ impl Operator {
 }
 
 impl Run<'_> {
-    /// The provider through which the email to this recipient has bounced, or why the recipient gets no copy.
+    /// Returns the provider through which the email to this recipient has bounced. The error says why the recipient
+    /// gets no copy.
     fn provider_to_avoid(
         &self,
         first: &MessageStatus,

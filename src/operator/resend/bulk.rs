@@ -1,7 +1,7 @@
 //! Sends the messages that match a filter again, a page at a time.
 //!
-//! The copies have the priority `BULK`, so that they do not wait in the lanes of new emails. A call can be retried with
-//! any filter, since `exclusive.rs` sends a recipient one copy at most.
+//! The copies have the priority `BULK`, so that they do not wait in the lanes of new emails. Retrying a call is safe,
+//! even with another filter: each recipient gets at most one copy (see `exclusive.rs`).
 
 use std::time::{Duration, Instant};
 
@@ -22,7 +22,8 @@ use crate::{
     store::{Actor, AuditAction, Filter, MessageStatus, PageCursor},
 };
 
-/// The limits for one commit: the number of copies, and their content in bytes. A larger message is committed alone.
+/// A page is handled in groups, and each group is stored in one commit. These are the limits for a group: the number of
+/// copies, and their content in bytes. A larger message is committed alone.
 const GROUP_MESSAGES: usize = 100;
 const GROUP_BYTES: usize = 2 << 20;
 
@@ -46,7 +47,8 @@ const COPIES_LEFT_OUT: &str = "messages that are copies are left out; send such 
 pub(crate) struct BulkResendRequest {
     /// Selects the messages, and also which of their recipients get a copy.
     pub filter: Filter,
-    /// The provider to avoid. `None` avoids the one that accepted each message, if its chain has another.
+    /// The provider to avoid. With `None`, each copy avoids the provider that accepted its first message, if the chain
+    /// has another provider.
     pub not_through: Option<ProviderName>,
     pub dry_run: bool,
     /// Where to start: the `next` of the previous page.
@@ -73,6 +75,7 @@ pub(crate) struct ResendCounts {
     pub already_sent: u64,
     pub delivered: u64,
     pub expired: u64,
+    /// Sensitive emails get no copy, because their body is removed after sending.
     pub sensitive: u64,
     /// Messages skipped for other reasons, which the warnings name.
     pub other: u64,
@@ -90,7 +93,7 @@ impl Operator {
             return Box::pin(self.resend_page(&request)).await;
         }
         let (operator, actor) = (self.clone(), actor.clone());
-        // In a task of its own, so that the audit log gets the result even if the caller is interrupted.
+        // The work runs in a separate task, so that the audit log gets the result even if the caller is interrupted.
         let task = tokio::spawn(async move { Box::pin(operator.resend_page_with_audit(&actor, &request)).await });
         task.await.map_err(|_| Error::panicked())?
     }
@@ -104,7 +107,9 @@ impl Operator {
         target.description += &not_through_suffix(request.not_through.as_ref());
         let entry = self.begin_audit(actor, AuditAction::ResendMessages, target).await?;
         let page = self.resend_page(request).await;
-        if let Ok(BulkResendPage { counts: ResendCounts { sent: count, .. }, .. }) = page {
+        if let Ok(result) = &page {
+            let count = result.counts.sent;
+            // A later page that sent nothing gets no audit entry.
             if count == 0 && request.from.is_some() {
                 entry.discard().await;
                 return page;
@@ -231,8 +236,8 @@ impl ResendCounts {
     }
 }
 
-/// The message with its recipients that match the filter. `None` if none does, which happens if an event has arrived
-/// since the message was listed.
+/// Pairs the message with its recipients that match the filter. Returns `None` if no recipient matches, which happens
+/// if an event has arrived since the message was listed.
 fn candidate<'a>(first: &'a MessageStatus, filter: &Filter) -> Option<Candidate<'a>> {
     let matching = status::matching_recipients(first, filter);
     let indexed = first.recipients.iter().zip((0..).map(RecipientIndex));
@@ -250,15 +255,16 @@ fn provider_warning(
     providers: &[ProviderStatus],
 ) -> Option<&'static str> {
     let chain = settings.chains.get(&copy.chain);
-    let is_allowed = |name: &str| copy.not_through.as_deref() != Some(name);
+    let is_excluded = |name: &str| copy.not_through.as_deref() == Some(name);
     let is_in_chain = |name: &str| chain.is_none_or(|chain| chain.providers().any(|other| other == name));
     let recipients = sent.requested_recipients();
     let mut accepted_by = recipients.iter().filter_map(|(_, recipient)| recipient.provider);
-    if accepted_by.any(|provider| is_allowed(provider.as_str()) && is_in_chain(provider.as_str())) {
+    if accepted_by.any(|provider| !is_excluded(provider.as_str()) && is_in_chain(provider.as_str())) {
         return Some(SAME_PROVIDER);
     }
 
-    let must_wait = chain?.providers().all(|name| !is_allowed(name) || is_off_or_draining(providers, name));
+    let chain = chain?;
+    let must_wait = chain.providers().all(|name| is_excluded(name) || is_off_or_draining(providers, name));
     must_wait.then_some(NO_PROVIDER_ON)
 }
 

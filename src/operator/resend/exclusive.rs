@@ -1,5 +1,5 @@
-//! Sends copies to recipients whose email a provider has accepted but not delivered. Each recipient gets at most one
-//! such copy, no matter who requests it or how often.
+//! Sends copies to recipients whose email a provider has accepted but not delivered. These copies are "exclusive": each
+//! recipient gets at most one, no matter who requests it or how often.
 //!
 //! The recipients are chosen optimistically, without a lock. If another process has sent one of them a copy in the
 //! meantime, the store refuses this copy and the recipients are chosen again.
@@ -30,20 +30,21 @@ pub(super) struct Candidate<'a> {
 /// The options that apply to all copies of a call.
 #[derive(Clone, Copy)]
 pub(super) struct ResendOptions<'a> {
-    /// `None` avoids the provider that has accepted the first message, if the chain has another.
+    /// The provider to avoid. With `None`, a copy avoids the provider that accepted the first message, if the chain has
+    /// another provider.
     pub not_through: Option<&'a ProviderName>,
     /// `None` keeps the priority of the first message.
     pub priority: Option<Priority>,
     pub dry_run: bool,
 }
 
-/// A copy that was accepted, or would be.
+/// A copy that was accepted, or that would be accepted if this were not a dry run.
 pub(super) struct SentCopy {
     pub id: MessageId,
     /// The recipients of the copy, as indexes into the first message.
     pub recipients: Vec<RecipientIndex>,
     pub chain: String,
-    /// The provider that it avoids.
+    /// The provider that the copy must not go through.
     pub not_through: Option<String>,
 }
 
@@ -73,9 +74,9 @@ pub(crate) enum ResendSkip {
 type Suppressed = BTreeSet<(ClientId, String)>;
 
 impl Operator {
-    /// Sends one copy of a message, at the same priority, to those of `recipients` that have no copy and are not
-    /// reported as delivered. Without `not_through`, the copy avoids the provider that accepted the message, if the
-    /// chain has another. Writes no audit entry. After an `Error`, the call can be retried.
+    /// Sends one copy of a message, at the same priority, to `recipients`. It skips each recipient that already has a
+    /// copy or is reported as delivered. Without `not_through`, the copy avoids the provider that accepted the message,
+    /// if the chain has another. Writes no audit entry. After an `Error`, the call can be retried.
     pub(crate) async fn resend_to(
         &self,
         first: &MessageStatus,
@@ -108,7 +109,8 @@ impl Operator {
         Ok(candidates.iter().filter_map(|candidate| results.remove(&candidate.first.id)).collect())
     }
 
-    /// Narrows each candidate to the recipients that may get a copy. If none is left, the reason goes into `results`.
+    /// Narrows each candidate to the recipients that may get a copy. If no recipient is left, the reason goes into
+    /// `results`.
     async fn choose_recipients<'a>(
         &self,
         candidates: &[Candidate<'a>],
@@ -186,6 +188,7 @@ impl Operator {
         for (first, result) in first_messages.into_iter().zip(store_results) {
             match result {
                 Ok(CopyResult::Stored { .. }) => {}
+                // Another copy was stored concurrently. Without a result, the candidate is tried again.
                 Ok(_) => {
                     results.remove(&first.id);
                 }
@@ -254,7 +257,8 @@ impl Candidate<'_> {
             } else if links.conflict(self.first.id, CopyKind::Exclusive, &[index]).is_some() {
                 skips.push(ResendSkip::AlreadySent);
             } else if recipient.state != RecipientState::Accepted {
-                // A retry may still send the first message to this recipient, but never to an accepted one.
+                // A retry may still send the first message to this recipient, so a copy could be a duplicate. Retries
+                // never go to accepted recipients.
                 skips.push(ResendSkip::NotAccepted);
             } else if suppressed.contains(&(self.first.client.clone(), recipient.address.key())) {
                 skips.push(ResendSkip::Suppressed);

@@ -1,8 +1,8 @@
 //! Sends a message again, as a copy: a separate message of the same client, linked to the first.
 //!
-//! Requests with the same idempotency key send only one copy, because the copy's own key is derived from it. Bulk
-//! resends (`bulk.rs`) and automatic ones (`automatic.rs`) go through `exclusive.rs` instead, which sends each
-//! recipient at most one copy.
+//! Requests with the same idempotency key send only one copy, because the copy's own key is derived from the request's
+//! key. Bulk resends (`bulk.rs`) and automatic ones (`automatic.rs`) go through `exclusive.rs` instead, which sends
+//! each recipient at most one copy.
 
 mod automatic;
 mod bulk;
@@ -32,18 +32,19 @@ pub(crate) struct ResendRequest {
     pub id: MessageId,
     /// The only recipient of the copy; `None` for all recipients of the first message.
     pub to: Option<EmailAddress>,
-    /// The provider that must not get the copy. `None` keeps the one that the message avoids, if it is a copy itself.
+    /// The provider that must not get the copy. With `None`, a copy of a copy avoids the same provider as the earlier
+    /// copy.
     pub not_through: Option<ProviderName>,
     /// Deduplicates requests. If it is empty, each request sends a copy.
     pub idempotency_key: String,
     /// Remove the recipients from the suppression list, instead of refusing.
     pub remove_suppression: bool,
     pub dry_run: bool,
-    /// Whether the actor has the scope `operate`, and not only `support`.
+    /// Whether the operator has the permission scope `operate`, and not only `support`.
     pub may_operate: bool,
 }
 
-/// What a request has done, or would do.
+/// The result of a resend request. In a dry run, it describes what would happen.
 pub(crate) struct ResendResult {
     /// The ID of the copy. `None` in a dry run, unless an earlier request with the same key has sent one.
     pub copy: Option<MessageId>,
@@ -52,7 +53,7 @@ pub(crate) struct ResendResult {
     pub plan: ResendPlan,
     /// Empty for a duplicate request.
     pub subject: String,
-    /// The entries that were removed. In a dry run: those that would stop the copy, or be removed.
+    /// The suppression entries that were removed. In a dry run, the entries that would block the copy or be removed.
     pub suppressions: Vec<SuppressionEntry>,
 }
 
@@ -71,12 +72,12 @@ impl Operator {
             return Err(Error::invalid("idempotency_key", cause));
         }
         self.check_not_through(request.not_through.as_ref()).await?;
-        // Outside the task, so that no copy is sent for a caller who gave up during this wait.
+        // Wait for memory before spawning the task, so that no copy is sent if the caller gives up during the wait.
         let first_id = self.message(request.id).await?.id;
         let memory = self.reserve_content(&[first_id]).await?;
         let (operator, actor) = (self.clone(), actor.clone());
-        // In a task of its own, so that a caller who stops waiting cannot leave the copy stored and the first message
-        // still retryable.
+        // The resend runs in a separate task, so that a caller who stops waiting cannot leave the copy stored and the
+        // first message still retryable.
         let task = tokio::spawn(async move {
             let _memory = memory;
             Box::pin(operator.resend_once(&actor, &request)).await
@@ -93,8 +94,9 @@ impl Operator {
 
         let key = copy_key(first.id, &request.idempotency_key, request.to.as_ref());
         let prepared = self.prepare_copy(&first, request, &plan).await;
-        // Look for a duplicate after the checks and before using their result: a concurrent request's copy may already
-        // have bounced and put its address on the suppression list.
+        // Look for a duplicate request after preparing the copy, but before acting on the result. The copy of a
+        // concurrent request may already have bounced and put its address on the suppression list, and this request
+        // must then be reported as a duplicate, not refused.
         if let Some(copy) = self.earlier_copy(&first.client, &key).await? {
             // Drop the warnings: they are about sending another copy, and this request sends none.
             let plan = ResendPlan { warnings: Vec::new(), ..plan };
@@ -197,7 +199,7 @@ impl Operator {
         }
     }
 
-    /// Takes the suppressed recipients off the list, and adds warnings about the lists of providers.
+    /// Removes the recipients from the suppression list, and warns if a provider's own list may still have an address.
     async fn remove_entries(&self, actor: &Actor, client: &ClientId, resent: &mut ResendResult) -> Result<(), Error> {
         let ResendResult { plan: ResendPlan { recipients, warnings, .. }, suppressions, .. } = resent;
         for address in recipients.iter() {
@@ -238,7 +240,7 @@ impl Operator {
         let plan = self.cancel_replaced(first.id, resent.plan).await;
         let resent = ResendResult { copy: Some(copy), is_duplicate, plan, ..resent };
         if is_duplicate {
-            // The request that has stored the copy has its own entry.
+            // The request that has stored the copy has its own audit entry.
             entry.discard().await;
             return Ok(resent);
         }
@@ -247,7 +249,8 @@ impl Operator {
         entry.close(Ok::<_, Error>(resent), describe).await
     }
 
-    /// Cancels the first message if the plan says so. The copy is stored, so a failure is only a warning.
+    /// Cancels the first message if the plan says so. The copy is already stored, so a failure to cancel only adds a
+    /// warning.
     async fn cancel_replaced(&self, first: MessageId, mut plan: ResendPlan) -> ResendPlan {
         if !plan.cancels_first {
             return plan;

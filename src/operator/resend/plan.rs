@@ -21,7 +21,7 @@ pub(crate) struct ResendPlan {
     pub cancels_first: bool,
     /// Whether a provider has accepted the first message for some recipient.
     pub is_partly_sent: bool,
-    /// What the operator should know. Each is a sentence without its full stop.
+    /// Warnings for the operator. Each warning is a sentence without its full stop.
     pub warnings: Vec<String>,
 }
 
@@ -32,15 +32,16 @@ impl ResendPlan {
         let is_to_another_address = to.is_some() && !first.recipients.iter().any(gets_copy);
         let (reached, missed): (Vec<_>, Vec<_>) = status::recipients(first).into_iter().partition(was_reached);
 
-        // A copy to another address replaces the first message only if it corrects the one rejected address. Otherwise
-        // it is an extra copy, and the first message still has to be sent.
+        // A copy to another address replaces the first message only if exactly one recipient was missed, and that
+        // recipient was rejected. Otherwise it is an extra copy, and the first message still has to be sent.
         let replaces_first = if is_to_another_address {
             matches!(&missed[..], [only] if only.state == RecipientState::Rejected)
         } else {
             missed.iter().all(|recipient| gets_copy(recipient.address))
         };
 
-        // Another address takes the place of the only recipient, or of the only one that was not reached.
+        // A copy to another address stands in for one recipient: the only recipient that was not reached, or else the
+        // message's only recipient.
         let replaced = match (&missed[..], &reached[..]) {
             ([only], _) | ([], [only]) if is_to_another_address => Some(only.address),
             _ => None,
@@ -48,11 +49,11 @@ impl ResendPlan {
         let indexed = first.recipients.iter().zip((0..).map(RecipientIndex));
         let covered = indexed.filter(|&(address, _)| gets_copy(address) || replaced == Some(address));
         let covered_recipients = covered.map(|(_, index)| index).collect();
-        let is_unknown = first.status == Status::FailedOutcomeUnknown;
-        let cancels_first = first.status.is_failed() && !is_unknown && replaces_first;
+        let is_outcome_unknown = first.status == Status::FailedOutcomeUnknown;
+        let cancels_first = first.status.is_failed() && !is_outcome_unknown && replaces_first;
 
         let mut warnings = Vec::new();
-        if is_unknown {
+        if is_outcome_unknown {
             let text = "the first message may have been sent. It cannot be canceled, and a retry that includes unknown \
                         outcomes sends it too";
             warnings.push(text.to_owned());

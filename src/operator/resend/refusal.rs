@@ -1,4 +1,4 @@
-//! Why a message is not sent again.
+//! The reasons for refusing to send a message again, with their error texts.
 
 use std::time::Duration;
 

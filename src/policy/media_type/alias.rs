@@ -1,8 +1,9 @@
-//! Other names of media types: those used before registration, and those that browsers and libraries send.
+//! Aliases of media types: names that were used before a type was registered with IANA, and nonstandard names that
+//! browsers and libraries send.
 
 use super::{DOCX, PPTX, XLSX, archive};
 
-/// Registered types, and their other names.
+/// Each registered type with its aliases, which are separated by spaces.
 const ALIASES: [(&str, &str); 32] = [
     ("application/gzip", "application/x-gzip"),
     ("application/json", "text/json application/x-json text/x-json"),
@@ -52,7 +53,7 @@ const ALIASES: [(&str, &str); 32] = [
     ("text/vcard", "application/vcard application/x-vcard text/directory text/vcf text/x-vcard"),
 ];
 
-/// Generic names that do not say which type a file has, besides wildcards.
+/// Generic types that say nothing about a file. Wildcards such as `image/*` are generic too, but are not listed here.
 const GENERIC: [&str; 15] = [
     "application/binary",
     "application/download",
@@ -71,7 +72,8 @@ const GENERIC: [&str; 15] = [
     "binary/octet-stream",
 ];
 
-/// Types that Windows programs declare for every file they can open, and which types such a file may have.
+/// Types that Windows programs declare for every file they can open, each with the real types that these files may
+/// have.
 const OPENED_BY: [(&str, &[&str]); 3] = [
     (
         "application/vnd.ms-excel",
@@ -87,7 +89,7 @@ const OPENED_BY: [(&str, &[&str]); 3] = [
     ("application/vnd.ms-powerpoint", &[PPTX, "application/vnd.oasis.opendocument.presentation"]),
 ];
 
-/// The registered type for a name, or the name itself.
+/// Returns the registered type if `essence` (a media type without parameters) is an alias, and otherwise `essence`.
 pub(super) fn registered(essence: &str) -> &str {
     let entry = ALIASES.iter().find(|(_, aliases)| aliases.split(' ').any(|alias| alias == essence));
     entry.map_or(essence, |(media, _)| *media)

@@ -1,6 +1,6 @@
-//! Recognizes zip files, and documents that are zip files inside.
+//! Recognizes zip files, and document formats that are based on zip.
 //!
-//! A damaged archive, or one that is not a known document without macros, counts as a plain zip file, which the default
+//! An archive that is damaged, or is not in a known format, counts as a plain zip file, which the default
 //! settings refuse.
 
 use super::{
@@ -11,7 +11,7 @@ use super::{
 /// An archive of unknown content.
 pub(super) const ZIP: &str = "application/zip";
 
-/// Documents that name their type in an entry `mimetype`.
+/// Document formats that state their media type in a zip entry named `mimetype`.
 const SELF_DESCRIBING: [&str; 10] = [
     "application/epub+zip",
     "application/vnd.oasis.opendocument.graphics",
@@ -49,7 +49,7 @@ pub(super) fn detect(content: &[u8]) -> &'static str {
     } else if let Some(types) = find("[content_types].xml") {
         office::detect(&read(types), &entries).unwrap_or(ZIP)
     } else if let Some(mimetype) = find("mimetype") {
-        open_document(&read(mimetype), &entries)
+        detect_by_mimetype_entry(&read(mimetype), &entries)
     } else if ["pass.json", "manifest.json", "signature"].iter().all(|name| find(name).is_some()) {
         "application/vnd.apple.pkpass"
     } else {
@@ -57,7 +57,7 @@ pub(super) fn detect(content: &[u8]) -> &'static str {
     }
 }
 
-fn open_document(name: &[u8], entries: &[Entry]) -> &'static str {
+fn detect_by_mimetype_entry(name: &[u8], entries: &[Entry]) -> &'static str {
     match SELF_DESCRIBING.iter().find(|known| known.as_bytes() == name.trim_ascii()) {
         Some(_) if entries.iter().any(is_macro) => "application/x-opendocument-macros",
         Some(media) => media,

@@ -43,7 +43,8 @@ fn refused_file(part: &MessagePart<'_>, allowed: &AllowedTypes, depth: usize) ->
         None if part.is_text() => return None,
         None => "",
     };
-    // Signatures and delivery reports are texts with types of their own. Only types that make a text executable matter.
+    // Signatures and delivery reports are harmless text with special media types. So the declared type is ignored,
+    // unless it makes the text executable.
     let declared = part
         .content_type()
         .and_then(|declared| MediaType::parse(&format!("{}/{}", declared.ctype(), declared.subtype()?)).ok())

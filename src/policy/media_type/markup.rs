@@ -2,7 +2,7 @@
 //!
 //! HTML is text that browsers recognize by its beginning (WHATWG, MIME Sniffing, section 7.1) and that contains further
 //! markup: a sentence that merely begins with a tag's name is plain text, and nothing in it can run. XML is text that
-//! declares itself as XML in its first line, or is well-formed. XML that a browser would run counts as HTML.
+//! declares itself as XML in its first line, or is well-formed. XML in which a browser would run code counts as HTML.
 
 use quick_xml::{
     Reader, XmlVersion,
@@ -15,7 +15,7 @@ const XML: &str = "application/xml";
 /// XML documents of Office, which Office opens directly.
 const OFFICE: &str = "application/x-mso-xml";
 
-/// The elements by which browsers recognize HTML at the beginning.
+/// Browsers treat a file as HTML if it begins with one of these tags.
 const HTML_TAGS: [&str; 16] = [
     "!doctype html",
     "html",
@@ -74,7 +74,7 @@ pub(super) fn detect(text: &str) -> Option<&'static str> {
 /// Whether the HTML in a text is only formatting: it is not a whole page, and has no form and nothing that runs.
 pub(super) fn is_only_formatting(text: &str) -> bool {
     let text = text.to_ascii_lowercase();
-    // A character reference could spell a scheme.
+    // Character references such as `&#106;` could hide a `javascript:` URL.
     let has_reference = ["&#", "&colon;", "&tab;", "&newline;"].iter().any(|reference| text.contains(reference));
     !(text.split('<').skip(1).any(is_active_tag)
         || text.rsplit('=').skip(1).any(ends_in_event_handler)
@@ -127,8 +127,8 @@ fn is_markup(tag: &str) -> bool {
 }
 
 /// Whether a tag is a link in angle brackets, `<http://example.com/?a=b>`. Browsers parse the part between the last
-/// slash and the first equals sign as an attribute name, and the rest as its value. A name with a question mark has no
-/// effect.
+/// slash and the first equals sign as an attribute name, and the rest as its value. An attribute whose name contains a
+/// question mark has no effect, so the link is harmless.
 fn is_link(tag: &str) -> bool {
     let Some((link, _)) = tag.split_once('>') else { return false };
     let attribute = link.split('=').next().and_then(|before| before.rsplit('/').next());
@@ -216,7 +216,7 @@ impl Document {
     fn visit_instruction(&mut self, target: &str, content: &str) {
         self.is_office |= target == "mso-application";
         // Only an embedded stylesheet matters: an external one is not attached, and browsers load none for a local
-        // file. A character reference could spell the scheme.
+        // file. Character references (`&#…;`) could hide the `data:` scheme.
         if target == "xml-stylesheet" {
             self.can_generate_elements |= has_scheme(content, "data:") || content.contains("&#");
         }

@@ -1,8 +1,9 @@
 //! Detects the media type of a file, and checks whether it may be sent.
 //!
-//! Receivers use different signs of a file's type: its content, its declared type (mail clients), or its extension
-//! (operating systems). Each must be allowed, so that a program cannot pass under a harmless name, nor a script under a
-//! harmless type.
+//! Software determines a file's type in three ways: by its content, by its declared type (mail clients), or by its
+//! extension (operating systems). All three types must be allowed, so that a program cannot hide behind a harmless
+//! name, nor a script behind a harmless type. In this module, an `essence` is a media type without its parameters, and
+//! a type is "named" if the settings allow it explicitly or by `*/*`, not only by a wildcard such as `image/*`.
 
 mod alias;
 mod archive;
@@ -125,7 +126,7 @@ const MAGIC_NUMBERS: [(&[u8], &str); 6] = [
     (b"dex\n", "application/vnd.android.dex"),
 ];
 
-/// What `infer` reports for every ASN.1 file: certificates, but also signed and encrypted documents.
+/// The type that `infer` reports for every ASN.1 file: certificates, but also signed and encrypted documents.
 const ASN1: &str = "application/x-x509-ca-cert";
 
 /// The magic number of OLE compound files: the old Office formats, Windows installers and Outlook messages.
@@ -254,8 +255,8 @@ const OLE_EXTENSIONS: [(&str, &str); 9] = [
     ("xlsx", XLSX),
 ];
 
-/// Program extensions that are also top-level domains, as in the file name `Invoice shop.example.com`. No interpreter
-/// runs such a file, as one would for `.pl` or `.sh`.
+/// Program extensions that are also top-level domains, as in the file name `Invoice shop.example.com`. `.pl` and `.sh`
+/// are domains too, but are not listed, because an interpreter would run a text file with those extensions.
 pub(super) const DOMAIN_EXTENSIONS: [&str; 2] = ["com", "app"];
 
 /// The first bytes of PDF files, Office documents and images.
@@ -307,7 +308,7 @@ pub(super) struct MediaTypeCheck<'a> {
     pub(super) content_allowed: bool,
     /// The type that the settings must name for the content to pass.
     pub(super) needed: &'a str,
-    /// For an attached email: what it contains that may not be sent.
+    /// For an attached email, a description of its first part that may not be sent.
     pub(super) refused_part: Option<String>,
     /// The registered name of the declared type, unless that is generic.
     pub(super) declared: Option<&'a str>,
@@ -357,8 +358,8 @@ pub(super) fn check<'a>(
     }
 }
 
-/// Checks a file whose type the settings need not allow, such as a signature. Text and unrecognized data pass, but
-/// nothing that is recognized as another type, or named like a program.
+/// Checks a file whose type the settings need not allow, such as a signature. Plain text, emails and unrecognized data
+/// always pass. Other recognized types, and file names of programs, are checked as usual.
 pub(super) fn check_exempt<'a>(
     content: &[u8],
     filename: &str,
@@ -373,8 +374,8 @@ pub(super) fn check_exempt<'a>(
 
 /// The extension of a file, if it makes the file executable and such files may not be sent.
 pub(super) fn refused_extension(filename: &str, content: &[u8], allowed: &AllowedTypes) -> Option<ProgramExtension> {
-    // DOS runs a `.com` file whatever its first bytes are. So harmless content does not clear `setup.com`: the name
-    // must also have a space in it.
+    // DOS runs a `.com` file whatever its first bytes are. So harmless content is not enough to allow `setup.com`. The
+    // name must also contain a space, as in `Invoice shop.example.com`.
     let is_document = || filename.trim_matches(['.', ' ']).contains(' ') && begins_as_document(content);
     program_extensions(filename)
         .filter(|program| !(DOMAIN_EXTENSIONS.contains(&program.extension) && is_document()))
@@ -397,8 +398,9 @@ fn has_program_name(declared: &MediaType, content: &[u8], allowed: &AllowedTypes
     names.any(|(_, value)| refused_extension(value, content, allowed).is_some())
 }
 
-/// The type of the content. If the content only shows that it is text, or nothing at all, the declared type is used,
-/// unless that type would have been recognized, or is a binary type that the settings do not name.
+/// Decides the file's type. If the content reveals no specific type, the declared type is used, with two exceptions. A
+/// declared type is ignored if real content of that type would have been recognized. It is also ignored if the content
+/// is binary and the settings do not name the type.
 fn resolve_type<'a>(detected: Detected, filename: &str, declared: Option<&'a str>, allowed: &AllowedTypes) -> &'a str {
     let declared_ole = declared.filter(|essence| OLE_EXTENSIONS.iter().any(|(_, media)| media == essence));
     let declared = declared.filter(|essence| !is_recognizable(essence));
@@ -428,7 +430,7 @@ fn can_be_archive(essence: &str) -> bool {
     !is_text && essence != EMAIL_TYPE && !essence.starts_with("application/pgp-")
 }
 
-/// What the content alone shows.
+/// The type detected from the content alone, without the file name or the declared type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Detected {
     Known(&'static str),

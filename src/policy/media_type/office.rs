@@ -1,7 +1,8 @@
 //! Recognizes Office Open XML documents, and whether they have macros or controls.
 //!
-//! Both follow from the media types of the parts in `[Content_Types].xml` (ECMA-376, part 2, section 10.1.2). A type
-//! declared for an extension is ignored if no part has that extension.
+//! A document is a zip file whose entries are called parts. Its type, and whether it has macros, follow from the media
+//! types of the parts in `[Content_Types].xml` (ECMA-376, part 2, section 10.1.2). A type declared for an extension is
+//! ignored if no part has that extension.
 
 use std::collections::HashMap;
 
@@ -9,7 +10,8 @@ use quick_xml::{Reader, XmlVersion, events::Event};
 
 use super::zip::Entry;
 
-/// The type of each document without and with macros. The type of its main part is the first plus `.main+xml`.
+/// For each document format, its media type without macros and with macros. The document's main part has the type
+/// without macros, followed by `.main+xml`.
 const DOCUMENTS: [(&str, &str); 7] = [
     (DOCX, DOCM),
     ("application/vnd.openxmlformats-officedocument.wordprocessingml.template", DOCM),
@@ -59,7 +61,7 @@ fn is_program_type(media: &str) -> bool {
     ["macroenabled", "vbaproject", "macrosheet", "activex"].iter().any(|kind| media.contains(kind))
 }
 
-/// Whether Office looks for a program under this name.
+/// Whether Office loads macros or ActiveX controls from a zip entry with this name.
 fn is_program(name: &str) -> bool {
     let mut segments = name.rsplit('/');
     segments.next() == Some("vbaproject.bin") || segments.any(|folder| matches!(folder, "macrosheets" | "activex"))
@@ -101,7 +103,7 @@ impl Types {
         }
     }
 
-    /// The types of the existing parts, and all types declared for a single part.
+    /// Returns the types in use: the default type of each existing part without an override, and all override types.
     fn in_use(mut self, entries: &[Entry]) -> Vec<String> {
         let by_extension = entries.iter().filter_map(|entry| {
             let has_override = self.overrides.contains_key(&format!("/{}", entry.name));

@@ -2,8 +2,8 @@
 
 use super::text::read;
 
-/// The parameters for a file of the type `essence`, with their values: the method of a calendar, without which mail
-/// clients show an invitation as a plain file (RFC 6047, section 2.4), and the charset of a text that is not ASCII.
+/// Returns the parameters for a file with the media type `essence`. A calendar gets `method`, without which mail
+/// clients show an invitation as a plain file (RFC 6047, section 2.4). A text that is not ASCII gets `charset`.
 pub(in crate::policy) fn detect_parameters(essence: &str, content: &[u8]) -> Vec<(&'static str, String)> {
     let mut parameters = Vec::new();
     if essence == "text/calendar" {
@@ -15,7 +15,8 @@ pub(in crate::policy) fn detect_parameters(essence: &str, content: &[u8]) -> Vec
     parameters
 }
 
-/// The value of METHOD, a property of the calendar itself: before its first component or after its last one.
+/// Returns the calendar's METHOD property. Only a METHOD directly inside VCALENDAR counts, not one inside a component
+/// such as VEVENT.
 fn method(content: &[u8]) -> Option<String> {
     let text = read(content)?;
     let mut depth = 0;
@@ -39,6 +40,7 @@ fn method(content: &[u8]) -> Option<String> {
 fn charset(content: &[u8]) -> Option<&'static str> {
     match content {
         [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => Some("utf-16"),
+        // Without a byte order mark, a zero second byte suggests an ASCII character in little-endian UTF-16.
         [first, 0, _, ..] if *first != 0 => Some("utf-16le"),
         _ if content.is_ascii() => None,
         _ => std::str::from_utf8(content).is_ok().then_some("utf-8"),
