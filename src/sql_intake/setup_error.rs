@@ -12,7 +12,8 @@ pub enum SetupError {
     /// The failure is temporary, so a retry may succeed.
     #[error("{0}")]
     Unavailable(String),
-    /// The source or the outbox rejected a statement. An operator must fix that database before a retry.
+    /// The source or the outbox has a lasting fault, such as a rejected statement. An operator must fix that database
+    /// before a retry.
     #[error("{0}")]
     Refused(String),
 }

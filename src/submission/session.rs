@@ -41,7 +41,8 @@ pub(super) enum Encryption {
 
 /// An accepted connection, with the tokens that end it.
 pub(super) struct SessionConnection {
-    /// The client's address. It is used only in logs and refusal records, so a proxy in front need not pass it on.
+    /// The client's address. It is used only in logs and refusal records. No decision depends on it, so a proxy in
+    /// front need not pass it on.
     pub(super) address: SocketAddr,
     pub(super) encryption: Encryption,
     /// Until the client logs in, the connection may be evicted (closed) to make room for a new connection.

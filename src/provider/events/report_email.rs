@@ -170,8 +170,8 @@ impl Fields {
         Self(fields)
     }
 
-    /// Splits a delivery status notification into its groups of fields, one group for each recipient. Some servers
-    /// write no empty line between them.
+    /// Splits a delivery status notification into its groups of fields: one for the message, then one for each
+    /// recipient. Some servers write no empty line between them.
     pub(super) fn groups(text: &str) -> Vec<Self> {
         let paragraphs =
             text.split("\n\n").map(|paragraph| Self::from_lines(paragraph.trim_start().lines(), usize::MAX));
@@ -183,8 +183,8 @@ impl Fields {
         let mut group: Vec<(String, String)> = Vec::new();
         for (name, value) in self.0.into_iter().filter(|(name, _)| is_status_field(name)) {
             if RECIPIENT_FIELDS.contains(&name.as_str()) && group.iter().any(|(field_name, _)| *field_name == name) {
-                // A repeated field starts the next recipient's group. If it is Final-Recipient, an Original-Recipient
-                // directly before it may belong to that next group too.
+                // A repeated recipient field starts the next recipient's group. If it is Final-Recipient, an
+                // Original-Recipient directly before it may belong to that next group too.
                 let last_two = group.last_chunk().map(|[(before, _), (last, _)]| (before.as_str(), last.as_str()));
                 let belongs_to_next = name == "final-recipient"
                     && last_two.is_some_and(|(before, last)| last == "original-recipient" && before != name);

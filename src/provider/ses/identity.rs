@@ -35,7 +35,7 @@ impl RefusedIdentity {
         let refusal = refusal.to_lowercase();
         let unverified = refusal.split_once(NOT_VERIFIED).map(|(_, identities)| identities);
         let identities = unverified.or_else(|| denied_identity(&refusal))?;
-        // Every address or domain contains a dot. A wildcard such as `*` names no identity.
+        // Text without a dot is not an address or a domain, so it names no identity.
         if !identities.trim_end_matches('.').contains('.') {
             return None;
         }

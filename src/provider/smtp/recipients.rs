@@ -138,8 +138,8 @@ impl Envelope {
         self.finish(Some(&classify(failure)))
     }
 
-    /// Builds the result. Recipients whose RCPT was accepted get the verdict of `classified`, which is `None` if the
-    /// server accepted no recipient.
+    /// Builds the result. Recipients in the state `Accepted` get the verdict of `classified`. Pass `None` only if there
+    /// are none.
     fn finish(self, classified: Option<&ClassifiedReply>) -> TransactionResult {
         let (mut refused, mut accepted, mut remaining) = (Vec::new(), Vec::new(), Vec::new());
         for (recipient, state) in self.0 {

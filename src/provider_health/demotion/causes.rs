@@ -1,9 +1,9 @@
 //! Finds faults of a provider from the causes in its bounce and deferral events. An event has a cause if it blames the
 //! provider's IP address, the sender authentication or our account. An address whose event has a cause is called a hit.
 //!
-//! A scope is a set of emails: all emails, or the emails to or from one domain. For each scope with a hit, a sliding
-//! window of its latest addresses is kept from one decision to the next. So a small domain is judged by its own
-//! addresses, however many emails go elsewhere.
+//! A scope is a set of emails: all emails, or only those to one domain, from one domain, or both. For each scope with a
+//! hit, a sliding window of its latest addresses is kept from one decision to the next. So a small domain is judged by
+//! its own addresses, however many emails go elsewhere.
 
 use std::{
     cmp::Reverse,

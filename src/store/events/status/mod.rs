@@ -48,7 +48,7 @@ impl EventLog {
         self.database.general.with_retries("subscribe", statement).await.map(drop)
     }
 
-    /// Gives the staged events of all clients their positions. Runs one SQL statement for each batch of events.
+    /// Gives the staged events of all clients their positions. Runs one SQL statement for every 2,000 events.
     pub(in crate::store) async fn publish_status_events(&self) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query_file_scalar!("src/store/events/status/publish.sql", BATCH, transaction::EVENT_POSITIONS)

@@ -97,8 +97,8 @@ impl Outbox {
     /// An erased message remains as a record: the address, the content and the replies of providers are removed. The
     /// addresses of other people in it stay. A second call finds nothing more.
     ///
-    /// Runs four SQL statements if no message matches, and one more transaction for every few hundred matches. Each
-    /// transaction is short, and waits only while retention empties the same day.
+    /// Runs four SQL statements if no message in that part matches, and one more transaction for every few hundred
+    /// matches. Each transaction is short, and waits only while retention empties the same day.
     pub async fn erase(
         &self,
         address: &EmailAddress,

@@ -209,7 +209,7 @@ async fn has_any_past_retention(tx: &mut Tx, day: Day, kept_since: Day) -> sqlx:
 }
 
 /// Returns how many messages the day has, and how many of them must be kept. Counting the recently finished messages
-/// stops once their number exceeds the day's total.
+/// stops once their number exceeds the day's total, which already shows that most must be kept.
 async fn count_staying(tx: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<(i64, i64)> {
     let (all, pending) = tally_of(&mut *tx, day).await?;
     let sql =

@@ -34,7 +34,7 @@ pub struct RetentionJob {
     processed: BTreeMap<Day, Day>,
     /// Like `processed`, for the days whose unneeded objects were deleted from the content store.
     swept: BTreeMap<Day, Day>,
-    /// The days that were postponed because most of their messages must be kept. Each is logged once.
+    /// The days that were postponed because too many of their messages must be kept. Each is logged once.
     postponed: BTreeSet<Day>,
     /// The days that were skipped because other sessions were using their partitions. Each is logged once.
     locked: BTreeSet<Day>,
