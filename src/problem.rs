@@ -267,8 +267,8 @@ impl Problem {
         format!("{}{}", self.code.as_str(), fields.collect::<String>())
     }
 
-    /// Whether this problem hides `other` from the problem list. While it does, the absence of `other` does not mean
-    /// that `other` has ended.
+    /// Whether this problem can take the place of `other` in the problem list. While it is listed, the absence of
+    /// `other` does not mean that `other` has ended.
     pub(crate) fn supersedes(&self, other: &Self) -> bool {
         use ProblemCode as Code;
         let (subject, other_subject) = (&self.subject, &other.subject);

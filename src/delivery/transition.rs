@@ -317,8 +317,9 @@ impl DeliveryState {
         }
     }
 
-    /// The provider to try after all others. This is the provider whose last attempt had an unknown outcome, or else a
-    /// provider that has deferred the message as often as allowed.
+    /// The provider to try after all others. This is the provider of the last attempt if its outcome was unknown, or
+    /// else a provider that has deferred the message as often as allowed. After its first unknown outcome, a provider
+    /// is still retried first, once (see `provider_to_try_first`).
     pub fn try_last(&self, policy: &RetryPolicy) -> Option<&ProviderName> {
         if let Some(provider) = &self.unknown_provider {
             return Some(provider);

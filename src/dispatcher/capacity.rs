@@ -99,7 +99,7 @@ impl ContentMemory {
     /// The memory that a send needs: the content, and its MIME form with attachments in base64 (RFC 2045, section 6.8:
     /// four bytes for three, plus line ends).
     fn units_for(&self, size_bytes: u64) -> u32 {
-        // 138 % is 4/3 for base64, plus a CRLF after every 76 characters, rounded up.
+        // Base64 with a CRLF after every 76 characters takes just under 137 % of the size, so 138 % is enough.
         let mime_bytes = size_bytes / 100 * 138;
         let bytes = size_bytes.saturating_add(mime_bytes).saturating_add(OVERHEAD_BYTES);
         u32::try_from(bytes.div_ceil(UNIT_BYTES)).unwrap_or(u32::MAX).min(self.total_units)
@@ -108,9 +108,9 @@ impl ContentMemory {
 
 /// The send slots: how many messages this process sends concurrently. Clones share them.
 ///
-/// Copies in `BULK` lanes may hold at most three quarters of the slots. An operator can exclude a provider for a copy,
-/// and the copy then does not count against that provider's capacity. Without this limit, such copies could fill all
-/// slots while they wait for a slow backup provider.
+/// Copies in `BULK` lanes may hold at most three quarters of the slots. A copy that excludes a provider does not count
+/// against that provider's capacity. Without this limit, such copies could fill all slots while they wait for a slow
+/// backup provider.
 #[derive(Clone)]
 pub(super) struct SendSlots {
     permits: Arc<Semaphore>,

@@ -387,7 +387,7 @@ impl ClaimLoop<'_> {
 const BATCH_WAIT: Duration = Duration::from_millis(5);
 
 /// Replaces `BATCH_WAIT` if messages are prefetched. Those messages keep their provider busy, so a claim can wait
-/// longer, until half of them have been sent.
+/// longer, until half of them have been sent too.
 const PREFETCH_BATCH_WAIT: Duration = Duration::from_millis(20);
 
 /// The maximum time between checks of an unavailable chain or of blocked messages.

@@ -29,8 +29,8 @@ use crate::{
 /// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::web::events::endpoint";
 
-/// The shortest time between two warnings about one provider and result. The port is public, so without this limit
-/// anyone could flood the log.
+/// The shortest time between two warnings about one provider and result. Without this limit, anyone who can reach the
+/// port could flood the log.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The values of the `result` label in metrics and logs.

@@ -20,7 +20,7 @@ pub(crate) use endpoint::{EventEndpoints, EventSources};
 /// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::web::events";
 
-/// The size of each connection's read buffer.
+/// The maximum size of each connection's read buffer.
 const BUFFER_BYTES: usize = 32 * 1024;
 
 /// Answers requests until `stop` is canceled. Then closes the port, and returns when the open requests are answered.

@@ -1,9 +1,9 @@
 //! Accepts a copy of a stored message: a separate message of the same client, under that client's present policy,
 //! routes and quota. The limit of emails to one address does not apply.
 //!
-//! The first message is the one that is copied. The copy keeps its correlation ID and its policy for unknown outcomes.
-//! The first message's priority selects the chain, and `CopyOptions::priority` selects the lane. A copy is due
-//! immediately, and respects the suppression list.
+//! The first message is the one that is copied. The copy keeps that message's correlation ID and policy for unknown
+//! outcomes. The first message's priority selects the chain, and `CopyOptions::priority` selects the lane. A copy is
+//! due immediately, and respects the suppression list.
 
 use std::{iter, sync::Arc};
 

@@ -126,8 +126,8 @@ impl RefusedClients {
 }
 
 impl RefusedEmail<'_> {
-    /// Whether the refusal is temporary: it comes from a rate limit or a server fault. They are reported as separate
-    /// problems.
+    /// Whether the refusal is temporary: it comes from the per-recipient limit or a server fault. Both are reported as
+    /// separate problems.
     fn is_temporary(&self) -> bool {
         matches!(self.reason, "RATE_LIMITED" | "OVERLOADED" | "STOPPING" | "DEADLINE_PASSED")
             || self.reason.ends_with("_UNAVAILABLE")

@@ -61,7 +61,7 @@ fn is_within(domain: &str, parent: &str) -> bool {
 pub struct Original {
     /// Headers and body. Each line ends in CRLF, and may begin with a dot.
     pub mime: Bytes,
-    /// The SMTP extensions that a provider needs to send this email unchanged.
+    /// The MIME support that a provider needs to send this email unchanged.
     pub requirement: Requirement,
     /// The address of `MAIL FROM`, if it is a valid one.
     pub mail_from: Option<EmailAddress>,
@@ -71,7 +71,7 @@ pub struct Original {
     pub other_addresses: Vec<EmailAddress>,
 }
 
-/// The SMTP extensions that a provider needs to send an original unchanged. Each level includes the earlier levels.
+/// The MIME support that a provider needs to send an original unchanged. Each level includes the earlier levels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Requirement {
     /// The email is all ASCII, so it needs no extension.

@@ -48,7 +48,7 @@ impl Operator {
         self.summaries(&[state]).await?.pop().ok_or_else(unknown_provider)
     }
 
-    /// Pauses or resumes a lane in all processes. Fails if no message or process uses the lane's chain.
+    /// Pauses or resumes a lane in all processes. Fails if the chain has no lane and is in no process's settings.
     pub(crate) async fn set_lane_mode(&self, actor: &Actor, lane: LaneName, mode: LaneMode) -> Result<(), Error> {
         let LaneName { chain, priority, client } = lane;
         let outbox = &self.store.outbox;

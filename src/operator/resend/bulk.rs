@@ -75,7 +75,7 @@ pub(crate) struct ResendCounts {
     pub already_sent: u64,
     pub delivered: u64,
     pub expired: u64,
-    /// Sensitive emails get no copy, because their body is removed after sending.
+    /// Sensitive emails get no copy: only their application can send another one.
     pub sensitive: u64,
     /// Messages skipped for other reasons, which the warnings name.
     pub other: u64,

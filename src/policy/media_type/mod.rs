@@ -359,7 +359,7 @@ pub(super) fn check<'a>(
 }
 
 /// Checks a file whose type the settings need not allow, such as a signature. Plain text, emails and unrecognized data
-/// always pass. Other recognized types, and file names of programs, are checked as usual.
+/// pass as content. Other recognized types, and file names of programs, are checked as usual.
 pub(super) fn check_exempt<'a>(
     content: &[u8],
     filename: &str,
@@ -398,9 +398,9 @@ fn has_program_name(declared: &MediaType, content: &[u8], allowed: &AllowedTypes
     names.any(|(_, value)| refused_extension(value, content, allowed).is_some())
 }
 
-/// Decides the file's type. If the content reveals no specific type, the declared type is used, with two exceptions. A
-/// declared type is ignored if real content of that type would have been recognized. It is also ignored if the content
-/// is binary and the settings do not name the type.
+/// Decides the file's type. If the content reveals no specific type, the declared type is used, or else the extension.
+/// A declared type is ignored if real content of that type would have been recognized. For binary content, the settings
+/// must name the type. For text, they must allow the declared type, unless it is executable.
 fn resolve_type<'a>(detected: Detected, filename: &str, declared: Option<&'a str>, allowed: &AllowedTypes) -> &'a str {
     let declared_ole = declared.filter(|essence| OLE_EXTENSIONS.iter().any(|(_, media)| media == essence));
     let declared = declared.filter(|essence| !is_recognizable(essence));
