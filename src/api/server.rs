@@ -119,7 +119,7 @@ impl Api {
             .layer_fn(|inner| Auth::new(inner, clients.clone()))
             // Outside the services, so that slow uploads count too.
             .layer_fn(|inner| Deadline { inner, max_timeout: server.call_timeout })
-            // Innermost, so that it sees only the errors of tonic and of the services.
+            // Innermost, next to tonic's services, whose errors it replaces.
             .map_response(add_error_details(server.max_request_bytes))
             .service(routes(email.clone(), &readiness, settings)?);
         let stop_timeout = async {

@@ -18,7 +18,7 @@ use crate::{
 /// How many of the messages that wait for the same block reason may be claimed at the moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BlockState {
-    /// The block reason still applies, so no message may be claimed.
+    /// No message may be claimed: the block reason still applies, or the available providers are full.
     Blocked,
     /// This many messages may be claimed as probes, which test whether the provider works again.
     Probe(usize),

@@ -11,7 +11,7 @@ use crate::{
     telemetry,
 };
 
-/// A provider as the reloaded settings define it.
+/// A provider as the settings define it.
 pub struct ConfiguredProvider {
     /// The adapter to use. If it is the one already in use, the provider is left unchanged.
     pub adapter: Arc<dyn Provider>,

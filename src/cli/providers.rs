@@ -1,4 +1,4 @@
-//! `postrider providers`: lists providers, sets their mode, and tests them.
+//! `postrider providers`: lists providers, sets their mode, and tests them. It also formats the steps of a test.
 
 use clap::{Args, Subcommand, ValueEnum, builder::NonEmptyStringValueParser};
 use serde_json::{Value, json};

@@ -36,7 +36,8 @@ section! {
         /// The maximum number of emails from one client to one address in an hour, counted in each process. 0 is no
         /// limit.
         emails_per_recipient_per_hour: u32 = 0 => within(EMAILS_PER_HOUR),
-        /// Whether blocked recipients automatically get a copy of the email through another provider.
+        /// Whether an email that bounces because the receiver blocks its provider is sent again through another
+        /// provider.
         resend_blocked: bool = false => any,
     }
 }

@@ -24,8 +24,7 @@ const MAX_OBJECT_BYTES: usize = 4 * 1024 * 1024;
 /// The minimum time between two warnings about slow uploads.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The parts that wait for an upload. The queue has no limit of its own: each part has a waiting caller, so the number
-/// of callers limits its length.
+/// The parts that wait for an upload. The queue has no limit of its own: its callers limit how much they add.
 pub(super) struct UploadQueue {
     waiting: Mutex<VecDeque<Upload>>,
     running: Semaphore,

@@ -1,5 +1,5 @@
 //! Authenticates and authorizes each call before its body is read, so that unknown clients cannot make the server
-//! buffer large requests.
+//! buffer large requests (up to 40 MB by default).
 
 use std::{
     future::ready,

@@ -21,7 +21,8 @@ use crate::{
     sandbox::{Inbox, inbox::InboxLimits},
 };
 
-/// The most connections that the baseline opens. A Postgres with default settings can spare this many.
+/// Caps the larger connection pool of the baseline in the scenario `accept`. A Postgres with default settings can spare
+/// this many connections.
 const MAX_CONNECTIONS: usize = 48;
 
 /// The goal of the scenario `accept` is at most this fraction of the best possible rate, which is that of a bare gRPC

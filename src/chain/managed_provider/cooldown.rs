@@ -3,7 +3,7 @@
 //! the cooldowns.
 //!
 //! After a misconfiguration, one call at a time is admitted as a *probe*, until one succeeds. After other cooldowns,
-//! *slow start* raises the number of concurrent calls step by step.
+//! and after a successful account check, *slow start* raises the number of concurrent calls step by step.
 //!
 //! This module has no lock, clock or random numbers: callers pass the time and the random value. Verdicts on recipients
 //! never cause a cooldown.

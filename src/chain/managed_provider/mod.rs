@@ -221,8 +221,8 @@ impl ManagedProvider {
     }
 }
 
-/// Whether the latest conclusive check has shown that the account is a sandbox: a test account that does not deliver to
-/// real recipients.
+/// Whether the latest conclusive check has shown that the account is a sandbox: a restricted account that discards
+/// emails, or sends only to approved recipients.
 #[derive(Clone, Copy)]
 pub(super) struct SandboxFinding {
     pub(super) at: OffsetDateTime,

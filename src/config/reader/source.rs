@@ -35,7 +35,7 @@ const PREFIX: &str = "POSTRIDER_";
 /// The separator between two levels in a variable's name.
 const SEPARATOR: &str = "__";
 
-/// The `POSTRIDER_…` environment variables, by name.
+/// The `POSTRIDER_…` environment variables that are valid Unicode and not empty, by name.
 #[derive(Clone)]
 pub(crate) struct Environment(BTreeMap<String, String>);
 

@@ -1,5 +1,5 @@
 //! The overview page. It shows, in this order: problems, the delivery events of the last 7 days, the number of messages
-//! in each status, and charts of recent activity.
+//! in each status, and recent activity, with the emails of the busiest clients.
 
 use maud::{Markup, html};
 
