@@ -135,7 +135,7 @@ impl Shared {
         let mut backoff = Backoff::new(MIN_BACKOFF, MAX_BACKOFF);
         let mut is_in_doubt = false;
         loop {
-            let failure = match self.outbox.store(&rows, self.lease()).await {
+            let failure = match self.outbox.try_accept_once(&rows, self.lease()).await {
                 Ok(stored_rows) => return Ok(stored_rows),
                 Err(failure) => failure,
             };

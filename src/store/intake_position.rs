@@ -34,9 +34,9 @@ impl IntakePositions {
                 "select slot, lsn, committed_at, failure from intake_position where source = $1",
                 source
             )
-            .fetch_optional(&self.database.general)
+            .fetch_optional(&self.database.general_pool)
         };
-        self.database.general.with_retries("intake_position", statement).await
+        self.database.general_pool.with_retries("intake_position", statement).await
     }
 
     /// Stores a position unless a later one is stored. A stored failure is kept. Returns `false` if the source's stored
@@ -57,15 +57,17 @@ impl IntakePositions {
                 position.committed_at,
                 position.failure
             )
-            .execute(&self.database.general)
+            .execute(&self.database.general_pool)
         };
-        Ok(self.database.general.with_retries("intake_position", statement).await?.rows_affected() == 1)
+        Ok(self.database.general_pool.with_retries("intake_position", statement).await?.rows_affected() == 1)
     }
 
     /// Removes the stored position of a source, so that reading resumes at the replication slot's own position. Runs
     /// one SQL statement.
     pub(crate) async fn remove_intake_position(&self, source: &str) -> Result<(), StoreError> {
-        sqlx::query!("delete from intake_position where source = $1", source).execute(&self.database.general).await?;
+        sqlx::query!("delete from intake_position where source = $1", source)
+            .execute(&self.database.general_pool)
+            .await?;
         Ok(())
     }
 }

@@ -34,9 +34,9 @@ impl SessionStore {
                 key_id,
                 lifetime.as_secs_f64()
             )
-            .execute(&self.database.general)
+            .execute(&self.database.general_pool)
         };
-        self.database.general.with_retries("begin_session", statement).await.map(drop)
+        self.database.general_pool.with_retries("begin_session", statement).await.map(drop)
     }
 
     /// The time since a session began or was renewed; `None` if it has ended or expired.
@@ -49,16 +49,16 @@ impl SessionStore {
                     and expires_at > now()"#,
                 cookie_hash
             )
-            .fetch_optional(&self.database.general)
+            .fetch_optional(&self.database.general_pool)
         };
-        let seconds = self.database.general.with_retries("find_session", statement).await?;
+        let seconds = self.database.general_pool.with_retries("find_session", statement).await?;
         Ok(seconds.map(|seconds| Duration::try_from_secs_f64(seconds).unwrap_or_default()))
     }
 
     /// Restarts the idle time of a session.
     pub(crate) async fn renew_session(&self, cookie_hash: &[u8]) -> Result<(), StoreError> {
         let statement = sqlx::query!("update console_session set used_at = now() where cookie_hash = $1", cookie_hash);
-        statement.execute(&self.database.general).await?;
+        statement.execute(&self.database.general_pool).await?;
         Ok(())
     }
 
@@ -70,9 +70,9 @@ impl SessionStore {
                 cookie_hash,
                 form_hash
             )
-            .fetch_optional(&self.database.general)
+            .fetch_optional(&self.database.general_pool)
         };
-        Ok(self.database.general.with_retries("find_session", statement).await?.unwrap_or(false))
+        Ok(self.database.general_pool.with_retries("find_session", statement).await?.unwrap_or(false))
     }
 
     /// Records a form as submitted. Returns `false` if it was submitted before, or if the session has ended.
@@ -89,7 +89,7 @@ impl SessionStore {
             form_hash,
             REMEMBERED_FORMS
         );
-        Ok(statement.execute(&self.database.general).await?.rows_affected() > 0)
+        Ok(statement.execute(&self.database.general_pool).await?.rows_affected() > 0)
     }
 
     /// Removes the sessions that were opened with a key not in `key_ids`. Sessions from an older version record no key,
@@ -97,15 +97,15 @@ impl SessionStore {
     pub(crate) async fn end_sessions_except(&self, key_ids: &[Vec<u8>]) -> Result<(), StoreError> {
         let statement =
             sqlx::query!("delete from console_session where key_id is not null and key_id <> all ($1)", key_ids);
-        statement.execute(&self.database.general).await?;
+        statement.execute(&self.database.general_pool).await?;
         Ok(())
     }
 
     pub(crate) async fn end_session(&self, cookie_hash: &[u8]) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!("delete from console_session where cookie_hash = $1", cookie_hash)
-                .execute(&self.database.general)
+                .execute(&self.database.general_pool)
         };
-        self.database.general.with_retries("end_session", statement).await.map(drop)
+        self.database.general_pool.with_retries("end_session", statement).await.map(drop)
     }
 }

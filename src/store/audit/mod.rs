@@ -163,8 +163,10 @@ impl AuditLog {
         let target = AuditTarget { messages: message.into_iter().collect(), ..AuditTarget::default() };
         let entry = NewEntry { key: Uuid::now_v7(), actor, action, target: &target, result: Some("") };
         match message.filter(|_| action == AuditAction::ViewContent) {
-            Some(id) => self.database.general.with_retries("audit", || self.insert_view(&entry, id)).await,
-            None => self.database.general.with_retries("audit", || entry.insert(&self.database.general)).await,
+            Some(id) => self.database.general_pool.with_retries("audit", || self.insert_view(&entry, id)).await,
+            None => {
+                self.database.general_pool.with_retries("audit", || entry.insert(&self.database.general_pool)).await
+            }
         }
     }
 
@@ -177,7 +179,7 @@ impl AuditLog {
         result: Option<&str>,
     ) -> Result<AuditKey, StoreError> {
         let entry = NewEntry { key: Uuid::now_v7(), actor, action, target, result };
-        self.database.general.with_retries("audit", || entry.insert(&self.database.general)).await?;
+        self.database.general_pool.with_retries("audit", || entry.insert(&self.database.general_pool)).await?;
         Ok(AuditKey(entry.key))
     }
 
@@ -185,9 +187,9 @@ impl AuditLog {
     pub(crate) async fn set_audit_result(&self, key: AuditKey, result: &str) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!("update audit_log set result = $2 where key = $1", key.0, result)
-                .execute(&self.database.general)
+                .execute(&self.database.general_pool)
         };
-        self.database.general.with_retries("audit", statement).await.map(drop)
+        self.database.general_pool.with_retries("audit", statement).await.map(drop)
     }
 
     /// Adds a message that the action has created to its entry. Runs one idempotent SQL statement.
@@ -198,9 +200,9 @@ impl AuditLog {
                 key.0,
                 id.as_uuid()
             )
-            .execute(&self.database.general)
+            .execute(&self.database.general_pool)
         };
-        self.database.general.with_retries("audit", statement).await.map(drop)
+        self.database.general_pool.with_retries("audit", statement).await.map(drop)
     }
 
     /// Up to `limit` entries with ids below `before`, newest first. Runs one transaction.
@@ -212,7 +214,7 @@ impl AuditLog {
     ) -> Result<Vec<AuditEntry>, StoreError> {
         let statement = || async {
             let settings = if filter.message.is_some() { BY_MESSAGE } else { BY_INDEX };
-            let mut tx = self.database.general.begin(settings).await?;
+            let mut tx = self.database.general_pool.begin(settings).await?;
             let rows = sqlx::query_file!(
                 "src/store/audit/list.sql",
                 filter.client.as_deref(),
@@ -226,7 +228,7 @@ impl AuditLog {
             tx.commit().await?;
             Ok(rows)
         };
-        let rows = self.database.general.with_retries("audit", statement).await?;
+        let rows = self.database.general_pool.with_retries("audit", statement).await?;
         let entries = rows.into_iter().map(|row| AuditEntry {
             id: row.id,
             at: row.at,
@@ -243,7 +245,7 @@ impl AuditLog {
 
     /// Inserts the entry for a view, unless there is a recent one.
     async fn insert_view(&self, entry: &NewEntry<'_>, message: MessageId) -> sqlx::Result<()> {
-        let mut tx = self.database.general.begin(BY_MESSAGE).await?;
+        let mut tx = self.database.general_pool.begin(BY_MESSAGE).await?;
         // The lock serializes concurrent views, so that the later ones see the entry of the first.
         sqlx::query!("select pg_advisory_xact_lock(hashtextextended($1, 0))", format!("view {message}"))
             .execute(&mut tx)

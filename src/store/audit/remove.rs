@@ -28,7 +28,7 @@ impl AuditRetention {
             return Ok(());
         }
         let until = Day::from_time(self.log.database.read_time().await? - self.settings.audit_log);
-        let database = &self.log.database.slow;
+        let database = &self.log.database.slow_query_pool;
         let batch = self.settings.batch;
         let statement = || {
             sqlx::query!(
@@ -74,17 +74,17 @@ impl AuditLog {
                 ERASED_ADDRESS,
                 pattern.anywhere()
             )
-            .execute(&self.database.slow)
+            .execute(&self.database.slow_query_pool)
         };
-        self.database.slow.with_retries("erase", statement).await.map(drop)
+        self.database.slow_query_pool.with_retries("erase", statement).await.map(drop)
     }
 
     /// Removes an entry that has no result yet. Runs one SQL statement.
     pub(crate) async fn discard_audit_entry(&self, key: AuditKey) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!("delete from audit_log where key = $1 and result is null", key.0)
-                .execute(&self.database.general)
+                .execute(&self.database.general_pool)
         };
-        self.database.general.with_retries("audit", statement).await.map(drop)
+        self.database.general_pool.with_retries("audit", statement).await.map(drop)
     }
 }

@@ -75,9 +75,9 @@ impl CheckStore {
     pub async fn records(&self, providers: &[&str]) -> Result<BTreeMap<String, ProviderRecord>, StoreError> {
         let statement = || {
             sqlx::query_file_as!(RecordRow, "src/store/checks/read.sql", providers as _)
-                .fetch_all(&self.database.general)
+                .fetch_all(&self.database.general_pool)
         };
-        let rows = self.database.general.with_retries("provider_checks", statement).await?;
+        let rows = self.database.general_pool.with_retries("provider_checks", statement).await?;
         Ok(rows.into_iter().map(|row| (row.provider.clone(), row.into_record())).collect())
     }
 
@@ -101,7 +101,7 @@ impl CheckStore {
             // Use the clock that also dates the start of the check, which must not come before the claim.
             self.database.clock.now()
         );
-        Ok(statement.execute(&self.database.general).await?.rows_affected() == 1)
+        Ok(statement.execute(&self.database.general_pool).await?.rows_affected() == 1)
     }
 
     /// Like `claim_check`, but for the regular test email.
@@ -121,7 +121,7 @@ impl CheckStore {
             provider.as_str(),
             record.email_claimed_at
         );
-        Ok(statement.execute(&self.database.general).await?.rows_affected() == 1)
+        Ok(statement.execute(&self.database.general_pool).await?.rows_affected() == 1)
     }
 
     /// Saves the result of a check. `is_first` means that this process has not checked these settings before. Runs one
@@ -148,9 +148,9 @@ impl CheckStore {
                 check.backoff.map(|backoff| began_at + backoff),
                 check.cause == Some(HealthCause::SANDBOX)
             )
-            .execute(&self.database.general)
+            .execute(&self.database.general_pool)
         };
-        self.database.general.with_retries("provider_checks", statement).await?;
+        self.database.general_pool.with_retries("provider_checks", statement).await?;
         Ok(())
     }
 
@@ -181,7 +181,7 @@ impl CheckStore {
             now,
             now - max_gap_in_series
         );
-        statement.execute(&self.database.general).await?;
+        statement.execute(&self.database.general_pool).await?;
         Ok(())
     }
 
@@ -211,7 +211,7 @@ impl CheckStore {
             previous.is_some_and(|previous| previous != account),
             since
         );
-        statement.execute(&self.database.general).await?;
+        statement.execute(&self.database.general_pool).await?;
         Ok(())
     }
 
@@ -227,7 +227,7 @@ impl CheckStore {
             provider.as_str(),
             chains
         );
-        statement.execute(&self.database.general).await?;
+        statement.execute(&self.database.general_pool).await?;
         Ok(())
     }
 
@@ -243,16 +243,16 @@ impl CheckStore {
                 "#,
                 provider.as_str()
             )
-            .execute(&self.database.general)
+            .execute(&self.database.general_pool)
         };
-        self.database.general.with_retries("provider_checks", statement).await?;
+        self.database.general_pool.with_retries("provider_checks", statement).await?;
         Ok(())
     }
 
     /// The last failed attempts of a provider, newest first. Rejections of a recipient are left out. Runs at most two
     /// SQL statements, which read the history of a few messages.
     pub(crate) async fn failed_attempts(&self, provider: &str) -> Result<Vec<FailedAttempt>, StoreError> {
-        let general = &self.database.general;
+        let general = &self.database.general_pool;
         let statement = || {
             sqlx::query_scalar!("select failed_messages from provider_traffic where provider = $1", provider)
                 .fetch_optional(general)

@@ -65,7 +65,7 @@ impl CheckStore {
             email.map(|email| email.to.as_str()),
             notice
         );
-        statement.execute(&self.database.general).await?;
+        statement.execute(&self.database.general_pool).await?;
         Ok(id)
     }
 
@@ -87,7 +87,7 @@ impl CheckStore {
             interval(ABANDONED_AFTER)
         );
         let mut requests = Vec::new();
-        for row in statement.fetch_all(&self.database.general).await? {
+        for row in statement.fetch_all(&self.database.general_pool).await? {
             let request = match row.notice.and_then(|notice| serde_json::from_value(notice).ok()) {
                 Some(StoredNotice { from, to, subject, text }) => {
                     ProviderRequest::Notice(NoticeEmail { from, to, subject, text })
@@ -106,7 +106,7 @@ impl CheckStore {
         let steps: Vec<StoredStep> = steps.into_iter().map(StoredStep::from).collect();
         let steps = serde_json::to_value(steps).map_err(unreadable)?;
         let statement = sqlx::query!("update provider_test_request set steps = $2 where id = $1", id, steps);
-        statement.execute(&self.database.general).await?;
+        statement.execute(&self.database.general_pool).await?;
         Ok(())
     }
 
@@ -114,9 +114,9 @@ impl CheckStore {
     pub(crate) async fn request_answer(&self, id: Uuid) -> Result<Option<Vec<CheckStep>>, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select steps from provider_test_request where id = $1", id)
-                .fetch_optional(&self.database.general)
+                .fetch_optional(&self.database.general_pool)
         };
-        let Some(steps) = self.database.general.with_retries("provider_checks", statement).await?.flatten() else {
+        let Some(steps) = self.database.general_pool.with_retries("provider_checks", statement).await?.flatten() else {
             return Ok(None);
         };
         let steps: Vec<StoredStep> =
@@ -130,13 +130,15 @@ impl CheckStore {
             "delete from provider_test_request where requested_at <= now() - $1::interval",
             interval(ABANDONED_AFTER)
         );
-        statement.execute(&self.database.general).await?;
+        statement.execute(&self.database.general_pool).await?;
         Ok(())
     }
 
     /// Deletes a request, answered or not. Runs one SQL statement.
     pub(crate) async fn remove_request(&self, id: Uuid) -> Result<(), StoreError> {
-        sqlx::query!("delete from provider_test_request where id = $1", id).execute(&self.database.general).await?;
+        sqlx::query!("delete from provider_test_request where id = $1", id)
+            .execute(&self.database.general_pool)
+            .await?;
         Ok(())
     }
 }

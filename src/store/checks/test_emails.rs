@@ -63,9 +63,9 @@ impl CheckStore {
                 addresses.to,
                 self.database.clock.now()
             )
-            .execute(&self.database.general)
+            .execute(&self.database.general_pool)
         };
-        self.database.general.with_retries("provider_checks", statement).await?;
+        self.database.general_pool.with_retries("provider_checks", statement).await?;
         Ok(())
     }
 
@@ -107,9 +107,9 @@ impl CheckStore {
                 reply,
                 ERASED_ADDRESS
             )
-            .execute(&self.database.general)
+            .execute(&self.database.general_pool)
         };
-        self.database.general.with_retries("provider_checks", statement).await?;
+        self.database.general_pool.with_retries("provider_checks", statement).await?;
         Ok(())
     }
 
@@ -130,9 +130,9 @@ impl CheckStore {
                 AddressPattern::new(address.as_str()).exact(),
                 ERASED_ADDRESS
             )
-            .execute(&self.database.general)
+            .execute(&self.database.general_pool)
         };
-        self.database.general.with_retries("provider_checks", statement).await?;
+        self.database.general_pool.with_retries("provider_checks", statement).await?;
         Ok(())
     }
 }

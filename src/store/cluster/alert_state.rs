@@ -44,9 +44,9 @@ impl Cluster {
                 interval(lease),
                 interval(HEARTBEAT_TIMEOUT)
             )
-            .fetch_one(&self.database.general)
+            .fetch_one(&self.database.general_pool)
         };
-        let row = self.database.general.with_retries("alerts", statement).await?;
+        let row = self.database.general_pool.with_retries("alerts", statement).await?;
         Ok(match row.ledger {
             Some(ledger) => NoticeLease::Acquired { ledger },
             None => NoticeLease::HeldByAnother { processes: u32::try_from(row.processes).unwrap_or(u32::MAX) },
@@ -71,8 +71,8 @@ impl Cluster {
                 interval(lease),
                 ledger
             )
-            .execute(&self.database.general)
+            .execute(&self.database.general_pool)
         };
-        Ok(self.database.general.with_retries("alerts", statement).await?.rows_affected() == 1)
+        Ok(self.database.general_pool.with_retries("alerts", statement).await?.rows_affected() == 1)
     }
 }

@@ -39,7 +39,7 @@ impl Cluster {
         change: impl Fn(&mut Vec<Demotion>) -> T,
     ) -> Result<T, StoreError> {
         let transaction = || async {
-            let mut tx = self.database.general.begin("").await?;
+            let mut tx = self.database.general_pool.begin("").await?;
             let before = lock_demotions(&mut tx, provider.as_str()).await?.current();
             let mut after = before.clone();
             let result = change(&mut after);
@@ -49,7 +49,7 @@ impl Cluster {
             tx.commit().await?;
             Ok(result)
         };
-        self.database.general.with_retries("provider_state", transaction).await
+        self.database.general_pool.with_retries("provider_state", transaction).await
     }
 }
 

@@ -26,9 +26,9 @@ impl Cluster {
                 ",
                 i64::from(max)
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        let rows = self.database.general.with_retries("provider_state", statement).await?;
+        let rows = self.database.general_pool.with_retries("provider_state", statement).await?;
         let ended = rows.into_iter().filter_map(|row| {
             let columns = DemotionColumns { demotions: Value::Array(vec![row.demotion]), ..DemotionColumns::default() };
             Some(EndedDemotion { provider: row.provider, demotion: columns.all().pop()?, ended_at: row.ended_at })

@@ -153,9 +153,9 @@ impl Cluster {
                 NEWEST_VERSION,
                 problems::to_json(&member.problems)
             )
-            .fetch_one(&self.database.general)
+            .fetch_one(&self.database.general_pool)
         };
-        let row = self.database.general.with_retries("presence", statement).await?;
+        let row = self.database.general_pool.with_retries("presence", statement).await?;
 
         let mut shares = BTreeMap::new();
         for (provider, (&rank, &others)) in zip(&member.providers, zip(&row.before, &row.senders)) {
@@ -174,9 +174,9 @@ impl Cluster {
     pub(crate) async fn dispatchers(&self) -> Result<Dispatchers, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select max(seen_at) from dispatcher where 'dispatch' = any (roles)")
-                .fetch_one(&self.database.general)
+                .fetch_one(&self.database.general_pool)
         };
-        let last_heartbeat = self.database.general.with_retries("dispatchers", statement).await?;
+        let last_heartbeat = self.database.general_pool.with_retries("dispatchers", statement).await?;
         let running_until = last_heartbeat.map(|seen_at| seen_at + HEARTBEAT_TIMEOUT);
         let now = self.database.clock.now();
         if running_until.is_some_and(|until| until > now) {
@@ -198,9 +198,9 @@ impl Cluster {
                 "#,
                 interval(HEARTBEAT_TIMEOUT)
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        self.database.general.with_retries("dispatchers", statement).await
+        self.database.general_pool.with_retries("dispatchers", statement).await
     }
 
     /// Returns each distinct error that kept running processes from reloading their settings, with the number of
@@ -218,9 +218,9 @@ impl Cluster {
                 "#,
                 interval(HEARTBEAT_TIMEOUT)
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        let rows = self.database.general.with_retries("dispatchers", statement).await?.into_iter();
+        let rows = self.database.general_pool.with_retries("dispatchers", statement).await?.into_iter();
         Ok(rows.map(|row| (row.processes.unsigned_abs(), ReloadFailure { error: row.error, at: row.at })).collect())
     }
 
@@ -232,7 +232,7 @@ impl Cluster {
             member.id,
             interval(HEARTBEAT_TIMEOUT)
         )
-        .execute(&self.database.general)
+        .execute(&self.database.general_pool)
         .await?;
         Ok(())
     }

@@ -28,17 +28,17 @@ impl Cluster {
         let Some(payload) = encode(&notifier.take_for_others()) else { return Ok(()) };
         // This is not retried after a lost reply, because the notification would come too late.
         sqlx::query!("select pg_notify($1, $2)", &*self.database.schema, payload)
-            .fetch_one(&self.database.frequent)
+            .fetch_one(&self.database.hot_path_pool)
             .await?;
         Ok(())
     }
 
     /// Starts to listen to other processes; `None` behind a pooler in transaction mode.
     pub async fn listener(&self) -> Result<Option<PeerListener>, StoreError> {
-        if !self.database.general.keeps_sessions() {
+        if !self.database.general_pool.keeps_sessions() {
             return Ok(None);
         }
-        Ok(Some(PeerListener(self.database.general.listen(&self.database.schema).await?)))
+        Ok(Some(PeerListener(self.database.general_pool.listen(&self.database.schema).await?)))
     }
 }
 

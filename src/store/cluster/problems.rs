@@ -36,9 +36,9 @@ impl Cluster {
                 "#,
                 interval(HEARTBEAT_TIMEOUT)
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        let rows = self.database.general.with_retries("dispatchers", statement).await?;
+        let rows = self.database.general_pool.with_retries("dispatchers", statement).await?;
         Ok(ProcessReports {
             problems: rows.iter().filter_map(|row| row.problems.as_ref()).flat_map(from_json).collect(),
             lacks_maintainer: !rows.is_empty() && !rows.iter().any(|row| row.maintains),

@@ -72,17 +72,18 @@ impl Cluster {
                 "#,
                 interval(CHAIN_GRACE_PERIOD)
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        let rows = self.database.general.with_retries("provider_state", statement).await?;
+        let rows = self.database.general_pool.with_retries("provider_state", statement).await?;
         rows.into_iter().map(read_status).collect()
     }
 
     /// Returns the modes of all providers by name, including those that no running process uses. Runs one SQL
     /// statement.
     pub(crate) async fn provider_modes(&self) -> Result<BTreeMap<String, ProviderMode>, StoreError> {
-        let statement = || sqlx::query!("select provider, mode from provider_state").fetch_all(&self.database.general);
-        let rows = self.database.general.with_retries("provider_state", statement).await?;
+        let statement =
+            || sqlx::query!("select provider, mode from provider_state").fetch_all(&self.database.general_pool);
+        let rows = self.database.general_pool.with_retries("provider_state", statement).await?;
         Ok(rows.into_iter().filter_map(|row| Some((row.provider, ProviderMode::parse(&row.mode)?))).collect())
     }
 
@@ -97,9 +98,9 @@ impl Cluster {
                 from provider_state
                 "#
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        let rows = self.database.general.with_retries("provider_state", statement).await?;
+        let rows = self.database.general_pool.with_retries("provider_state", statement).await?;
         let times = rows.into_iter().map(|row| {
             (row.provider, ProviderTimes { mode_since: row.mode_since, unavailable_since: row.unavailable_since })
         });
@@ -158,7 +159,7 @@ impl Cluster {
             &reasons_without_cause,
             change.known_version
         )
-        .fetch_optional(&self.database.general)
+        .fetch_optional(&self.database.general_pool)
         .await?;
         row.map(read_status).transpose()
     }
@@ -201,9 +202,9 @@ impl Cluster {
                 mode.as_str(),
                 interval(CHAIN_GRACE_PERIOD)
             )
-            .fetch_optional(&self.database.general)
+            .fetch_optional(&self.database.general_pool)
         };
-        self.database.general.with_retries("provider_state", statement).await?.map(read_status).transpose()
+        self.database.general_pool.with_retries("provider_state", statement).await?.map(read_status).transpose()
     }
 }
 

@@ -50,22 +50,28 @@ impl Database {
     pub(in crate::store) fn new(settings: &config::Database, servers: &Arc<Servers>) -> Self {
         // Half of the connections are reserved for frequent statements, so that heavy read traffic cannot delay them.
         let general_size = (settings.max_connections / 2).max(1);
-        let frequent_size = settings.max_connections.div_ceil(2);
-        let general = Runner::new(settings, servers, general_size, Plans::PerCall);
-        let frequent = match settings.pooling {
-            Pooling::Session => Runner::new(settings, servers, frequent_size, Plans::Cached),
+        let hot_path_size = settings.max_connections.div_ceil(2);
+        let general_pool = Runner::new(settings, servers, general_size, Plans::PerCall);
+        let hot_path_pool = match settings.pooling {
+            Pooling::Session => Runner::new(settings, servers, hot_path_size, Plans::Cached),
             // Unnamed prepared statements are planned each time anyway.
-            Pooling::Transaction => Runner::new(settings, servers, frequent_size, Plans::PerCall),
+            Pooling::Transaction => Runner::new(settings, servers, hot_path_size, Plans::PerCall),
         };
-        let slow = general.with_limit(LONG_TIMEOUT);
-        Self { general, frequent, slow, clock: Clock::default(), schema: settings.schema.as_str().into() }
+        let slow_query_pool = general_pool.with_limit(LONG_TIMEOUT);
+        Self {
+            general_pool,
+            hot_path_pool,
+            slow_query_pool,
+            clock: Clock::default(),
+            schema: settings.schema.as_str().into(),
+        }
     }
 
     /// Connects and runs a statement. A pooler accepts connections even if the database is down, so only a statement
     /// shows that it is up.
     async fn check_connection(&self) -> Result<(), StoreError> {
         // Connect outside the pool first: that fails immediately with the cause, whereas the pool would retry.
-        self.general.dedicated_connection().await?.close().await?;
+        self.general_pool.dedicated_connection().await?.close().await?;
         self.check_encoding().await?;
         self.measure_clock().await
     }
@@ -78,7 +84,7 @@ impl Database {
                 current_setting('server_encoding') as "encoding!",
                 to_regclass('message') is not null as "has_tables!""#
         );
-        let found = found.fetch_one(&self.general).await?;
+        let found = found.fetch_one(&self.general_pool).await?;
         // `SQL_ASCII` stores the bytes of UTF-8 as they are.
         if matches!(found.encoding.as_str(), "UTF8" | "SQL_ASCII") {
             return Ok(());
@@ -101,8 +107,8 @@ impl Database {
     /// If another session has locked a table, for a backup for example, this keeps retrying with a short lock timeout.
     /// A long wait for the lock would block every session that uses the table.
     pub async fn migrate(&self) -> Result<(), StoreError> {
-        self.check_permission(&self.general).await?;
-        let mut connection = self.general.dedicated_connection().await?;
+        self.check_permission(&self.general_pool).await?;
+        let mut connection = self.general_pool.dedicated_connection().await?;
         let migrated = within(MIGRATION_TIMEOUT, self.migrate_with_retries(&mut connection)).await;
         close_connection(connection).await;
         migrated
@@ -130,7 +136,7 @@ impl Database {
         // `migrate_in` takes a transaction-level lock instead of sqlx's session-level one, because behind a pooler the
         // session may go to another client next.
         migrator.set_locking(false);
-        let mut transaction = connection.begin_with(self.general.begin_sql(LOCK_TIMEOUT)).await?;
+        let mut transaction = connection.begin_with(self.general_pool.begin_sql(LOCK_TIMEOUT)).await?;
         // Keeps sqlx from logging slow migrations.
         let migrating = self.migrate_in(&mut migrator, &mut transaction).with_subscriber(Dispatch::none());
         let migrated = migrating.await;
@@ -188,7 +194,7 @@ impl Database {
     /// How many migrations of this version have not been applied.
     pub async fn missing_migrations(&self) -> Result<usize, StoreError> {
         let migrator = sqlx::migrate!();
-        let mut tx = self.general.begin("").await?;
+        let mut tx = self.general_pool.begin("").await?;
         self.check_permission(&mut tx).await?;
         let has_table =
             sqlx::query_scalar!(r#"select to_regclass($1) is not null as "is_present!""#, &*migrator.table_name)
@@ -221,7 +227,7 @@ impl Database {
             let sent_at = OffsetDateTime::now_utc();
             let timer = Instant::now();
             let statement = sqlx::query_scalar!(r#"select clock_timestamp() as "now!""#);
-            let database_time = statement.fetch_one(&self.general).await?;
+            let database_time = statement.fetch_one(&self.general_pool).await?;
             let round_trip = timer.elapsed();
             if best.is_none_or(|(shortest, _)| round_trip < shortest) {
                 best = Some((round_trip, database_time - (sent_at + round_trip / 2)));
@@ -239,25 +245,25 @@ impl Database {
     /// Reads the current time from the database. Code that deletes data uses this, because [`Database::clock`] follows
     /// a jump of the local clock until the next measurement. Runs one SQL statement.
     pub(in crate::store) async fn read_time(&self) -> Result<OffsetDateTime, StoreError> {
-        let statement = || sqlx::query_scalar!(r#"select now() as "now!""#).fetch_one(&self.general);
-        self.general.with_retries("remove", statement).await
+        let statement = || sqlx::query_scalar!(r#"select now() as "now!""#).fetch_one(&self.general_pool);
+        self.general_pool.with_retries("remove", statement).await
     }
 
     /// Whether the database answers. Runs one SQL statement.
     pub async fn ping(&self) -> Result<(), StoreError> {
-        sqlx::query_scalar!(r#"select true as "is_there!""#).fetch_one(&self.general).await?;
+        sqlx::query_scalar!(r#"select true as "is_there!""#).fetch_one(&self.general_pool).await?;
         Ok(())
     }
 
     /// Exports the number of connections as metrics.
     pub(crate) fn observe_connections(&self) {
-        let (frequent, general) = (self.frequent.clone(), self.general.clone());
+        let (frequent, general) = (self.hot_path_pool.clone(), self.general_pool.clone());
         telemetry::observe_connections(move || [("hot", frequent.connections()), ("rest", general.connections())]);
     }
 
     /// Closes the connections. Later calls fail.
     pub async fn close(&self) {
-        self.general.close().await;
-        self.frequent.close().await;
+        self.general_pool.close().await;
+        self.hot_path_pool.close().await;
     }
 }

@@ -64,11 +64,11 @@ pub(super) const BY_INDEX: &str = "set local enable_seqscan = off;";
 /// The connections to Postgres that all parts of the store share, and its clock.
 pub struct Database {
     /// For statements that are neither frequent nor slow.
-    pub(super) general: Runner,
-    /// For frequent statements.
-    pub(super) frequent: Runner,
-    /// For statements that read many rows or change tables: the connections of `general` with a longer timeout.
-    pub(super) slow: Runner,
+    pub(super) general_pool: Runner,
+    /// For the frequent statements, such as those that accept, claim and settle messages.
+    pub(super) hot_path_pool: Runner,
+    /// For statements that read many rows or change tables: the connections of `general_pool` with a longer timeout.
+    pub(super) slow_query_pool: Runner,
     pub(super) clock: Clock,
     pub(super) schema: Arc<str>,
 }
@@ -115,7 +115,7 @@ impl Runner {
     }
 
     /// Returns a runner whose timeout is one second longer for each megabyte of parameters, to allow for slow networks.
-    pub(super) fn for_bytes(&self, bytes: usize) -> Self {
+    pub(super) fn for_payload_size(&self, bytes: usize) -> Self {
         self.with_limit(self.limit + Duration::from_secs(bytes as u64 / 1_000_000))
     }
 
@@ -216,7 +216,7 @@ impl Runner {
 impl Database {
     /// A pool for the same schema, with the default settings of Postgres. For the benchmark.
     pub(crate) fn plain_pool(&self, settings: &config::Database, connections: u32) -> PgPool {
-        let servers = &self.general.servers;
+        let servers = &self.general_pool.servers;
         let options = [("search_path", quoted(&settings.schema)), ("client_min_messages", "warning".to_owned())];
         PgPoolOptions::new()
             .max_connections(connections)

@@ -81,9 +81,9 @@ impl EventLog {
                 "#,
                 id.as_uuid()
             )
-            .fetch_optional(&self.database.general)
+            .fetch_optional(&self.database.general_pool)
         };
-        Ok(self.database.general.with_retries("query", statement).await?.unwrap_or_default())
+        Ok(self.database.general_pool.with_retries("query", statement).await?.unwrap_or_default())
     }
 
     /// The delivery events of these messages up to a position, in the order of their arrival. Runs one SQL statement.
@@ -107,9 +107,9 @@ impl EventLog {
                 ids,
                 last_position
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        let rows = self.database.general.with_retries("query", statement).await?;
+        let rows = self.database.general_pool.with_retries("query", statement).await?;
         let events = rows.into_iter().map(|row| {
             let stored = EventRow {
                 kind: row.kind,

@@ -35,7 +35,7 @@ impl EventLog {
         }
         // An id that a provider gave to several messages identifies none of them.
         let statement = || async {
-            let mut tx = self.database.general.begin(BY_INDEX).await?;
+            let mut tx = self.database.general_pool.begin(BY_INDEX).await?;
             let rows = sqlx::query!(
                 r#"
                 select
@@ -55,7 +55,7 @@ impl EventLog {
             .await?;
             tx.commit().await.map(|()| rows)
         };
-        let rows = self.database.general.with_retries("record_events", statement).await?;
+        let rows = self.database.general_pool.with_retries("record_events", statement).await?;
         let found: HashMap<(&str, &str), _> =
             rows.iter().map(|row| ((&*row.provider, &*row.provider_message_id), row.message_id)).collect();
         for incoming in events {

@@ -79,7 +79,8 @@ async fn commit_in_groups(log: EventLog, complaints: ComplaintScope, mut calls: 
         let events: Vec<&IncomingEvent> = group.iter().flat_map(|call| &call.events).collect();
         let mut result = Ok(());
         for batch in events.chunks(BATCH) {
-            result = log.database.general.with_retries("record_events", || log.store_events(batch, complaints)).await;
+            result =
+                log.database.general_pool.with_retries("record_events", || log.store_events(batch, complaints)).await;
             if result.is_err() {
                 break;
             }
@@ -96,7 +97,7 @@ impl EventLog {
     async fn store_events(&self, events: &[&IncomingEvent], complaints: ComplaintScope) -> sqlx::Result<()> {
         let lock_out_erasure =
             format!("{BY_INDEX} select pg_advisory_xact_lock_shared({});", transaction::ERASE_EVENTS);
-        let mut tx = self.database.general.begin(&lock_out_erasure).await?;
+        let mut tx = self.database.general_pool.begin(&lock_out_erasure).await?;
         let messages = find_messages(&mut tx, events).await?;
 
         // Drops the events of notices: a bounce would count towards an alert, and suppress an operator's address.

@@ -39,7 +39,7 @@ impl EventRetention {
         }
         let until = Day::from_time(self.log.database.read_time().await? - age);
 
-        let database = &self.log.database.slow;
+        let database = &self.log.database.slow_query_pool;
         let batch = i64::from(self.messages.batch);
         let kept_for = interval(self.kept_for);
         let mut after = Some((Uuid::nil(), i64::MIN));
@@ -71,9 +71,9 @@ impl EventLog {
                 ",
                 id
             )
-            .fetch_optional(&self.database.slow)
+            .fetch_optional(&self.database.slow_query_pool)
         };
-        Ok(self.database.slow.with_retries("erase", statement).await?.map(Day::from_id))
+        Ok(self.database.slow_query_pool.with_retries("erase", statement).await?.map(Day::from_id))
     }
 
     /// Erases an address from the events of removed messages whose ids are in `min_id..below`.
@@ -109,8 +109,8 @@ impl EventLog {
                 pattern.anywhere(),
                 pattern.whole()
             )
-            .execute(&self.database.slow)
+            .execute(&self.database.slow_query_pool)
         };
-        self.database.slow.with_retries("erase", statement).await.map(drop)
+        self.database.slow_query_pool.with_retries("erase", statement).await.map(drop)
     }
 }

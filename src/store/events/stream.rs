@@ -117,9 +117,9 @@ impl EventLog {
                 interval(self.subscription_length),
                 i64::try_from(StatusEventKind::ALL.len()).unwrap_or(i64::MAX)
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        self.database.general.with_retries("stream_bounds", statement).await
+        self.database.general_pool.with_retries("stream_bounds", statement).await
     }
 
     /// Returns up to `limit` events after a position, or fewer if they have many recipients. Returns `None` if events
@@ -139,9 +139,9 @@ impl EventLog {
                 stream.has_status.then_some(after.status),
                 i64::from(limit)
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        let mut rows = self.database.general.with_retries("stream_events", statement).await?;
+        let mut rows = self.database.general_pool.with_retries("stream_events", statement).await?;
         // Checked after the read, so that a removal between the two statements cannot go unnoticed.
         if self.read_bounds(slice::from_ref(stream)).await?.iter().any(|row| row.bounds().has_gap_after(after)) {
             return Ok(None);

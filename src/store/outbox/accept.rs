@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::{
     Outbox,
-    content::{self, RowContent, unknown_outcome_word},
+    content::{self, RowContent, unknown_outcome_policy_name},
     dispatch::AcceptResult,
 };
 use crate::{
@@ -80,7 +80,7 @@ impl Outbox {
         }
         let packing = messages.iter().map(|new| self.pack(new.message.id, content::encode_message(&new.message)));
         let contents = try_join_all(packing).await?;
-        let lanes = self.lanes.ids(&self.database.general, messages).await?;
+        let lanes = self.lanes.ids(&self.database.general_pool, messages).await?;
 
         let mut results: Vec<Option<AcceptResult>> = vec![None; messages.len()];
         for _ in 0..MAX_TRIES {
@@ -89,7 +89,7 @@ impl Outbox {
                 .iter()
                 .map(|&i| NewRow { new: &messages[i], content: &contents[i], lane: lanes[i], claim: None })
                 .collect();
-            let stored = self.database.frequent.with_retries("accept", || self.insert(&rows, ANY_TIME)).await?;
+            let stored = self.database.hot_path_pool.with_retries("accept", || self.insert(&rows, ANY_TIME)).await?;
 
             let mut conflicts = Vec::new();
             for i in unresolved {
@@ -121,12 +121,16 @@ impl Outbox {
         &self,
         messages: impl IntoIterator<Item = &NewMessage>,
     ) -> Result<Vec<LaneId>, StoreError> {
-        self.lanes.ids(&self.database.general, messages).await.inspect_err(|_| self.write_health.record(false))
+        self.lanes.ids(&self.database.general_pool, messages).await.inspect_err(|_| self.write_health.record(false))
     }
 
     /// Stores the messages whose idempotency keys are unused, and returns their ids. Skips messages whose id has a time
     /// far from the database's clock. Runs one SQL statement; a retry stores nothing twice.
-    pub(crate) async fn store(&self, rows: &[NewRow<'_>], lease: Duration) -> Result<StoredMessages, CommitError> {
+    pub(crate) async fn try_accept_once(
+        &self,
+        rows: &[NewRow<'_>],
+        lease: Duration,
+    ) -> Result<StoredMessages, CommitError> {
         let stored =
             measured("accept", self.insert(rows, InsertOptions { lease, max_clock_skew: MAX_CLOCK_SKEW })).await;
         self.write_health.record(stored.is_ok());
@@ -157,7 +161,8 @@ impl Outbox {
                 self.insert_one(row, options).await?
             }
             _ => {
-                let database = self.database.frequent.for_bytes(rows.iter().map(|row| row.content.bytes.len()).sum());
+                let database =
+                    self.database.hot_path_pool.for_payload_size(rows.iter().map(|row| row.content.bytes.len()).sum());
                 insert_many(&database, rows, options).await?
             }
         };
@@ -173,7 +178,7 @@ impl Outbox {
     }
 }
 
-/// Like [`Outbox::store`], within a transaction and for messages without a claim.
+/// Like [`Outbox::try_accept_once`], within a transaction and for messages without a claim.
 pub(super) async fn insert_unclaimed(tx: &mut Tx, rows: &[NewRow<'_>]) -> sqlx::Result<StoredMessages> {
     insert_many(tx, rows, InsertOptions { lease: Duration::ZERO, max_clock_skew: MAX_CLOCK_SKEW }).await
 }
@@ -265,7 +270,7 @@ impl<'a> MessageColumns<'a> {
         self.accepted_at.push(message.accepted_at);
         self.chain.push(&new.chain);
         self.priority.push(message.priority.as_str());
-        self.unknown_outcome.push(unknown_outcome_word(message.unknown_outcome));
+        self.unknown_outcome.push(unknown_outcome_policy_name(message.unknown_outcome));
         self.sender.push(message.email.from.address.as_str());
         self.recipients.push(join_lines(message.email.recipients().map(|(_, mailbox)| mailbox.address.as_str())));
         self.tags.push(join_lines(message.email.tags.iter().map(String::as_str)));
@@ -315,7 +320,7 @@ impl Outbox {
             message.accepted_at,
             &new.chain,
             message.priority.as_str(),
-            unknown_outcome_word(message.unknown_outcome),
+            unknown_outcome_policy_name(message.unknown_outcome),
             email.from.address.as_str(),
             join_lines(email.recipients().map(|(_, mailbox)| mailbox.address.as_str())),
             join_lines(email.tags.iter().map(String::as_str)),
@@ -335,7 +340,7 @@ impl Outbox {
             new.give_up_at,
             row.content.size_bytes as i64
         )
-        .fetch_optional(&self.database.frequent.for_bytes(row.content.bytes.len()))
+        .fetch_optional(&self.database.hot_path_pool.for_payload_size(row.content.bytes.len()))
         .await?;
         Ok(stored.into_iter().map(|row| (row.id, row)).collect())
     }

@@ -55,7 +55,7 @@ impl Outbox {
             .map(|index| NewRow { new: messages[index], content: &contents[index], lane: lanes[index], claim: None })
             .collect();
         let (stored, conflicts) =
-            self.database.general.with_retries("accept", || self.commit_copies(copies, &rows)).await?;
+            self.database.general_pool.with_retries("accept", || self.commit_copies(copies, &rows)).await?;
         self.count_accepted(&rows, &stored);
 
         let mut results = Vec::new();
@@ -77,7 +77,8 @@ impl Outbox {
         rows: &[NewRow<'_>],
     ) -> sqlx::Result<(StoredMessages, Conflicts)> {
         let first_ids: Vec<MessageId> = copies.iter().map(|copy| copy.first).collect();
-        let database = self.database.general.for_bytes(rows.iter().map(|row| row.content.row_bytes()).sum());
+        let database =
+            self.database.general_pool.for_payload_size(rows.iter().map(|row| row.content.row_bytes()).sum());
         let lock = format!("select pg_advisory_xact_lock({COPIES});");
         let mut tx = database.begin(&lock).await?;
         let links = copy_links::read(&mut tx, &first_ids).await?;

@@ -74,10 +74,10 @@ impl Outbox {
         let (clients, names): (Vec<&str>, Vec<&str>) = keys.iter().copied().unzip();
         let statement = || async {
             sqlx::query_file!("src/store/outbox/accept_keys.sql", &clients as _, &names as _)
-                .fetch_all(&self.database.general)
+                .fetch_all(&self.database.general_pool)
                 .await
         };
-        let rows = self.database.general.with_retries("accept", statement).await?;
+        let rows = self.database.general_pool.with_retries("accept", statement).await?;
         let mut owners = HashMap::new();
         for row in rows {
             let id = MessageId::from_uuid(row.message_id).map_err(unreadable)?;
@@ -93,7 +93,7 @@ impl Outbox {
 
     /// Deletes the idempotency keys of these messages. A key that another message has taken meanwhile is kept.
     async fn delete_keys_of(&self, ids: &[Uuid]) -> Result<(), StoreError> {
-        let database = &self.database.general;
+        let database = &self.database.general_pool;
         let statement =
             || sqlx::query!("delete from idempotency where message_id = any ($1::uuid[])", ids).execute(database);
         database.with_retries("accept", statement).await?;

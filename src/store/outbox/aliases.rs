@@ -41,9 +41,9 @@ impl Outbox {
                 min_id,
                 max_id
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        let known = self.database.general.with_retries("query", statement).await?;
+        let known = self.database.general_pool.with_retries("query", statement).await?;
         known.into_iter().map(read_id).collect()
     }
 
@@ -66,9 +66,9 @@ impl Outbox {
                 &ids,
                 &originals
             )
-            .execute(&self.database.general)
+            .execute(&self.database.general_pool)
         };
-        self.database.general.with_retries("accept", statement).await?;
+        self.database.general_pool.with_retries("accept", statement).await?;
         Ok(())
     }
 
@@ -80,9 +80,9 @@ impl Outbox {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let statement = || {
             sqlx::query!("select id, message_id from message_alias where id = any ($1)", &uuids)
-                .fetch_all(&self.database.general)
+                .fetch_all(&self.database.general_pool)
         };
-        let rows = self.database.general.with_retries("query", statement).await?;
+        let rows = self.database.general_pool.with_retries("query", statement).await?;
         rows.into_iter().map(|row| Ok((read_id(row.id)?, read_id(row.message_id)?))).collect()
     }
 
@@ -119,9 +119,9 @@ impl Outbox {
                 to,
                 i64::from(batch)
             )
-            .execute(&self.database.slow)
+            .execute(&self.database.slow_query_pool)
         };
-        while self.database.slow.with_retries("remove", statement).await?.rows_affected() > 0 {}
+        while self.database.slow_query_pool.with_retries("remove", statement).await?.rows_affected() > 0 {}
         Ok(())
     }
 }

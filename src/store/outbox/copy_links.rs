@@ -157,7 +157,7 @@ impl Outbox {
     /// Reads the links to the copies of these messages, leaving out the same canceled copies as `read`. Runs one SQL
     /// statement.
     pub(crate) async fn copy_links(&self, first_ids: &[MessageId]) -> Result<CopyLinks, StoreError> {
-        self.database.general.with_retries("query", || read(&self.database.general, first_ids)).await
+        self.database.general_pool.with_retries("query", || read(&self.database.general_pool, first_ids)).await
     }
 
     /// Deletes, in batches, the links of that day's removed messages. `oldest` is the oldest day that has partitions.
@@ -188,9 +188,9 @@ impl Outbox {
                 to,
                 i64::from(batch)
             )
-            .execute(&self.database.slow)
+            .execute(&self.database.slow_query_pool)
         };
-        while self.database.slow.with_retries("remove", statement).await?.rows_affected() > 0 {}
+        while self.database.slow_query_pool.with_retries("remove", statement).await?.rows_affected() > 0 {}
         Ok(())
     }
 }

@@ -75,7 +75,7 @@ impl Outbox {
                 return Ok(());
             }
 
-            let mut connection = self.database.general.dedicated_connection().await?;
+            let mut connection = self.database.general_pool.dedicated_connection().await?;
             let result = within(BUILD_TIMEOUT, next.build(&self.database.schema, &mut connection)).await;
             close_connection(connection).await;
             match result {
@@ -118,9 +118,9 @@ impl Outbox {
                 &parents[..] as _,
                 &names[..] as _
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        let rows = self.database.general.with_retries("list", statement).await?;
+        let rows = self.database.general_pool.with_retries("list", statement).await?;
         let missing = rows.into_iter().filter_map(|row| {
             let index = INDEXES.iter().find(|index| index.name == row.name)?;
             let day = Day::parse(index.parent, &row.table)?;

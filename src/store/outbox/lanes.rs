@@ -71,9 +71,9 @@ impl Outbox {
                 "#,
                 chain
             )
-            .fetch_one(&self.database.general)
+            .fetch_one(&self.database.general_pool)
         };
-        self.database.general.with_retries("lanes", statement).await
+        self.database.general_pool.with_retries("lanes", statement).await
     }
 
     /// Pauses or resumes a lane, and creates it if it does not exist. No later claim takes anything from a paused lane,
@@ -102,9 +102,9 @@ impl Outbox {
                 client.as_str(),
                 mode == LaneMode::Paused
             )
-            .execute(&self.database.general)
+            .execute(&self.database.general_pool)
         };
-        Ok(self.database.general.with_retries("lanes", statement).await?.rows_affected() > 0)
+        Ok(self.database.general_pool.with_retries("lanes", statement).await?.rows_affected() > 0)
     }
 }
 
@@ -176,7 +176,7 @@ pub struct LaneDue {
 }
 
 impl Outbox {
-    // `list_lanes` and `next_due` use the `frequent` connections, whose settings force index scans. On another
+    // `list_lanes` and `next_due` use `hot_path_pool`, whose settings force index scans. On another
     // connection, a statement without parameters could be planned while the table is empty, and the session would keep
     // that plan.
 
@@ -202,9 +202,9 @@ impl Outbox {
             ) as earliest on true
             "#
             )
-            .fetch_all(&self.database.frequent)
+            .fetch_all(&self.database.hot_path_pool)
         };
-        let rows = self.database.frequent.with_retries("look", statement).await?;
+        let rows = self.database.hot_path_pool.with_retries("look", statement).await?;
 
         let mut lanes = Vec::with_capacity(rows.len());
         for row in rows {
@@ -245,9 +245,9 @@ impl Outbox {
                 &ids,
                 &after
             )
-            .fetch_all(&self.database.frequent)
+            .fetch_all(&self.database.hot_path_pool)
         };
-        let rows = self.database.frequent.with_retries("look", statement).await?;
+        let rows = self.database.hot_path_pool.with_retries("look", statement).await?;
         Ok(rows.into_iter().map(|row| (LaneId::new(row.lane), row.due_at)).collect())
     }
 }

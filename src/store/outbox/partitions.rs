@@ -155,7 +155,7 @@ impl Outbox {
             order by right(day.relname, 8), parent.relname desc
             "#
         )
-        .fetch_all(&self.database.general)
+        .fetch_all(&self.database.general_pool)
         .await?;
         let tables = rows.into_iter().filter_map(|row| {
             let (parent, _) = TABLES.into_iter().find(|(parent, _)| *parent == row.parent)?;
@@ -172,7 +172,8 @@ impl Outbox {
 
 /// Creates the partitions of a day in one transaction; `false` if they existed.
 async fn create(database: &Database, day: Day) -> sqlx::Result<bool> {
-    let mut tx = database.general.begin(&format!("set local lock_timeout = {};", LOCK_TIMEOUT.as_millis())).await?;
+    let mut tx =
+        database.general_pool.begin(&format!("set local lock_timeout = {};", LOCK_TIMEOUT.as_millis())).await?;
     sqlx::query!("select pg_advisory_xact_lock($1)", transaction::TABLES).execute(&mut tx).await?;
 
     let mut created = false;

@@ -4,7 +4,7 @@
 use super::{
     Outbox,
     accept::join_lines,
-    content::{self, ContentKind, unknown_outcome_word},
+    content::{self, ContentKind, unknown_outcome_policy_name},
 };
 use crate::{
     config::DEFAULT_CHAIN,
@@ -43,13 +43,15 @@ impl Outbox {
             Some(new) => (new.chain.as_str(), new.message.priority, new.message.unknown_outcome),
             None => (DEFAULT_CHAIN, Priority::default(), UnknownOutcome::default()),
         };
-        let lanes =
-            self.lanes.ids_of_keys(&self.database.general, &[(chain.to_owned(), priority, client.clone())]).await?;
+        let lanes = self
+            .lanes
+            .ids_of_keys(&self.database.general_pool, &[(chain.to_owned(), priority, client.clone())])
+            .await?;
         let key = retryable.and_then(|new| new.idempotency.as_ref());
         // Refused requests are few, so their content is not packed.
         let plain = retryable.map(|new| content::encode_message(&new.message));
         let (kind, content) = plain.map_or((ContentKind::Fields, Vec::new()), |plain| (plain.kind, plain.bytes));
-        let database = self.database.general.for_bytes(content.len());
+        let database = self.database.general_pool.for_payload_size(content.len());
         let statement = || {
             sqlx::query_file!(
                 "src/store/outbox/refuse.sql",
@@ -57,7 +59,7 @@ impl Outbox {
                 client.as_str(),
                 chain,
                 priority.as_str(),
-                unknown_outcome_word(unknown_outcome),
+                unknown_outcome_policy_name(unknown_outcome),
                 fields.sender.as_ref().map_or("", EmailAddress::as_str),
                 join_lines(fields.recipients.iter().map(EmailAddress::as_str)),
                 join_lines(fields.tags.iter().map(String::as_str)),

@@ -31,8 +31,8 @@ impl Outbox {
     /// index and are not read. Rows written since the oldest open write transaction began are still read.
     pub async fn compact_tally(&self) -> Result<u64, StoreError> {
         let mut compacted = 0;
-        while is_worth_compacting(&self.database.slow).await? {
-            let in_batch = compact(&self.database.slow).await?;
+        while is_worth_compacting(&self.database.slow_query_pool).await? {
+            let in_batch = compact(&self.database.slow_query_pool).await?;
             compacted += in_batch;
             if in_batch == 0 {
                 break;
@@ -104,7 +104,7 @@ impl Outbox {
             "#,
             day
         )
-        .fetch_all(&self.database.slow)
+        .fetch_all(&self.database.slow_query_pool)
         .await?;
 
         let mut counts = Vec::new();
@@ -136,7 +136,7 @@ impl Outbox {
             group by lane.priority
             "#
         )
-        .fetch_all(&self.database.slow)
+        .fetch_all(&self.database.slow_query_pool)
         .await?;
 
         let mut ages = Vec::new();
@@ -159,7 +159,7 @@ impl Outbox {
             where paused
             "#
         )
-        .fetch_one(&self.database.slow)
+        .fetch_one(&self.database.slow_query_pool)
         .await?;
         Ok(u64::try_from(lanes).unwrap_or(0))
     }
@@ -202,9 +202,9 @@ impl Outbox {
                 client.as_str(),
                 per_day
             )
-            .fetch_one(&self.database.general)
+            .fetch_one(&self.database.general_pool)
         };
-        let row = self.database.general.with_retries("quota", statement).await?;
+        let row = self.database.general_pool.with_retries("quota", statement).await?;
         Ok(QuotaReservation { day: row.day, messages: u64::try_from(row.last_taken).unwrap_or(0) })
     }
 
@@ -218,7 +218,7 @@ impl Outbox {
             unused.day,
             messages
         )
-        .execute(&self.database.general)
+        .execute(&self.database.general_pool)
         .await?;
         Ok(())
     }

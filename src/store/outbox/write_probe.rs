@@ -40,7 +40,7 @@ impl Outbox {
     ///
     /// Costs one round trip, and leaves one dead row in each table, which the next vacuum removes.
     pub async fn probe_write(&self) -> Result<(), StoreError> {
-        let database = &self.database.frequent;
+        let database = &self.database.hot_path_pool;
         let statement = || database.transact(include_str!("write_probe.sql"));
         within(PROBE_TIMEOUT, database.with_retries("trial", statement)).await
     }

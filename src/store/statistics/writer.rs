@@ -68,9 +68,9 @@ impl StatisticsWriter {
                 &clients,
                 &STEPS[..]
             )
-            .execute(&self.statistics.database.general)
+            .execute(&self.statistics.database.general_pool)
         };
-        self.statistics.database.general.with_retries("statistics", statement).await?;
+        self.statistics.database.general_pool.with_retries("statistics", statement).await?;
         self.unconfirmed.clear();
         self.batch += 1;
         Ok(())

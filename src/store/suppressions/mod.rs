@@ -105,9 +105,9 @@ impl SuppressionList {
         let client = message.client.as_str();
         let statement = || {
             sqlx::query_scalar!(r#"select reason as "reason!" from suppression_reasons($1, $2)"#, client, &keys)
-                .fetch_all(&self.database.frequent)
+                .fetch_all(&self.database.hot_path_pool)
         };
-        Ok(recipients(message, &self.database.frequent.with_retries("suppression", statement).await?))
+        Ok(recipients(message, &self.database.hot_path_pool.with_retries("suppression", statement).await?))
     }
 
     /// Adds entries, and returns how many were added. An existing entry for the same address and client keeps its
@@ -141,9 +141,9 @@ impl SuppressionList {
                 &column(entries, |entry| &entry.detail) as _,
                 import_id
             )
-            .fetch_one(&self.database.general)
+            .fetch_one(&self.database.general_pool)
         };
-        Ok(self.database.general.with_retries("suppression", statement).await?.unsigned_abs())
+        Ok(self.database.general_pool.with_retries("suppression", statement).await?.unsigned_abs())
     }
 
     /// Removes an address's entry for one client, or all its entries if `client` is `None`. Returns how many were
@@ -164,9 +164,9 @@ impl SuppressionList {
                 address,
                 client
             )
-            .execute(&self.database.general)
+            .execute(&self.database.general_pool)
         };
-        Ok(self.database.general.with_retries("suppression", statement).await?.rows_affected())
+        Ok(self.database.general_pool.with_retries("suppression", statement).await?.rows_affected())
     }
 
     /// Removes the entries that `filter` has found, unless their reason has changed since. If an address was suppressed
@@ -191,9 +191,9 @@ impl SuppressionList {
                 before,
                 filter.import_id.is_some()
             )
-            .fetch_one(&self.database.general)
+            .fetch_one(&self.database.general_pool)
         };
-        Ok(self.database.general.with_retries("suppression", statement).await?.unsigned_abs())
+        Ok(self.database.general_pool.with_retries("suppression", statement).await?.unsigned_abs())
     }
 
     /// Clears the detail text and the message ID in the entries for an address, and in other entries whose text quotes
@@ -212,9 +212,9 @@ impl SuppressionList {
                 pattern.anywhere(),
                 pattern.whole()
             )
-            .execute(&self.database.slow)
+            .execute(&self.database.slow_query_pool)
         };
-        self.database.slow.with_retries("erase", statement).await.map(drop)
+        self.database.slow_query_pool.with_retries("erase", statement).await.map(drop)
     }
 
     /// Up to `limit` entries, sorted by address and client. Runs one SQL statement.
@@ -260,9 +260,9 @@ impl SuppressionList {
                 filter.addresses.as_deref(),
                 filter.owner.as_deref()
             )
-            .fetch_all(&self.database.slow)
+            .fetch_all(&self.database.slow_query_pool)
         };
-        let rows = self.database.slow.with_retries("suppression", statement).await?;
+        let rows = self.database.slow_query_pool.with_retries("suppression", statement).await?;
         Ok(rows.into_iter().map(EntryRow::into_entry).collect())
     }
 }

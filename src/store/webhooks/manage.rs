@@ -64,9 +64,9 @@ impl WebhookQueue {
                 client.map(ClientId::as_str),
                 COUNT_LIMIT
             )
-            .fetch_one(&self.database.general)
+            .fetch_one(&self.database.general_pool)
         };
-        let row = self.database.general.with_retries("webhook_list", statement).await?;
+        let row = self.database.general_pool.with_retries("webhook_list", statement).await?;
         Ok(row.since.map(|since| FailedWebhookCount {
             count: row.count.unsigned_abs(),
             has_more: row.count == COUNT_LIMIT,
@@ -91,9 +91,9 @@ impl WebhookQueue {
                 after.1,
                 i64::try_from(limit).unwrap_or(i64::MAX)
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        let rows = self.database.general.with_retries("webhook_list", statement).await?;
+        let rows = self.database.general_pool.with_retries("webhook_list", statement).await?;
         let failed = rows.into_iter().map(|row| FailedWebhook {
             client: row.client,
             position: row.position,
@@ -124,9 +124,9 @@ impl WebhookQueue {
                     event.map(|event| event.fingerprint),
                     log == Log::Status
                 )
-                .fetch_all(&self.database.general)
+                .fetch_all(&self.database.general_pool)
             };
-            let positions = self.database.general.with_retries("webhook_retry", statement).await?;
+            let positions = self.database.general_pool.with_retries("webhook_retry", statement).await?;
             count += positions.len();
             let Some(last) = positions.into_iter().max() else { return Ok(count) };
             after = last;
@@ -150,9 +150,9 @@ impl WebhookQueue {
                 group by input.client"#,
                 &clients as _
             )
-            .fetch_all(&self.database.slow)
+            .fetch_all(&self.database.slow_query_pool)
         };
-        let rows = self.database.slow.with_retries("webhook_count", statement).await?;
+        let rows = self.database.slow_query_pool.with_retries("webhook_count", statement).await?;
         let backlogs = rows.into_iter().map(|row| WebhookBacklog {
             client: row.client,
             waiting: row.waiting.unsigned_abs(),
@@ -175,8 +175,8 @@ impl WebhookQueue {
                         select true from delivery_event where client = removed.client and position = queue.position
                     ) is null"
             )
-            .execute(&self.database.slow)
+            .execute(&self.database.slow_query_pool)
         };
-        Ok(self.database.slow.with_retries("webhook_remove", statement).await?.rows_affected())
+        Ok(self.database.slow_query_pool.with_retries("webhook_remove", statement).await?.rows_affected())
     }
 }

@@ -119,9 +119,9 @@ impl WebhookQueue {
         let length = interval(self.events.subscription_length);
         let statement = || {
             sqlx::query_file_as!(WorkRow, "src/store/webhooks/work.sql", &clients as _, &kinds, length)
-                .fetch_all(&self.database.general)
+                .fetch_all(&self.database.general_pool)
         };
-        self.database.general.with_retries("webhook_poll", statement).await
+        self.database.general_pool.with_retries("webhook_poll", statement).await
     }
 
     /// Adds the client's next events of these kinds to the queue. The first call for a client adds none, and sets its
@@ -138,9 +138,9 @@ impl WebhookQueue {
         let is_status = log == Log::Status;
         let statement = || {
             sqlx::query_file!("src/store/webhooks/enqueue.sql", client.as_str(), kinds, ENQUEUE_BATCH, is_status)
-                .execute(&self.database.general)
+                .execute(&self.database.general_pool)
         };
-        self.database.general.with_retries("webhook_enqueue", statement).await.map(drop)
+        self.database.general_pool.with_retries("webhook_enqueue", statement).await.map(drop)
     }
 
     /// Claims up to `limit` webhooks. Runs one SQL statement, and a second one for status events.
@@ -162,9 +162,9 @@ impl WebhookQueue {
                 interval(lease),
                 selection == WebhookSelection::FirstAttempts
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        let rows = self.database.general.with_retries("webhook_claim", statement).await?;
+        let rows = self.database.general_pool.with_retries("webhook_claim", statement).await?;
         let attempts: Vec<u32> = rows.iter().map(|row| row.attempts.unsigned_abs()).collect();
         let events = self.events.read_events(rows).await?;
 
@@ -200,9 +200,9 @@ impl WebhookQueue {
                 &delays as _,
                 interval(retry_for)
             )
-            .execute(&self.database.general)
+            .execute(&self.database.general_pool)
         };
-        self.database.general.with_retries("webhook_settle", statement).await.map(drop)
+        self.database.general_pool.with_retries("webhook_settle", statement).await.map(drop)
     }
 
     /// Gives up the due webhooks that were queued more than `retry_for` ago, without another attempt. Runs one SQL
@@ -218,9 +218,9 @@ impl WebhookQueue {
                 client.as_str(),
                 interval(retry_for)
             )
-            .execute(&self.database.slow)
+            .execute(&self.database.slow_query_pool)
         };
-        self.database.slow.with_retries("webhook_give_up", statement).await.map(drop)
+        self.database.slow_query_pool.with_retries("webhook_give_up", statement).await.map(drop)
     }
 }
 

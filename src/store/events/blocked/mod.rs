@@ -76,9 +76,9 @@ impl EventLog {
                 ",
                 interval(period)
             )
-            .execute(&self.database.slow)
+            .execute(&self.database.slow_query_pool)
         };
-        Ok(self.database.slow.with_retries("resend_blocked", statement).await?.rows_affected() > 0)
+        Ok(self.database.slow_query_pool.with_retries("resend_blocked", statement).await?.rows_affected() > 0)
     }
 
     /// Adds the recipients of the bounces that have arrived since the last call. Runs one SQL statement for each batch
@@ -92,18 +92,20 @@ impl EventLog {
                 EVENT_BATCH,
                 interval(COPY_LIMIT_PERIOD)
             )
-            .fetch_optional(&self.database.slow)
+            .fetch_optional(&self.database.slow_query_pool)
         };
-        while self.database.slow.with_retries("resend_blocked", statement).await? == Some(true) {}
+        while self.database.slow_query_pool.with_retries("resend_blocked", statement).await? == Some(true) {}
         Ok(())
     }
 
     /// The recipients that have waited longest at each domain. Runs one SQL statement.
     pub(crate) async fn blocked_recipients(&self) -> Result<BlockedRecipients, StoreError> {
-        let statement =
-            || sqlx::query_file!("src/store/events/blocked/waiting.sql", MAX_WAITING).fetch_all(&self.database.slow);
+        let statement = || {
+            sqlx::query_file!("src/store/events/blocked/waiting.sql", MAX_WAITING)
+                .fetch_all(&self.database.slow_query_pool)
+        };
         let mut blocked = BlockedRecipients::default();
-        for row in self.database.slow.with_retries("resend_blocked", statement).await? {
+        for row in self.database.slow_query_pool.with_retries("resend_blocked", statement).await? {
             let id = MessageId::from_uuid(row.message_id).map_err(unreadable)?;
             blocked.unrefused_copies.insert(row.domain.clone(), row.unrefused_copies.unsigned_abs());
             let message = blocked.messages.entry(id).or_default();
@@ -142,9 +144,9 @@ impl EventLog {
                 &indexes,
                 copy.map(MessageId::as_uuid)
             )
-            .execute(&self.database.general)
+            .execute(&self.database.general_pool)
         };
-        self.database.general.with_retries("resend_blocked", statement).await.map(drop)
+        self.database.general_pool.with_retries("resend_blocked", statement).await.map(drop)
     }
 
     /// Removes the cursor and the queue if no process runs the job, so that turning the setting on later sends no
@@ -162,8 +164,8 @@ impl EventLog {
                 ",
                 interval(ABANDONED_AFTER)
             )
-            .execute(&self.database.slow)
+            .execute(&self.database.slow_query_pool)
         };
-        self.database.slow.with_retries("resend_blocked", statement).await.map(drop)
+        self.database.slow_query_pool.with_retries("resend_blocked", statement).await.map(drop)
     }
 }

@@ -47,9 +47,9 @@ impl EventLog {
     pub async fn demoted_providers(&self) -> Result<Vec<String>, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select provider from provider_state where demotions <> '[]'")
-                .fetch_all(&self.database.general)
+                .fetch_all(&self.database.general_pool)
         };
-        self.database.general.with_retries("demotion", statement).await
+        self.database.general_pool.with_retries("demotion", statement).await
     }
 
     /// Removes demotions that ended over a day ago, and the state of providers that were not checked for a week. Both
@@ -66,9 +66,9 @@ impl EventLog {
                 where checked_at < now() - interval '7 days'
                 "
             )
-            .execute(&self.database.slow)
+            .execute(&self.database.slow_query_pool)
         };
-        self.database.slow.with_retries("remove", statement).await.map(drop)
+        self.database.slow_query_pool.with_retries("remove", statement).await.map(drop)
     }
 }
 
@@ -76,7 +76,7 @@ impl DemotionCheck {
     /// Makes a decision, and logs the demotions that begin and end. Returns whether the provider's shared state has
     /// changed, so that processes should read it again. Runs one transaction.
     pub async fn run_once(&self) -> Result<bool, StoreError> {
-        let database = &self.events.database.general;
+        let database = &self.events.database.general_pool;
         let Some((decision, has_changed)) = database.with_retries("demotion", || self.decide_and_save()).await? else {
             return Ok(false);
         };
@@ -86,7 +86,7 @@ impl DemotionCheck {
 
     /// Returns the decision and whether the demotions have changed, or `None` if the last run was too recent.
     async fn decide_and_save(&self) -> sqlx::Result<Option<(Decision, bool)>> {
-        let mut tx = self.events.database.general.begin(BY_INDEX).await?;
+        let mut tx = self.events.database.general_pool.begin(BY_INDEX).await?;
         let lock = sqlx::query!(
             r#"
             insert into demotion_check as known (provider)

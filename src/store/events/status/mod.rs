@@ -43,18 +43,18 @@ impl EventLog {
                 &kinds as _,
                 interval(self.subscription_length + RENEWAL_INTERVAL)
             )
-            .execute(&self.database.general)
+            .execute(&self.database.general_pool)
         };
-        self.database.general.with_retries("subscribe", statement).await.map(drop)
+        self.database.general_pool.with_retries("subscribe", statement).await.map(drop)
     }
 
     /// Gives the staged events of all clients their positions. Runs one SQL statement for every 2,000 events.
     pub(in crate::store) async fn publish_status_events(&self) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query_file_scalar!("src/store/events/status/publish.sql", BATCH, transaction::EVENT_POSITIONS)
-                .fetch_one(&self.database.general)
+                .fetch_one(&self.database.general_pool)
         };
-        while self.database.general.with_retries("publish_events", statement).await? == BATCH {}
+        while self.database.general_pool.with_retries("publish_events", statement).await? == BATCH {}
         Ok(())
     }
 
@@ -62,9 +62,9 @@ impl EventLog {
     pub(super) async fn remove_status_events(&self, kept_for: Duration, batch: u32) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query_file!("src/store/events/status/remove.sql", interval(kept_for), i64::from(batch))
-                .execute(&self.database.slow)
+                .execute(&self.database.slow_query_pool)
         };
-        while self.database.slow.with_retries("remove", statement).await?.rows_affected() > 0 {}
+        while self.database.slow_query_pool.with_retries("remove", statement).await?.rows_affected() > 0 {}
         Ok(())
     }
 }

@@ -41,9 +41,9 @@ impl EventLog {
         let (min_id, max_id) = id_range(&ids);
         let statement = || {
             sqlx::query_file_as!(AttemptRow, "src/store/events/status/recipients.sql", &ids, &ordinals, min_id, max_id)
-                .fetch_all(&self.database.general)
+                .fetch_all(&self.database.general_pool)
         };
-        let rows = self.database.general.with_retries("event_recipients", statement).await?;
+        let rows = self.database.general_pool.with_retries("event_recipients", statement).await?;
         let histories: HashMap<i64, &[AttemptRow]> =
             rows.chunk_by(|one, next| one.ordinal == next.ordinal).map(|rows| (rows[0].ordinal, rows)).collect();
         for ClientEvent { id, event, .. } in events {

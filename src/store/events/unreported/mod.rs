@@ -34,7 +34,7 @@ impl ReportCheck {
     /// Updates the counts and returns them, ordered by provider. Messages that were sent before the first run for their
     /// provider are not counted.
     pub async fn run_once(&self) -> Result<Vec<UnreportedMessages>, StoreError> {
-        let database = &self.events.database.slow;
+        let database = &self.events.database.slow_query_pool;
         database.with_retries("unreported", || self.remove_abandoned()).await?;
         for provider in &self.providers {
             while database.with_retries("unreported", || self.advance(provider)).await? {}
@@ -56,12 +56,12 @@ impl ReportCheck {
             "#,
             interval(ABANDONED_AFTER)
         );
-        statement.execute(&self.events.database.slow).await.map(drop)
+        statement.execute(&self.events.database.slow_query_pool).await.map(drop)
     }
 
     /// Moves both cursors by a batch, in one transaction. Returns whether there may be more to read.
     async fn advance(&self, provider: &str) -> sqlx::Result<bool> {
-        let mut tx = self.events.database.slow.begin(BY_INDEX).await?;
+        let mut tx = self.events.database.slow_query_pool.begin(BY_INDEX).await?;
         let lock = sqlx::query!(
             r#"
             insert into report_check (provider)
@@ -112,6 +112,6 @@ impl ReportCheck {
             messages: row.messages.try_into().unwrap_or(0),
             oldest: Duration::from_secs(row.oldest_seconds.unwrap_or(0).try_into().unwrap_or(0)),
         });
-        counts.fetch_all(&self.events.database.slow).await
+        counts.fetch_all(&self.events.database.slow_query_pool).await
     }
 }

@@ -198,10 +198,10 @@ impl Outbox {
                 min_id,
                 max_id
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
             .await
         };
-        self.database.general.with_retries("content", statement).await
+        self.database.general_pool.with_retries("content", statement).await
     }
 }
 
@@ -304,7 +304,7 @@ impl ContentRow {
     }
 }
 
-pub(super) fn unknown_outcome_word(policy: UnknownOutcome) -> &'static str {
+pub(super) fn unknown_outcome_policy_name(policy: UnknownOutcome) -> &'static str {
     match policy {
         UnknownOutcome::Resend => "RESEND",
         UnknownOutcome::Hold => "HOLD",

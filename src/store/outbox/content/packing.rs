@@ -109,9 +109,9 @@ impl Outbox {
             }
             let statement = || {
                 sqlx::query!("insert into outbox_identity (id) values (gen_random_uuid()) on conflict do nothing")
-                    .execute(&self.database.general)
+                    .execute(&self.database.general_pool)
             };
-            self.database.general.with_retries("query", statement).await?;
+            self.database.general_pool.with_retries("query", statement).await?;
         };
         self.packing.store = Some(Arc::new(store.for_outbox(identity, self.clock().clone())));
         Ok(self)
@@ -120,8 +120,9 @@ impl Outbox {
     /// Returns the name of the outbox's folder in the content store, or `None` if no process has ever used a content
     /// store. Runs one SQL statement.
     pub(crate) async fn identity(&self) -> Result<Option<Uuid>, StoreError> {
-        let statement = || sqlx::query_scalar!("select id from outbox_identity").fetch_optional(&self.database.general);
-        self.database.general.with_retries("query", statement).await
+        let statement =
+            || sqlx::query_scalar!("select id from outbox_identity").fetch_optional(&self.database.general_pool);
+        self.database.general_pool.with_retries("query", statement).await
     }
 
     /// The content store, if there is one.

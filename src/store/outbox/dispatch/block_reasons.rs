@@ -79,9 +79,9 @@ impl Outbox {
                 limit 1000
                 "#
             )
-            .fetch_all(&self.database.frequent)
+            .fetch_all(&self.database.hot_path_pool)
         };
-        let stored = self.database.frequent.with_retries("obstacles", statement).await?;
+        let stored = self.database.hot_path_pool.with_retries("obstacles", statement).await?;
         // Another version may use a different format. It unblocks those messages itself, or they wait until they are
         // due.
         Ok(stored.iter().filter_map(|text| read(text)).collect())
@@ -129,9 +129,9 @@ r#"
                     min(due_at) as "due_at!"
                 from moved
                 group by lane
-                "#, text, limit).fetch_all(&self.database.general)
+                "#, text, limit).fetch_all(&self.database.general_pool)
         };
-        let rows = self.database.general.with_retries("obstacles", statement).await?;
+        let rows = self.database.general_pool.with_retries("obstacles", statement).await?;
         let unblocked = rows.into_iter().map(|row| UnblockedLane {
             lane: LaneId::new(row.lane),
             count: usize::try_from(row.count).unwrap_or(0),

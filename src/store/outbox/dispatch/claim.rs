@@ -103,7 +103,7 @@ impl Outbox {
             tries += 1;
             self.try_claim(request)
         };
-        let mut rows = self.database.frequent.with_retries("claim", statement).await?;
+        let mut rows = self.database.hot_path_pool.with_retries("claim", statement).await?;
         let at = rows.first().map(|row| row.now).ok_or_else(|| unreadable("a claim returned no rows"))?;
         rows.retain(|row| row.lane() < request.lanes.len());
         let lanes = lane_results(request, &rows);
@@ -146,7 +146,7 @@ impl Outbox {
             &tokens,
             request.may_reclaim
         )
-        .fetch_all(&self.database.frequent)
+        .fetch_all(&self.database.hot_path_pool)
         .await;
         rows.inspect_err(|error| self.unconfirmed.record_if_reply_lost(error, lanes.id, tokens, sent_at, request.lease))
     }
@@ -200,9 +200,9 @@ impl Outbox {
                 claim.is_none_or(|request| request.may_reclaim),
                 self.longest_wait.is_some()
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        self.database.general.with_retries("recover", statement).await
+        self.database.general_pool.with_retries("recover", statement).await
     }
 
     /// Decides what happens to each message, and stores the decision unless the message has changed since it was read.
@@ -236,13 +236,13 @@ impl Outbox {
                 self.longest_wait.map(interval),
                 &column(found, |row| row.version.clone())
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
             .await;
             rows.inspect_err(|error| {
                 self.unconfirmed.record_if_reply_lost(error, lanes.id.clone(), tokens, sent_at, lease)
             })
         };
-        let rows = self.database.general.with_retries("recover", statement).await?;
+        let rows = self.database.general_pool.with_retries("recover", statement).await?;
         self.statistics.record_status_changes(rows.len());
         let waiting_again = rows.iter().filter(|row| row.waits_again).count();
         let given_up = rows.iter().filter(|row| row.is_given_up).count();
@@ -315,9 +315,9 @@ impl Outbox {
                 ids,
                 tokens
             )
-            .execute(&self.database.general)
+            .execute(&self.database.general_pool)
         };
-        self.database.general.with_retries("claim", statement).await?;
+        self.database.general_pool.with_retries("claim", statement).await?;
         self.statistics.record_status_changes(ids.len());
         Ok(())
     }

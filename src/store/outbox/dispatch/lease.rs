@@ -86,14 +86,14 @@ impl Outbox {
         let statement = || async {
             // This adds nothing to the history, so it is safe to retry without a lock on the message.
             if finished.is_empty() {
-                return query().fetch_optional(&self.database.general).await;
+                return query().fetch_optional(&self.database.general_pool).await;
             }
             let mut tx = self.begin_with_message_locks(&[id]).await?;
             let held = query().fetch_optional(&mut tx).await?;
             tx.commit().await?;
             Ok(held)
         };
-        match self.database.general.with_retries(ATTEMPT_START_LABEL, statement).await? {
+        match self.database.general_pool.with_retries(ATTEMPT_START_LABEL, statement).await? {
             // `is_narrowed` means that one of the open recipients was accepted meanwhile. Nothing was written.
             Some(held) if held.is_narrowed => {
                 let partial_round = Round { attempts: finished.to_vec(), ..Round::default() };
@@ -117,9 +117,9 @@ impl Outbox {
     pub(crate) async fn recorded_account(&self, id: MessageId) -> Result<Option<Vec<u8>>, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select account from pending where id = $1", id.as_uuid())
-                .fetch_optional(&self.database.general)
+                .fetch_optional(&self.database.general_pool)
         };
-        Ok(self.database.general.with_retries(ATTEMPT_START_LABEL, statement).await?.flatten())
+        Ok(self.database.general_pool.with_retries(ATTEMPT_START_LABEL, statement).await?.flatten())
     }
 
     /// Extends leases to `length` from the current time, and returns the status of each, in input order. Runs one SQL
@@ -155,9 +155,9 @@ impl Outbox {
                 &tokens,
                 interval(length)
             )
-            .fetch_all(&self.database.frequent)
+            .fetch_all(&self.database.hot_path_pool)
         };
-        let rows = self.database.frequent.with_retries("lease", statement).await?;
+        let rows = self.database.hot_path_pool.with_retries("lease", statement).await?;
         let held: HashMap<(Uuid, i64), bool> =
             rows.into_iter().map(|row| ((row.id, row.token), row.cancel_requested)).collect();
 
@@ -194,9 +194,9 @@ impl Outbox {
         let fault = fault.map(|fault| fault.as_str());
         let statement = || {
             sqlx::query_file_scalar!("src/store/outbox/dispatch/release.sql", &ids, &tokens, interval(delay), fault)
-                .fetch_one(&self.database.general)
+                .fetch_one(&self.database.general_pool)
         };
-        let released = self.database.general.with_retries("lease", statement).await?;
+        let released = self.database.general_pool.with_retries("lease", statement).await?;
         self.statistics.record_status_changes(leases.len());
         Ok(u64::try_from(released).unwrap_or(0))
     }

@@ -64,9 +64,9 @@ impl Outbox {
         let columns = AttemptColumns::new(&sent);
         let statement = || {
             query_with_attempts!("src/store/outbox/dispatch/settle_sent.sql", columns)
-                .fetch_all(&self.database.frequent)
+                .fetch_all(&self.database.hot_path_pool)
         };
-        let sent = self.database.frequent.with_retries("settle", statement).await?;
+        let sent = self.database.hot_path_pool.with_retries("settle", statement).await?;
         Ok(sent.into_iter().map(|row| (row.id, row.token)).collect())
     }
 
@@ -74,7 +74,7 @@ impl Outbox {
     /// only what was committed before it began, so a retry would write everything twice if the first try were still
     /// running on a server that has not noticed the lost connection.
     pub(in crate::store) async fn begin_with_message_locks(&self, ids: &[Uuid]) -> sqlx::Result<Tx> {
-        let mut tx = self.database.general.begin("").await?;
+        let mut tx = self.database.general_pool.begin("").await?;
         lock_messages(&mut tx, ids).await?;
         Ok(tx)
     }
@@ -118,7 +118,7 @@ impl Outbox {
             tx.commit().await?;
             Ok(held)
         };
-        let held = self.database.general.with_retries("settle", statement).await?;
+        let held = self.database.general_pool.with_retries("settle", statement).await?;
         Ok(held.into_iter().map(|row| (row.id, row.token)).collect())
     }
 
@@ -156,7 +156,7 @@ impl Outbox {
             tx.commit().await?;
             Ok(rows)
         };
-        let rows = self.database.general.with_retries("settle", statement).await?;
+        let rows = self.database.general_pool.with_retries("settle", statement).await?;
         let added: HashMap<Uuid, bool> = rows.into_iter().map(|row| (row.id, row.is_new)).collect();
 
         let mut results = Vec::with_capacity(late.len());

@@ -39,9 +39,9 @@ impl Outbox {
                 min_id,
                 max_id
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        let sizes = self.database.general.with_retries("query", statement).await?;
+        let sizes = self.database.general_pool.with_retries("query", statement).await?;
         Ok(sizes.into_iter().map(|size| size.and_then(|bytes| usize::try_from(bytes).ok()).unwrap_or(0)).collect())
     }
 
@@ -56,9 +56,9 @@ impl Outbox {
                 "#,
                 id.as_uuid()
             )
-            .fetch_optional(&self.database.general)
+            .fetch_optional(&self.database.general_pool)
         };
-        let Some(row) = self.database.general.with_retries("query", statement).await? else { return Ok(None) };
+        let Some(row) = self.database.general_pool.with_retries("query", statement).await? else { return Ok(None) };
         Ok(Some(Acceptance {
             idempotency_key: row.idempotency_key,
             priority: read_priority(&row.priority)?,

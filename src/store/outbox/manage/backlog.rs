@@ -295,12 +295,14 @@ impl BacklogCache {
     }
 
     async fn count(&self) -> Result<Backlog, StoreError> {
-        let Database { slow, clock, .. } = &*self.outbox.database;
+        let Database { slow_query_pool, clock, .. } = &*self.outbox.database;
         let yesterday = Day::from_time(clock.now()).plus(-1).first_id();
         let week = first_day_of_week(clock.now()).first_id();
-        let statement =
-            || sqlx::query_file_as!(BacklogRow, "src/store/outbox/manage/backlog.sql", yesterday, week).fetch_all(slow);
-        let rows: Vec<BacklogRow> = slow.with_retries("backlog", statement).await?;
+        let statement = || {
+            sqlx::query_file_as!(BacklogRow, "src/store/outbox/manage/backlog.sql", yesterday, week)
+                .fetch_all(slow_query_pool)
+        };
+        let rows: Vec<BacklogRow> = slow_query_pool.with_retries("backlog", statement).await?;
         let mut backlog = Backlog {
             counted_at: clock.now(),
             lanes: HashMap::new(),

@@ -98,9 +98,9 @@ impl Outbox {
         let is_dry_run = dry_run == DryRun::Yes;
         let statement = || {
             sqlx::query_file!("src/store/outbox/manage/cancel.sql", &uuids, client, min_id, max_id, is_dry_run)
-                .fetch_all(&self.database.general)
+                .fetch_all(&self.database.general_pool)
         };
-        let rows = self.database.general.with_retries("cancel", statement).await?;
+        let rows = self.database.general_pool.with_retries("cancel", statement).await?;
         self.statistics.record_status_changes(if is_dry_run { 0 } else { rows.len() });
 
         let mut messages = Vec::with_capacity(rows.len());

@@ -109,8 +109,11 @@ impl Outbox {
         let Some(day) = self.day_below(below).await? else { return Ok(ErasureResult::default()) };
         let (min_id, next_day_id) = day.ids();
         let below = below.min(next_day_id);
-        let candidates =
-            self.database.slow.with_retries("erase", || self.find_candidates(address, min_id, below)).await?;
+        let candidates = self
+            .database
+            .slow_query_pool
+            .with_retries("erase", || self.find_candidates(address, min_id, below))
+            .await?;
 
         let has_more = candidates.examined == WINDOW;
         let end = if has_more { candidates.last.unwrap_or(min_id) } else { min_id };
@@ -134,7 +137,10 @@ impl Outbox {
             let (count, to_be_sent) = match mode {
                 ErasureMode::DryRun => (ids.len() as u64, 0),
                 ErasureMode::Erase => {
-                    self.database.slow.with_retries("erase", || self.erase_messages(address, day, ids)).await?
+                    self.database
+                        .slow_query_pool
+                        .with_retries("erase", || self.erase_messages(address, day, ids))
+                        .await?
                 }
             };
             erased.count += count;
@@ -162,7 +168,7 @@ impl Outbox {
         below: Uuid,
     ) -> sqlx::Result<ErasureCandidates> {
         let pattern = AddressPattern::new(address.as_str());
-        let mut tx = self.database.slow.begin(BY_INDEX).await?;
+        let mut tx = self.database.slow_query_pool.begin(BY_INDEX).await?;
         let rows = sqlx::query_file!(
             "src/store/outbox/manage/erase_candidates.sql",
             min_id,
@@ -245,7 +251,7 @@ impl Outbox {
         days: impl IntoIterator<Item = Day>,
     ) -> sqlx::Result<Tx> {
         let keys: Vec<i64> = days.into_iter().map(content_lock_key).collect();
-        let mut tx = self.database.slow.begin(FORCE_INDEX_LOOKUPS).await?;
+        let mut tx = self.database.slow_query_pool.begin(FORCE_INDEX_LOOKUPS).await?;
         sqlx::query!("select pg_advisory_xact_lock_shared(key) from unnest($1::bigint[]) as key", &keys)
             .execute(&mut tx)
             .await?;

@@ -125,9 +125,9 @@ impl Outbox {
                 &known_versions as _,
                 interval(HEARTBEAT_TIMEOUT)
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        let rows = self.database.general.with_retries("query", statement).await?;
+        let rows = self.database.general_pool.with_retries("query", statement).await?;
         let last_position = rows.iter().filter_map(|row| row.last_position).max();
         let mut snapshots: Vec<StatusSnapshot> = Vec::new();
         for row in rows {

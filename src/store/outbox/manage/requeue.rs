@@ -30,7 +30,7 @@ impl Outbox {
         let mut moved = 0;
         for (orphan, priority, client) in self.orphaned_lanes().await? {
             let default = (DEFAULT_CHAIN.to_owned(), priority, client);
-            let lanes = find_or_create(&self.database.slow, &[&default].into()).await?;
+            let lanes = find_or_create(&self.database.slow_query_pool, &[&default].into()).await?;
             let Some((_, default)) = lanes.into_iter().next() else { continue };
             moved += self.move_lane(orphan, default).await?;
         }
@@ -65,9 +65,9 @@ impl Outbox {
                 DEFAULT_CHAIN,
                 interval(CHAIN_GRACE_PERIOD)
             )
-            .fetch_all(&self.database.slow)
+            .fetch_all(&self.database.slow_query_pool)
         };
-        let rows = self.database.slow.with_retries("adopt", statement).await?;
+        let rows = self.database.slow_query_pool.with_retries("adopt", statement).await?;
         rows.into_iter()
             .map(|row| Ok((LaneId::new(row.id), read_priority(&row.priority)?, ClientId::new(&row.client))))
             .collect()
@@ -101,9 +101,9 @@ impl Outbox {
                     to.as_i32(),
                     BATCH
                 )
-                .execute(&self.database.slow)
+                .execute(&self.database.slow_query_pool)
             };
-            let moved = self.database.slow.with_retries("adopt", statement).await?.rows_affected();
+            let moved = self.database.slow_query_pool.with_retries("adopt", statement).await?.rows_affected();
             total += moved;
             if moved < BATCH.unsigned_abs() {
                 return Ok(total);
@@ -143,10 +143,10 @@ impl Outbox {
                 dry_run,
                 limit
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
             .await
         };
-        let rows = self.database.general.with_retries("retry", statement).await?;
+        let rows = self.database.general_pool.with_retries("retry", statement).await?;
         self.statistics.record_status_changes(if dry_run { 0 } else { rows.len() });
         Ok(rows.into_iter().map(|row| (LaneId::new(row.lane), u64::try_from(row.count).unwrap_or(0))).collect())
     }

@@ -25,8 +25,8 @@ impl Outbox {
         if is_attached && !self.is_empty(day).await? {
             return Ok(false);
         }
-        let dropped = if self.database.general.keeps_sessions() {
-            let mut connection = self.database.general.dedicated_connection().await?;
+        let dropped = if self.database.general_pool.keeps_sessions() {
+            let mut connection = self.database.general_pool.dedicated_connection().await?;
             let dropped = within(LONG_TIMEOUT, drop_concurrently(&mut connection, day, tables)).await;
             close_connection(connection).await;
             dropped
@@ -47,13 +47,13 @@ impl Outbox {
             from,
             to
         );
-        Ok(is_empty.fetch_one(&self.database.general).await?)
+        Ok(is_empty.fetch_one(&self.database.general_pool).await?)
     }
 
     /// Drops the partitions in one transaction. This is used behind a connection pooler, where a lock timeout can only
     /// be set for a transaction. Other sessions wait behind it for at most the lock timeout.
     async fn drop_immediately(&self, day: Day, tables: &[Partition]) -> sqlx::Result<()> {
-        let mut tx = self.database.general.begin(&format!("set local {LOCK_TIMEOUT}")).await?;
+        let mut tx = self.database.general_pool.begin(&format!("set local {LOCK_TIMEOUT}")).await?;
         within(LONG_TIMEOUT, detach_and_drop(tx.connection()?, day, tables, "")).await?;
         tx.commit().await
     }
@@ -149,7 +149,7 @@ impl Outbox {
         kept_since: Day,
         batch: u32,
     ) -> sqlx::Result<ExpiryResult> {
-        let mut tx = self.database.slow.begin(SETTINGS).await?;
+        let mut tx = self.database.slow_query_pool.begin(SETTINGS).await?;
         match expire_day(&mut tx, day, kept_since, batch).await {
             Ok(result) => tx.commit().await.map(|()| result),
             // Lock not available, or a deadlock.
@@ -161,7 +161,7 @@ impl Outbox {
     }
 
     pub(in crate::store) async fn count_finished(&self, day: Day) -> sqlx::Result<u64> {
-        let (all, pending) = tally_of(&self.database.slow, day).await?;
+        let (all, pending) = tally_of(&self.database.slow_query_pool, day).await?;
         Ok(u64::try_from(all - pending).unwrap_or(0))
     }
 }

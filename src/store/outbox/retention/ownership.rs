@@ -31,7 +31,7 @@ impl RetentionJob {
     /// Writes a mark to the folder if this database owns it, and returns whether this database may delete objects. Logs
     /// a warning once if this database is a copy, or if a copy of it is running.
     pub(super) async fn may_sweep(&mut self, store: &ContentStore) -> Result<bool, StoreError> {
-        let database = &self.outbox.database.general;
+        let database = &self.outbox.database.general_pool;
         let wait = WAIT_ON_NEW_SERVER + self.settings.interval;
         let statement =
             || sqlx::query_file!("src/store/outbox/retention/owns_folder.sql", interval(wait)).fetch_one(database);
@@ -74,7 +74,7 @@ impl RetentionJob {
 impl Outbox {
     /// Replaces this database's mark in the folder, and returns the marks of other databases.
     async fn mark_folder(&self, store: &ContentStore) -> Result<Vec<Mark>, StoreError> {
-        let database = &self.database.general;
+        let database = &self.database.general_pool;
         let id = store.new_object();
         // Record the mark before writing it, so that no other process of this database mistakes it for a copy's.
         let record =
@@ -110,8 +110,8 @@ impl Outbox {
                 "#,
                 &ids
             )
-            .fetch_all(&self.database.general)
+            .fetch_all(&self.database.general_pool)
         };
-        self.database.general.with_retries("remove", statement).await
+        self.database.general_pool.with_retries("remove", statement).await
     }
 }

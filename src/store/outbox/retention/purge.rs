@@ -33,7 +33,7 @@ impl Outbox {
             interval(max_age),
             MAX_OLDEST_FAILED
         )
-        .fetch_all(&self.database.slow)
+        .fetch_all(&self.database.slow_query_pool)
         .await?;
         let mut removed = 0;
         for day in days {
@@ -48,9 +48,9 @@ impl Outbox {
         loop {
             let statement = || {
                 sqlx::query_file_scalar!("src/store/outbox/retention/remove.sql", from, to, interval(max_age), batch)
-                    .fetch_one(&self.database.slow)
+                    .fetch_one(&self.database.slow_query_pool)
             };
-            let count = self.database.slow.with_retries("remove", statement).await?;
+            let count = self.database.slow_query_pool.with_retries("remove", statement).await?;
             removed += u64::try_from(count).unwrap_or(0);
             if count < batch {
                 return Ok(removed);
@@ -96,9 +96,9 @@ impl Outbox {
                     to,
                     i64::from(batch)
                 )
-                .fetch_optional(&self.database.slow)
+                .fetch_optional(&self.database.slow_query_pool)
             };
-            let last = self.database.slow.with_retries("remove", statement).await?;
+            let last = self.database.slow_query_pool.with_retries("remove", statement).await?;
             match last {
                 Some(last) => from = Uuid::from_u128(last.as_u128() + 1),
                 None => return Ok(()),
@@ -158,7 +158,7 @@ impl ContentPurge {
     }
 
     async fn finished_after(&self, (time, id): (OffsetDateTime, Uuid)) -> Result<Vec<FinishedRow>, StoreError> {
-        let database = &self.outbox.database.slow;
+        let database = &self.outbox.database.slow_query_pool;
         let statement = || async {
             let mut tx = database.begin(BY_INDEX).await?;
             let rows = sqlx::query_as!(
@@ -229,6 +229,6 @@ impl Outbox {
             tx.commit().await?;
             Ok(dropped)
         };
-        self.database.slow.with_retries("spent", statement).await
+        self.database.slow_query_pool.with_retries("spent", statement).await
     }
 }

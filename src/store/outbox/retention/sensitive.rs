@@ -19,7 +19,7 @@ const BATCH_BYTES: i64 = 8 * 1024 * 1024;
 impl Outbox {
     /// Removes the body of each sensitive email that is finished or cannot be retried, in batches. Returns how many.
     pub(super) async fn remove_sensitive_bodies(&self) -> Result<u64, StoreError> {
-        let (database, mut removed) = (&self.database.slow, 0);
+        let (database, mut removed) = (&self.database.slow_query_pool, 0);
         loop {
             let statement = || {
                 sqlx::query_file_scalar!("src/store/outbox/retention/sensitive_finished.sql", BATCH, BATCH_BYTES)

@@ -67,7 +67,7 @@ impl Outbox {
                 let rows = rows.fetch_all(&mut tx).await?;
                 tx.commit().await.map(|()| rows)
             };
-            let rows = self.database.slow.with_retries("remove", statement).await?;
+            let rows = self.database.slow_query_pool.with_retries("remove", statement).await?;
             let Some(last) = rows.last() else { return Ok(objects) };
             from = Uuid::from_u128(last.id.as_u128() + 1);
             for row in rows {

@@ -178,9 +178,9 @@ impl Outbox {
                 filter.lane_id(),
                 filter.recipient_domain.as_deref()
             )
-            .fetch_one(&self.database.slow)
+            .fetch_one(&self.database.slow_query_pool)
         };
-        let row = self.database.slow.with_retries("count_matching", statement).await?;
+        let row = self.database.slow_query_pool.with_retries("count_matching", statement).await?;
         Ok(MatchCounts {
             retryable: row.retryable.unsigned_abs(),
             retryable_with_unknown: row.retryable_with_unknown.unsigned_abs(),

@@ -215,9 +215,9 @@ impl Outbox {
                 "#,
                 names.as_deref() as _
             )
-            .fetch_all(&self.database.slow)
+            .fetch_all(&self.database.slow_query_pool)
         };
-        let days: Vec<Date> = self.database.slow.with_retries("list", statement).await?;
+        let days: Vec<Date> = self.database.slow_query_pool.with_retries("list", statement).await?;
         Ok(days.into_iter().map(Day::from).collect())
     }
 }

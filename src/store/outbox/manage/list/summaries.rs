@@ -119,7 +119,7 @@ impl Outbox {
             return Ok((Vec::new(), window));
         }
         let statement = || async {
-            let mut tx = self.database.slow.begin(BY_INDEX).await?;
+            let mut tx = self.database.slow_query_pool.begin(BY_INDEX).await?;
             let mut window = window.clone();
             let mut ids = window.ids.clone();
             let mut message_texts = Vec::new();
@@ -142,7 +142,7 @@ impl Outbox {
             }
             tx.commit().await.map(|()| (rows, message_texts, window))
         };
-        let (rows, message_texts, examined) = self.database.slow.with_retries("examine", statement).await?;
+        let (rows, message_texts, examined) = self.database.slow_query_pool.with_retries("examine", statement).await?;
 
         let mut subjects: HashMap<Uuid, String> =
             message_texts.into_iter().filter_map(|message| Some((message.id, message.subject?))).collect();

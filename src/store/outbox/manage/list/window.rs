@@ -113,7 +113,7 @@ impl Outbox {
         let sql = include_str!("find_by_index.sql").replace("MESSAGES", &day.table("message"));
         let sql = sql.replace("EVENTS", &day.table("event"));
         let statement = || async {
-            let mut tx = self.database.slow.begin(LOOKUP_SETTINGS).await?;
+            let mut tx = self.database.slow_query_pool.begin(LOOKUP_SETTINGS).await?;
             let found = sqlx::query_as::<_, (bool, Vec<Uuid>, Vec<i64>)>(AssertSqlSafe(sql.clone()))
                 .bind(bounds.min_id)
                 .bind(bounds.below)
@@ -134,7 +134,7 @@ impl Outbox {
             tx.commit().await?;
             Ok(is_complete.then(|| IdWindow::new(ids, sizes, bounds)))
         };
-        self.database.slow.with_retries("examine", statement).await
+        self.database.slow_query_pool.with_retries("examine", statement).await
     }
 
     /// Returns the next window by reading the day's ids in order. If the filter selects only unfinished messages,
@@ -145,7 +145,7 @@ impl Outbox {
             filter.lane.is_some() || (has_statuses && filter.statuses.iter().all(|status| !status.is_finished()));
         let only_failed = has_statuses && filter.statuses.iter().all(|status| status.is_failed());
         let statement = || async {
-            let mut tx = self.database.slow.begin(BY_INDEX).await?;
+            let mut tx = self.database.slow_query_pool.begin(BY_INDEX).await?;
             let found = sqlx::query_file!(
                 "src/store/outbox/manage/list/scan.sql",
                 bounds.min_id,
@@ -159,7 +159,7 @@ impl Outbox {
             tx.commit().await?;
             Ok(IdWindow::new(found.ids, found.sizes, bounds))
         };
-        self.database.slow.with_retries("examine", statement).await
+        self.database.slow_query_pool.with_retries("examine", statement).await
     }
 }
 
