@@ -73,7 +73,7 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     }
 }
 
-fn is_kind(kind: &str) -> bool {
+fn is_event_kind(kind: &str) -> bool {
     DELIVERY_KINDS.contains(&kind) || STATUS_KINDS.contains(&kind)
 }
 
@@ -98,7 +98,7 @@ fn check_webhook(path: &str, webhook: &Webhook, settings: &Settings, problems: &
     }
     let error_text = format!("expected one or more of {}, {}", DELIVERY_KINDS.join(", "), STATUS_KINDS.join(", "));
     problems.require(!webhook.kinds.is_empty(), &[&path_of("kinds")], &webhook.kinds, &error_text);
-    problems.require_each(&path_of("kinds"), &webhook.kinds, is_kind, &error_text);
+    problems.require_each(&path_of("kinds"), &webhook.kinds, is_event_kind, &error_text);
     check_file(&path_of("ca_file"), webhook.ca_file.as_deref(), read_ca_certificates, problems);
     problems.require_at_most((&path_of("pause"), webhook.pause), (&path_of("ceiling"), webhook.ceiling));
     problems

@@ -211,7 +211,7 @@ impl Layout {
             span.muted { (session.client) " (" (session.access.scope().as_str()) ")" }
             // Users who are signed in by an authenticating proxy get no button, since the proxy would sign them in
             // again immediately.
-            @if !session.is_by_proxy { button { "Sign out" } }
+            @if !session.is_proxy_user { button { "Sign out" } }
         };
         html! {
             nav aria-label="Pages" {

@@ -53,10 +53,10 @@ use session::{Access, Sessions};
 /// common reverse proxies wait.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(25);
 
-const STILL_RUNNING: &str = "The action is still running. Its result will appear here.";
+const STILL_RUNNING_TEXT: &str = "The action is still running. Its result will appear here.";
 
 /// The timeout of the test query that is made while the database is reported as unreachable.
-const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+const TEST_QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The number of permits in each of `message_permits` and `page_permits`. It is small because pages compete with the
 /// sending of email for database connections and memory.
@@ -112,7 +112,7 @@ impl Console {
         // The database is also reported as `Unreachable` when only commits hang. Pages can still be shown then, so test
         // it with a read before giving up.
         if process.readiness.database == DatabaseState::Unreachable {
-            timeout(PROBE_TIMEOUT, self.store().cluster.dispatchers())
+            timeout(TEST_QUERY_TIMEOUT, self.store().cluster.dispatchers())
                 .await
                 .map_err(|_| PageError::DatabaseUnavailable)??;
         }
@@ -131,7 +131,7 @@ impl Console {
         // The action runs in its own task, so that closing the browser does not abort it halfway.
         match timeout(PAGE_TIMEOUT, tokio::spawn(async move { change(&context).await })).await {
             Ok(result) => result.map_err(|_| PageError::Internal)?,
-            Err(_) => Ok(PageReply::flash("audit", Severity::Warning, STILL_RUNNING)),
+            Err(_) => Ok(PageReply::flash("audit", Severity::Warning, STILL_RUNNING_TEXT)),
         }
     }
 

@@ -18,33 +18,34 @@ use percent_encoding::percent_decode_str;
 use crate::message::Attachment;
 
 /// How much of the HTML is shown.
-pub(super) const HTML_BYTES: usize = 2 * 1024 * 1024;
+pub(super) const MAX_HTML_BYTES: usize = 2 * 1024 * 1024;
 
 /// The limit on the total bytes of embedded images. Each use counts, since an email can show one image many times.
 const MAX_IMAGE_BYTES: usize = 8 * 1024 * 1024;
 
-const ELEMENTS: &str = "a abbr address article aside b bdi bdo big blockquote body br caption center cite code col \
-    colgroup dd del div dl dt em figcaption figure font footer h1 h2 h3 h4 h5 h6 header hr html i img ins kbd label \
-    li main mark nav ol p pre q rp rt ruby s section small span strike strong style sub sup table tbody td template \
-    tfoot th thead tr tt u ul wbr";
+const ALLOWED_ELEMENTS: &str = "a abbr address article aside b bdi bdo big blockquote body br caption center cite code \
+    col colgroup dd del div dl dt em figcaption figure font footer h1 h2 h3 h4 h5 h6 header hr html i img ins kbd \
+    label li main mark nav ol p pre q rp rt ruby s section small span strike strong style sub sup table tbody td \
+    template tfoot th thead tr tt u ul wbr";
 
-const ATTRIBUTES: &str = "align alt bgcolor border cellpadding cellspacing class color colspan dir face height hidden \
-    id lang media nowrap role rowspan size span start style text valign width";
+const ALLOWED_ATTRIBUTES: &str = "align alt bgcolor border cellpadding cellspacing class color colspan dir face height \
+    hidden id lang media nowrap role rowspan size span start style text valign width";
 
 /// Elements whose text is not part of the email's body.
-const HIDDEN: &str = "desc iframe noembed script textarea title";
+const HIDDEN_ELEMENTS: &str = "desc iframe noembed script textarea title";
 
 /// The start of the document. It styles links, because their `href` is removed and browsers would show them as plain
 /// text.
-const START: &str = "<!doctype html><title>Email</title><style>a{color:#00e;text-decoration:underline}</style>";
+const DOCUMENT_START: &str =
+    "<!doctype html><title>Email</title><style>a{color:#00e;text-decoration:underline}</style>";
 
 /// The document of the preview.
 pub(super) fn document(html: &str, attachments: &[Attachment]) -> String {
     let images = attachments.iter().filter_map(|file| Some((file.content_id.as_deref()?, file))).collect();
-    let mut writer = Writer { output: START.to_owned(), images, image_bytes_left: MAX_IMAGE_BYTES };
-    let mut tokens = Tokenizer::new(&html[..html.floor_char_boundary(HTML_BYTES)]);
-    // The name of the last start tag; any end tag clears it. No stack is needed, because `style` and the `HIDDEN`
-    // elements are expected to hold only text.
+    let mut writer = Writer { output: DOCUMENT_START.to_owned(), images, image_bytes_left: MAX_IMAGE_BYTES };
+    let mut tokens = Tokenizer::new(&html[..html.floor_char_boundary(MAX_HTML_BYTES)]);
+    // The name of the last start tag; any end tag clears it. No stack is needed, because `style` and the
+    // `HIDDEN_ELEMENTS` elements are expected to hold only text.
     let mut open_element = String::new();
     while let Some(Ok(token)) = tokens.next() {
         match token {
@@ -61,7 +62,7 @@ pub(super) fn document(html: &str, attachments: &[Attachment]) -> String {
             }
             Token::EndTag(tag) => {
                 open_element.clear();
-                if let Some(name) = find_in(ELEMENTS, &tag.name) {
+                if let Some(name) = find_in(ALLOWED_ELEMENTS, &tag.name) {
                     writer.output.extend(["</", name, ">"]);
                 }
             }
@@ -69,7 +70,7 @@ pub(super) fn document(html: &str, attachments: &[Attachment]) -> String {
             Token::String(text) if open_element == "style" => {
                 writer.output += &String::from_utf8_lossy(&text).replace("<!--", "").replace('<', "\\3c ");
             }
-            Token::String(text) if find_in(HIDDEN, open_element.as_bytes()).is_none() => {
+            Token::String(text) if find_in(HIDDEN_ELEMENTS, open_element.as_bytes()).is_none() => {
                 String::from_utf8_lossy(&text).render_to(&mut writer.output);
             }
             _ => {}
@@ -91,14 +92,14 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     fn start_tag(&mut self, tag: &StartTag<()>) {
-        let Some(element) = find_in(ELEMENTS, &tag.name) else { return };
+        let Some(element) = find_in(ALLOWED_ELEMENTS, &tag.name) else { return };
         self.output.extend(["<", element]);
         for (name, value) in &tag.attributes {
             let value = String::from_utf8_lossy(value);
             let attribute = match (element, name.as_slice()) {
                 ("a", b"href") => Some(("title", value.into_owned())),
                 ("img", b"src") => self.embedded_image(value.trim()).map(|url| ("src", url)),
-                _ => find_in(ATTRIBUTES, name).map(|name| (name, value.into_owned())),
+                _ => find_in(ALLOWED_ATTRIBUTES, name).map(|name| (name, value.into_owned())),
             };
             if let Some((name, value)) = attribute {
                 self.output.extend([" ", name, "=\"", &value.render().0, "\""]);
@@ -145,7 +146,7 @@ mod tests {
             ("<noscript><b>a</b></noscript><template>b</template>", "<b>a</b><template>b</template>"),
             ("<xmp><link></xmp><p class='a", "&lt;link&gt;"),
         ] {
-            assert_eq!(document(html, &logo(vec![1, 2, 3])).strip_prefix(START), Some(expected), "{html}");
+            assert_eq!(document(html, &logo(vec![1, 2, 3])).strip_prefix(DOCUMENT_START), Some(expected), "{html}");
         }
     }
 

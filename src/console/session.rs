@@ -59,7 +59,7 @@ pub(super) struct Session {
     /// The client, or `PROXY:USER` for the user of a proxy. No client has a colon in its name.
     pub client: ClientId,
     pub access: Access,
-    pub is_by_proxy: bool,
+    pub is_proxy_user: bool,
     pub cookie: String,
 }
 
@@ -86,7 +86,7 @@ pub(super) struct Sessions {
     idle_timeout: Duration,
     lifetime: Duration,
     /// Limits log lines about wrong keys, so that guessing cannot fill the log.
-    log_lines: DefaultDirectRateLimiter,
+    refusal_log_limiter: DefaultDirectRateLimiter,
 }
 
 /// Identifies an API key in the database.
@@ -110,7 +110,7 @@ impl Sessions {
             audit,
             idle_timeout: console.idle_timeout,
             lifetime: console.session_lifetime,
-            log_lines: RateLimiter::direct(Quota::per_second(NonZeroU32::MIN)),
+            refusal_log_limiter: RateLimiter::direct(Quota::per_second(NonZeroU32::MIN)),
         }
     }
 
@@ -141,7 +141,7 @@ impl Sessions {
             .into_iter()
             .find(|candidate| candidate.user_header.is_some() || (candidate.hash.matches(&hash) && !key.is_empty()));
         let Some(sign_in_key) = sign_in_key else {
-            if self.log_lines.check().is_ok() {
+            if self.refusal_log_limiter.check().is_ok() {
                 tracing::warn!("a sign-in to the console was refused");
             }
             return Ok(None);
@@ -227,7 +227,7 @@ impl SignInKey {
     }
 
     fn session(&self, cookie: String) -> Session {
-        Session { client: self.client.clone(), access: self.access, is_by_proxy: self.user_header.is_some(), cookie }
+        Session { client: self.client.clone(), access: self.access, is_proxy_user: self.user_header.is_some(), cookie }
     }
 }
 
@@ -259,7 +259,7 @@ pub(super) fn key_ids(settings: &Settings) -> Vec<KeyId> {
     sign_in_keys(settings).iter().map(SignInKey::id).collect()
 }
 
-/// Whether a request claims to come from a trusted proxy.
+/// Whether a request has the header with a proxy's key. The key is not verified here.
 pub(super) fn is_from_proxy(request: &HeaderMap) -> bool {
     request.contains_key(PROXY_KEY_HEADER)
 }

@@ -27,17 +27,17 @@ const FAILING_INTERVAL: Duration = Duration::from_secs(10);
 /// The time between checks while requests fail or are suspended.
 const SUSPENDED_INTERVAL: Duration = Duration::from_secs(1);
 
-const CHECK_BYTES: &[u8] = b"Postrider checks its content store with this object, and deletes it.";
+const TEST_OBJECT_CONTENT: &[u8] = b"Postrider checks its content store with this object, and deletes it.";
 
-const KEEPS_VERSIONS: &str = "the bucket has versions, so deleting frees no space unless a lifecycle rule removes old \
-                              versions (NoncurrentVersionExpiration)";
+const VERSIONING_WARNING: &str = "the bucket has versions, so deleting frees no space unless a lifecycle rule removes \
+    old versions (NoncurrentVersionExpiration)";
 
 /// The state that is kept between checks.
 #[derive(Default)]
 pub(super) struct CheckState {
     /// The first failed step of the last check; `None` if no step failed.
     failed_step: Mutex<Option<CheckStep>>,
-    has_warned_of_versions: AtomicBool,
+    has_warned_of_versioning: AtomicBool,
     /// The test object that could not be deleted. The next check overwrites it, so that failing checks do not fill the
     /// bucket.
     leftover_object: Mutex<Option<Path>>,
@@ -55,7 +55,7 @@ impl ContentStore {
         self.checks.failed_step.lock().is_none() && !self.health.is_suspended()
     }
 
-    /// Lists the folder. If content is written to the store, also writes, reads and deletes a small object. Reads and
+    /// Lists the folder. If the setting `write` is on, also writes, reads and deletes a small object. Reads and
     /// uploads are suspended or resumed according to the result.
     pub async fn check(&self) -> Vec<CheckStep> {
         let folder = format!("{}/{}", self.bucket.address, self.settings.prefix.trim_matches('/'));
@@ -73,7 +73,7 @@ impl ContentStore {
 
         if self.settings.write {
             let failure = if unanswered.is_some() { unanswered } else { self.check_writing(&mut steps).await.err() };
-            self.health.set_write_suspension(failure);
+            self.health.set_upload_suspension(failure);
         }
         *self.checks.failed_step.lock() = steps.iter().find(|step| step.result == StepResult::Failed).cloned();
         steps
@@ -83,12 +83,12 @@ impl ContentStore {
     /// folder.
     async fn check_writing(&self, steps: &mut Vec<CheckStep>) -> Result<(), RequestError> {
         let path = self.checks.leftover_object.lock().get_or_insert_with(|| self.new_test_path()).clone();
-        let written = self.bucket.write(&path, Bytes::from_static(CHECK_BYTES).into()).await;
+        let written = self.bucket.write(&path, Bytes::from_static(TEST_OBJECT_CONTENT).into()).await;
         steps.push(step("write", &written, "an object was written"));
         let version = written?;
 
-        let read = match self.bucket.read(&path, 1..CHECK_BYTES.len() as u64).await {
-            Ok(bytes) if bytes == CHECK_BYTES[1..] => Ok(()),
+        let read = match self.bucket.read(&path, 1..TEST_OBJECT_CONTENT.len() as u64).await {
+            Ok(bytes) if bytes == TEST_OBJECT_CONTENT[1..] => Ok(()),
             Ok(_) => Err(RequestError::new(RequestErrorKind::Other, "the object has other bytes")),
             Err(error) => Err(error),
         };
@@ -101,7 +101,7 @@ impl ContentStore {
         steps.push(match (&deleted, version) {
             // With versioning, deleting frees space only if the bucket has a lifecycle rule. We cannot tell whether it
             // has one, since the access key may lack the permission to read the rules.
-            (Ok(()), Some(_)) => CheckStep::new("delete", StepResult::Inconclusive, KEEPS_VERSIONS),
+            (Ok(()), Some(_)) => CheckStep::new("delete", StepResult::Inconclusive, VERSIONING_WARNING),
             _ => step("delete", &deleted, "it was deleted"),
         });
         read
@@ -114,9 +114,9 @@ impl ContentStore {
     /// Checks the store, reports whether it [is up](Self::is_up), and logs if that has changed.
     pub(crate) async fn check_and_report(&self, is_up: &watch::Sender<bool>) {
         let steps = self.check().await;
-        let has_versions = steps.iter().any(|step| step.detail == KEEPS_VERSIONS);
-        if has_versions && !self.checks.has_warned_of_versions.swap(true, Relaxed) {
-            tracing::warn!(target: LOG_TARGET, "content store: {KEEPS_VERSIONS}");
+        let is_versioned = steps.iter().any(|step| step.detail == VERSIONING_WARNING);
+        if is_versioned && !self.checks.has_warned_of_versioning.swap(true, Relaxed) {
+            tracing::warn!(target: LOG_TARGET, "content store: {VERSIONING_WARNING}");
         }
 
         let failed_step = steps.into_iter().find(|step| step.result == StepResult::Failed);
@@ -146,9 +146,9 @@ impl ContentStore {
     }
 }
 
-fn step<T>(name: &'static str, result: &Result<T, RequestError>, passed: &str) -> CheckStep {
+fn step<T>(name: &'static str, result: &Result<T, RequestError>, success_text: &str) -> CheckStep {
     match result {
-        Ok(_) => CheckStep::new(name, StepResult::Passed, passed),
+        Ok(_) => CheckStep::new(name, StepResult::Passed, success_text),
         Err(error) => CheckStep::new(name, StepResult::Failed, error.to_string()),
     }
 }

@@ -15,8 +15,8 @@ use tokio::time::Instant;
 
 use super::{ContentStore, RequestError, RequestErrorKind};
 
-/// Reads are suspended when this many different objects have had their first failure since the last successful read.
-const MAX_FAILURES: u32 = 3;
+/// Reads are suspended when this many different objects begin to fail with no successful read in between.
+const MAX_FAILURES_IN_A_ROW: u32 = 3;
 
 /// How many failing objects are remembered.
 const MAX_FAILING_OBJECTS: usize = 10_000;
@@ -26,17 +26,17 @@ const MAX_FAILING_OBJECTS: usize = 10_000;
 pub(super) struct Health {
     reads: Mutex<Reads>,
     /// Why uploads are suspended.
-    write_suspension: Mutex<Option<RequestError>>,
-    successful_writes: AtomicU64,
+    upload_suspension: Mutex<Option<RequestError>>,
+    successful_uploads: AtomicU64,
 }
 
 #[derive(Default)]
 struct Reads {
     suspension: Option<ReadSuspension>,
     /// The objects whose last read failed, each with the time of its first failure.
-    failing: HashMap<Path, Instant>,
-    /// How many objects have had their first failure since the last successful read. Denied reads do not count.
-    failures: u32,
+    failing_objects: HashMap<Path, Instant>,
+    /// How many objects have begun to fail, not counting denied reads. A successful read resets it.
+    failures_in_a_row: u32,
     /// Whether a read has failed since the last check.
     needs_check: bool,
 }
@@ -55,7 +55,7 @@ impl Health {
         path: &Path,
         request: impl Future<Output = Result<T, RequestError>>,
     ) -> Result<T, RequestError> {
-        self.reads.lock().check()?;
+        self.reads.lock().ensure_not_suspended()?;
         let result = request.await;
         let mut reads = self.reads.lock();
         match result {
@@ -68,21 +68,21 @@ impl Health {
     }
 
     /// Runs an upload, unless uploads are suspended. A failure suspends them unless another upload succeeded meanwhile.
-    pub(super) async fn write<T>(
+    pub(super) async fn upload<T>(
         &self,
         request: impl Future<Output = Result<T, RequestError>>,
     ) -> Result<(), RequestError> {
-        self.check_writes()?;
-        let successes = self.successful_writes.load(Relaxed);
+        self.ensure_uploads_allowed()?;
+        let successes = self.successful_uploads.load(Relaxed);
         let result = request.await.map(drop);
         match &result {
             Ok(()) => {
-                self.successful_writes.fetch_add(1, Relaxed);
+                self.successful_uploads.fetch_add(1, Relaxed);
             }
-            Err(error) if self.check_writes().is_ok() => {
+            Err(error) if self.ensure_uploads_allowed().is_ok() => {
                 log_failure("write", error);
-                if self.successful_writes.load(Relaxed) == successes {
-                    self.set_write_suspension(Some(error.clone()));
+                if self.successful_uploads.load(Relaxed) == successes {
+                    self.set_upload_suspension(Some(error.clone()));
                 }
             }
             Err(_) => {}
@@ -90,12 +90,12 @@ impl Health {
         result
     }
 
-    fn check_writes(&self) -> Result<(), RequestError> {
-        self.write_suspension.lock().clone().map_or(Ok(()), Err)
+    fn ensure_uploads_allowed(&self) -> Result<(), RequestError> {
+        self.upload_suspension.lock().clone().map_or(Ok(()), Err)
     }
 
-    pub(super) fn set_write_suspension(&self, cause: Option<RequestError>) {
-        *self.write_suspension.lock() = cause;
+    pub(super) fn set_upload_suspension(&self, cause: Option<RequestError>) {
+        *self.upload_suspension.lock() = cause;
     }
 
     /// Records that the store answered a check. If reads were suspended by timeouts, they stay suspended for
@@ -117,14 +117,14 @@ impl Health {
     pub(super) fn record_check_failure(&self, error: RequestError) {
         let mut reads = self.reads.lock();
         reads.needs_check = false;
-        if reads.failures > 0 || reads.suspension.is_some() {
+        if reads.failures_in_a_row > 0 || reads.suspension.is_some() {
             reads.suspension = Some(ReadSuspension::StoreDown(error));
         }
     }
 
     /// Why uploads or reads are suspended.
     pub(super) fn suspension(&self) -> Option<RequestError> {
-        self.check_writes().and_then(|()| self.reads.lock().check()).err()
+        self.ensure_uploads_allowed().and_then(|()| self.reads.lock().ensure_not_suspended()).err()
     }
 
     pub(super) fn is_suspended(&self) -> bool {
@@ -137,13 +137,13 @@ impl Health {
 
     fn is_readable(&self) -> bool {
         let reads = self.reads.lock();
-        reads.suspension.is_none() && reads.failures < MAX_FAILURES
+        reads.suspension.is_none() && reads.failures_in_a_row < MAX_FAILURES_IN_A_ROW
     }
 }
 
 impl Reads {
     /// Fails with the cause of the suspension, if there is one.
-    fn check(&self) -> Result<(), RequestError> {
+    fn ensure_not_suspended(&self) -> Result<(), RequestError> {
         match &self.suspension {
             Some(ReadSuspension::StoreDown(error) | ReadSuspension::ReadsFail(error, _)) => Err(error.clone()),
             None => Ok(()),
@@ -151,11 +151,11 @@ impl Reads {
     }
 
     fn record_success(&mut self, path: &Path) {
-        self.failures = 0;
-        if self.failing.len() >= MAX_FAILING_OBJECTS {
-            self.failing.clear();
+        self.failures_in_a_row = 0;
+        if self.failing_objects.len() >= MAX_FAILING_OBJECTS {
+            self.failing_objects.clear();
         }
-        self.failing.remove(path);
+        self.failing_objects.remove(path);
     }
 
     /// Records a failed read, and returns the error for the messages in that object. The error names the object, so
@@ -171,30 +171,32 @@ impl Reads {
             log_failure("read", &object_error);
         }
         self.needs_check = true;
-        if let Some(since) = self.failing.get(path) {
+        if let Some(since) = self.failing_objects.get(path) {
             return RequestError { failing_for: Some(since.elapsed()), ..object_error };
         }
 
         // A denied read fails quickly and delays no other email, so it does not count towards a suspension.
         if error.kind != RequestErrorKind::Denied {
-            self.failures = self.failures.saturating_add(1);
-            if self.failures >= MAX_FAILURES && self.suspension.is_none() {
+            self.failures_in_a_row = self.failures_in_a_row.saturating_add(1);
+            if self.failures_in_a_row >= MAX_FAILURES_IN_A_ROW && self.suspension.is_none() {
                 self.suspension = Some(ReadSuspension::ReadsFail(error, Instant::now()));
             }
         }
 
-        if self.failing.len() >= MAX_FAILING_OBJECTS {
+        if self.failing_objects.len() >= MAX_FAILING_OBJECTS {
+            // The table is full, so this object cannot be timed. Report it as failing forever, which gives its messages
+            // the longest retry delay.
             return RequestError { failing_for: Some(Duration::MAX), ..object_error };
         }
-        self.failing.insert(path.clone(), Instant::now());
+        self.failing_objects.insert(path.clone(), Instant::now());
         RequestError { failing_for: Some(Duration::ZERO), ..object_error }
     }
 }
 
 impl ContentStore {
     /// Fails if uploads are suspended, so that a caller need not prepare one.
-    pub(crate) fn check_uploads(&self) -> Result<(), RequestError> {
-        self.health.check_writes()
+    pub(crate) fn ensure_uploads_allowed(&self) -> Result<(), RequestError> {
+        self.health.ensure_uploads_allowed()
     }
 
     /// Whether reads are expected to work. After several objects have failed in a row, this stays false until a read
@@ -286,11 +288,11 @@ mod tests {
     #[tokio::test]
     async fn a_failed_upload_suspends_only_uploads_and_only_if_none_succeeded_meanwhile() {
         let health = Health::default();
-        let slow = async { health.write(ready(Ok(()))).await.and(Err::<(), _>(error(Timeout))) };
-        assert!(health.write(slow).await.is_err());
+        let slow = async { health.upload(ready(Ok(()))).await.and(Err::<(), _>(error(Timeout))) };
+        assert!(health.upload(slow).await.is_err());
         assert!(!health.is_suspended());
-        assert!(health.write(ready(Err::<(), _>(error(Timeout)))).await.is_err());
-        assert_eq!(health.write::<()>(pending()).await, Err(error(Timeout)));
+        assert!(health.upload(ready(Err::<(), _>(error(Timeout)))).await.is_err());
+        assert_eq!(health.upload::<()>(pending()).await, Err(error(Timeout)));
         assert!(can_read(&health, "a").await);
     }
 }

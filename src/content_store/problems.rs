@@ -38,10 +38,10 @@ impl Failures {
 impl ContentStore {
     /// Whether emails whose bodies belong in the store are refused at present.
     pub(crate) fn refuses_emails(&self) -> bool {
-        self.settings.when_unavailable == WhenUnavailable::Refuse && self.check_uploads().is_err()
+        self.settings.when_unavailable == WhenUnavailable::Refuse && self.ensure_uploads_allowed().is_err()
     }
 
-    fn failure(&self, now: OffsetDateTime) -> Option<String> {
+    fn failure_detail(&self, now: OffsetDateTime) -> Option<String> {
         if let Some(step) = self.checks.failed_step() {
             return Some(format!("Its check failed at {}: {}.", step.name, step.detail));
         }
@@ -52,7 +52,7 @@ impl ContentStore {
 
 impl ProblemSource for ContentStore {
     fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
-        let Some(detail) = self.failure(now) else {
+        let Some(detail) = self.failure_detail(now) else {
             *self.failures.since.lock() = None;
             return Vec::new();
         };

@@ -27,7 +27,7 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 /// The parts that wait for an upload. The queue has no limit of its own: its callers limit how much they add.
 pub(super) struct UploadQueue {
     waiting: Mutex<VecDeque<Upload>>,
-    running: Semaphore,
+    upload_permits: Semaphore,
     warned_at: Mutex<Option<Instant>>,
 }
 
@@ -39,7 +39,7 @@ struct Upload {
 
 impl UploadQueue {
     pub(super) fn new(concurrency: usize) -> Self {
-        Self { waiting: Mutex::default(), running: Semaphore::new(concurrency), warned_at: Mutex::default() }
+        Self { waiting: Mutex::default(), upload_permits: Semaphore::new(concurrency), warned_at: Mutex::default() }
     }
 
     /// Returns the error for a caller that timed out after `limit`. Also logs it, at most once per warning interval.
@@ -113,7 +113,7 @@ impl ContentStore {
     }
 
     async fn upload_next(self: Arc<Self>) {
-        let _running = self.uploads.running.acquire().await;
+        let _permit = self.uploads.upload_permits.acquire().await;
         if self.uploads.waiting.lock().is_empty() {
             return;
         }
@@ -124,7 +124,7 @@ impl ContentStore {
         let object = self.new_object();
         let path = self.path_of(first.day, object);
         let payload = parts.iter().map(|part| part.bytes.clone()).collect();
-        let written = self.health.write(self.bucket.write(&path, payload)).await;
+        let written = self.health.upload(self.bucket.write(&path, payload)).await;
 
         let mut offset = 0;
         for Upload { bytes, answer, .. } in parts {

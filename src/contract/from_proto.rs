@@ -82,7 +82,7 @@ fn priority(value: i32) -> Result<Priority, Violation> {
         Ok(pb::Priority::High) => Ok(Priority::High),
         Ok(pb::Priority::Normal | pb::Priority::Unspecified) => Ok(Priority::Normal),
         Ok(pb::Priority::Bulk) => Ok(Priority::Bulk),
-        Err(_) => Err(no_value("priority", value)),
+        Err(_) => Err(unknown_enum_value("priority", value)),
     }
 }
 
@@ -106,7 +106,7 @@ fn unknown_outcome(value: i32) -> Result<UnknownOutcome, Violation> {
     match Wire::try_from(value) {
         Ok(Wire::Resend | Wire::Unspecified) => Ok(UnknownOutcome::Resend),
         Ok(Wire::Hold) => Ok(UnknownOutcome::Hold),
-        Err(_) => Err(no_value("unknown_outcome_policy", value)),
+        Err(_) => Err(unknown_enum_value("unknown_outcome_policy", value)),
     }
 }
 
@@ -117,7 +117,7 @@ pub(crate) fn has_recipient_filter(filter: &pb::MessageFilter) -> bool {
 }
 
 /// The violation for an enum field with an unknown value.
-pub(crate) fn no_value(field: &str, value: i32) -> Violation {
+pub(crate) fn unknown_enum_value(field: &str, value: i32) -> Violation {
     violation(field, &format!("has no value {value}"))
 }
 

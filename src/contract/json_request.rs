@@ -33,7 +33,7 @@ use crate::{
 pub(crate) const MAX_VALUES: usize = 50_000;
 
 /// How much of a value an error quotes.
-const QUOTED_BYTES: usize = 255;
+const MAX_QUOTED_BYTES: usize = 255;
 
 /// Why JSON is not a valid request. `Display` may quote the request, but the conversion to [`Violations`] quotes no
 /// value.
@@ -108,7 +108,7 @@ fn read_with_nulls(json: &[u8]) -> Result<JsonRequest, JsonError> {
 
 /// The part of a value that an error quotes.
 fn excerpt(text: &str) -> &str {
-    &text[..text.floor_char_boundary(QUOTED_BYTES)]
+    &text[..text.floor_char_boundary(MAX_QUOTED_BYTES)]
 }
 
 /// Parses an RFC 3339 timestamp.
@@ -232,18 +232,20 @@ impl JsonRequest {
         };
         if let Some(value) = self.priority {
             let priority = value.read("PRIORITY_", v1::Priority::from_str_name);
-            request.set_priority(priority.map_err(|value| wrong_enum("priority", &value, "HIGH, NORMAL, BULK"))?);
+            let priority = priority.map_err(|value| unknown_enum_error("priority", &value, "HIGH, NORMAL, BULK"))?;
+            request.set_priority(priority);
         }
         if let Some(value) = self.unknown_outcome_policy {
             let policy = value.read("UNKNOWN_OUTCOME_POLICY_", v1::UnknownOutcomePolicy::from_str_name);
-            let policy = policy.map_err(|value| wrong_enum("unknown_outcome_policy", &value, "RESEND, HOLD"))?;
+            let policy =
+                policy.map_err(|value| unknown_enum_error("unknown_outcome_policy", &value, "RESEND, HOLD"))?;
             request.set_unknown_outcome_policy(policy);
         }
         Ok(request)
     }
 }
 
-fn wrong_enum(field: &str, value: &str, known: &str) -> JsonError {
+fn unknown_enum_error(field: &str, value: &str, known: &str) -> JsonError {
     JsonError::invalid_value(field, value, &format!("is not one of {known}"))
 }
 

@@ -137,11 +137,11 @@ same_names!(pub(crate) fn event_cause(EventCause -> EventCause): Ip Authenticati
 fn history_item(item: HistoryItem) -> pb::Event {
     match item {
         HistoryItem::Entry(entry) => event(entry),
-        HistoryItem::Delivery(recorded) => reported(recorded),
+        HistoryItem::Delivery(recorded) => delivery_history_event(recorded),
     }
 }
 
-fn reported(recorded: RecordedEvent) -> pb::Event {
+fn delivery_history_event(recorded: RecordedEvent) -> pb::Event {
     let delivery = delivery_event(recorded.event);
     pb::Event {
         kind: pb::EventKind::Reported.into(),

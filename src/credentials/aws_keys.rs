@@ -62,7 +62,7 @@ impl AwsKeys {
     /// Stops using the current keys of a role.
     pub(crate) fn forget(&self) {
         if let Keys::Role(keys) = &self.0 {
-            keys.forget_all();
+            keys.forget_current();
         }
     }
 }

@@ -32,17 +32,17 @@ use crate::{
 };
 
 /// The instance metadata service.
-const EC2: &str = "http://169.254.169.254";
-const EC2_IPV6: &str = "http://[fd00:ec2::254]";
+const EC2_METADATA_URL: &str = "http://169.254.169.254";
+const EC2_METADATA_IPV6_URL: &str = "http://[fd00:ec2::254]";
 
 /// The credentials endpoint of ECS tasks.
-const ECS: &str = "http://169.254.170.2";
+const ECS_CREDENTIALS_URL: &str = "http://169.254.170.2";
 
 /// Hosts besides loopback from which keys may be fetched without TLS: the endpoints of ECS and EKS.
-const CONTAINERS: [&str; 3] = ["169.254.170.2", "169.254.170.23", "fd00:ec2::23"];
+const CONTAINER_AGENT_HOSTS: [&str; 3] = ["169.254.170.2", "169.254.170.23", "fd00:ec2::23"];
 
 /// Error codes for throttling, as the AWS SDKs list them.
-const THROTTLING: [&str; 9] = [
+const THROTTLING_CODES: [&str; 9] = [
     "LimitExceededException",
     "PriorRequestNotComplete",
     "RequestLimitExceeded",
@@ -55,14 +55,14 @@ const THROTTLING: [&str; 9] = [
 ];
 
 /// Error codes of transient failures. The first means that STS could not reach the cluster's identity provider.
-const TRANSIENT: [&str; 3] = ["IDPCommunicationError", "RequestTimeout", "RequestTimeoutException"];
+const TRANSIENT_CODES: [&str; 3] = ["IDPCommunicationError", "RequestTimeout", "RequestTimeoutException"];
 
 /// The longest wait for a response. It is short because fetching the keys takes up to three requests, during which a
 /// message waits.
-const MAX_WAIT: Duration = Duration::from_secs(5);
+const MAX_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The lifetime of a metadata token, in seconds. It is used immediately.
-const METADATA_TOKEN_S: &str = "60";
+const METADATA_TOKEN_TTL_SECONDS: &str = "60";
 
 pub(super) struct RoleKeys {
     server: Server,
@@ -104,7 +104,7 @@ impl RoleKeys {
             // machine.
             _ => None,
         };
-        let options = ClientOptions { timeout: MAX_WAIT.min(options.timeout / 4), proxy, ..*options };
+        let options = ClientOptions { timeout: MAX_REQUEST_TIMEOUT.min(options.timeout / 4), proxy, ..*options };
         Ok(Self { server: Server::new(name, &options)?, source })
     }
 
@@ -113,42 +113,44 @@ impl RoleKeys {
     async fn fetch_from_instance(&self, base: &Url) -> Result<IssuedCredential<Credentials>, CredentialError> {
         let role_url = |name| url_below(base, &["latest", "meta-data", "iam", "security-credentials", name]);
         let lifetime = HeaderName::from_static("x-aws-ec2-metadata-token-ttl-seconds");
-        let headers = HeaderMap::from_iter([(lifetime, HeaderValue::from_static(METADATA_TOKEN_S))]);
+        let headers = HeaderMap::from_iter([(lifetime, HeaderValue::from_static(METADATA_TOKEN_TTL_SECONDS))]);
         let request = Request::get(url_below(base, &["latest", "api", "token"]), headers);
-        let token = self.text(&self.server.send(Request { method: Method::PUT, ..request }).await?)?;
-        let token =
-            HeaderMap::from_iter([(HeaderName::from_static("x-aws-ec2-metadata-token"), header(&token.into())?)]);
+        let token = self.first_line(&self.server.send(Request { method: Method::PUT, ..request }).await?)?;
+        let token = HeaderMap::from_iter([(
+            HeaderName::from_static("x-aws-ec2-metadata-token"),
+            sensitive_header(&token.into())?,
+        )]);
 
         let names = self.server.send(Request::get(role_url(""), token.clone())).await?;
         if names.status == 404 {
             return Err(CredentialError::refused("the instance has no role"));
         }
-        let response = self.server.send(Request::get(role_url(&self.text(&names)?), token)).await?;
-        self.read(&response)
+        let response = self.server.send(Request::get(role_url(&self.first_line(&names)?), token)).await?;
+        self.read_json(&response)
     }
 
     /// The first line of a text response.
-    fn text(&self, response: &ApiResponse) -> Result<String, CredentialError> {
+    fn first_line(&self, response: &ApiResponse) -> Result<String, CredentialError> {
         let text = std::str::from_utf8(response.bytes()).ok().and_then(|text| text.lines().next()).map(str::trim);
         match text {
             Some(text) if response.status == 200 && !text.is_empty() => Ok(text.to_owned()),
-            _ => Err(self.server.unexpected(response)),
+            _ => Err(self.server.unexpected_response_error(response)),
         }
     }
 
     /// Reads the JSON response of the instance metadata service or the container agent, which contains keys or an error
     /// code.
-    fn read(&self, response: &ApiResponse) -> Result<IssuedCredential<Credentials>, CredentialError> {
+    fn read_json(&self, response: &ApiResponse) -> Result<IssuedCredential<Credentials>, CredentialError> {
         let json = response.json().unwrap_or_default();
         let field = |name: &str| json[name].as_str();
         if let Some(keys) =
-            issued([field("AccessKeyId"), field("SecretAccessKey"), field("Token"), field("Expiration")])
+            parse_credentials([field("AccessKeyId"), field("SecretAccessKey"), field("Token"), field("Expiration")])
         {
             return Ok(keys);
         }
         match field("Code").or(field("code")).filter(|code| *code != "Success") {
-            Some(code) => Err(self.refusal("the role", code)),
-            None => Err(self.server.unexpected(response)),
+            Some(code) => Err(self.error_for_code("the role", code)),
+            None => Err(self.server.unexpected_response_error(response)),
         }
     }
 
@@ -157,23 +159,25 @@ impl RoleKeys {
     fn read_xml(&self, response: &ApiResponse) -> Result<IssuedCredential<Credentials>, CredentialError> {
         let xml = String::from_utf8_lossy(response.bytes());
         let names = ["AccessKeyId", "SecretAccessKey", "SessionToken", "Expiration"];
-        let fields = names.map(|name| element(&xml, name));
-        if let Some(keys) = issued(fields.each_ref().map(Option::as_deref)) {
+        let fields = names.map(|name| element_text(&xml, name));
+        if let Some(keys) = parse_credentials(fields.each_ref().map(Option::as_deref)) {
             return Ok(keys);
         }
-        match element(&xml, "Code") {
-            Some(code) => Err(self.refusal("the web identity", &code)),
-            None => Err(self.server.unexpected(response)),
+        match element_text(&xml, "Code") {
+            Some(code) => Err(self.error_for_code("the web identity", &code)),
+            None => Err(self.server.unexpected_response_error(response)),
         }
     }
 
-    fn refusal(&self, what: &str, code: &str) -> CredentialError {
+    fn error_for_code(&self, refused_item: &str, code: &str) -> CredentialError {
         match code {
-            _ if THROTTLING.contains(&code) => {
+            _ if THROTTLING_CODES.contains(&code) => {
                 CredentialError::throttled(&format!("{} gets too many requests", self.server.name))
             }
-            _ if TRANSIENT.contains(&code) => CredentialError::failing(&format!("{} fails, {code}", self.server.name)),
-            _ => self.server.refuses(what, code),
+            _ if TRANSIENT_CODES.contains(&code) => {
+                CredentialError::failing(&format!("{} fails, {code}", self.server.name))
+            }
+            _ => self.server.refusal_error(refused_item, code),
         }
     }
 }
@@ -187,10 +191,10 @@ impl Issuer for RoleKeys {
             Source::Container { url, authorization } => {
                 let mut request = Request::get(url.clone(), HeaderMap::new());
                 if let Some(secret) = authorization {
-                    request.headers.insert(AUTHORIZATION, header(&secret.read()?)?);
+                    request.headers.insert(AUTHORIZATION, sensitive_header(&secret.read()?)?);
                 }
                 let response = self.server.send(request).await?;
-                self.read(&response)
+                self.read_json(&response)
             }
             Source::WebIdentity { url, role, session, token_file } => {
                 let token = read_file(token_file)?;
@@ -209,30 +213,31 @@ impl Issuer for RoleKeys {
 
 impl Source {
     fn read(role: AwsRole, region: &str, variable: impl Fn(&str) -> Option<String>) -> Result<Self, SettingsError> {
-        let wrong = |what| SettingsError::new("role", what);
+        let role_error = |description| SettingsError::new("role", description);
         match role {
             AwsRole::Ec2 if is_true(variable("AWS_EC2_METADATA_DISABLED")) => {
-                Err(wrong("AWS_EC2_METADATA_DISABLED turns off the role of the instance"))
+                Err(role_error("AWS_EC2_METADATA_DISABLED turns off the role of the instance"))
             }
             AwsRole::Ec2 => {
                 let mode = variable("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE").map(|mode| mode.to_lowercase());
                 let base = match (variable("AWS_EC2_METADATA_SERVICE_ENDPOINT"), mode.as_deref()) {
                     (Some(base), _) => base,
-                    (None, None | Some("ipv4")) => EC2.to_owned(),
-                    (None, Some("ipv6")) => EC2_IPV6.to_owned(),
-                    _ => return Err(wrong("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE is neither IPv4 nor IPv6")),
+                    (None, None | Some("ipv4")) => EC2_METADATA_URL.to_owned(),
+                    (None, Some("ipv6")) => EC2_METADATA_IPV6_URL.to_owned(),
+                    _ => return Err(role_error("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE is neither IPv4 nor IPv6")),
                 };
-                let wrong = wrong("AWS_EC2_METADATA_SERVICE_ENDPOINT is not an http:// or https:// URL");
-                Ok(Self::Ec2 { base: parse_url(&base).or(Err(wrong))? })
+                let invalid_url = role_error("AWS_EC2_METADATA_SERVICE_ENDPOINT is not an http:// or https:// URL");
+                Ok(Self::Ec2 { base: parse_url(&base).or(Err(invalid_url))? })
             }
             AwsRole::Container => {
-                let relative = variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI").map(|path| format!("{ECS}{path}"));
-                let url = relative.or_else(|| variable("AWS_CONTAINER_CREDENTIALS_FULL_URI")).ok_or(wrong(
+                let relative = variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")
+                    .map(|path| format!("{ECS_CREDENTIALS_URL}{path}"));
+                let url = relative.or_else(|| variable("AWS_CONTAINER_CREDENTIALS_FULL_URI")).ok_or(role_error(
                     "neither AWS_CONTAINER_CREDENTIALS_RELATIVE_URI nor AWS_CONTAINER_CREDENTIALS_FULL_URI is set",
                 ))?;
-                let url = parse_url(&url).or(Err(wrong("AWS_CONTAINER_CREDENTIALS_FULL_URI is not a URL")))?;
-                if !is_private(&url) {
-                    return Err(wrong("AWS_CONTAINER_CREDENTIALS_FULL_URI needs https:// for another machine"));
+                let url = parse_url(&url).or(Err(role_error("AWS_CONTAINER_CREDENTIALS_FULL_URI is not a URL")))?;
+                if !is_safe_from_eavesdropping(&url) {
+                    return Err(role_error("AWS_CONTAINER_CREDENTIALS_FULL_URI needs https:// for another machine"));
                 }
                 let file = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE").map(|file| Secret::File(file.into()));
                 let value = || variable("AWS_CONTAINER_AUTHORIZATION_TOKEN").map(|token| Secret::Value(token.into()));
@@ -242,9 +247,9 @@ impl Source {
                 let token_file = variable("AWS_WEB_IDENTITY_TOKEN_FILE");
                 Ok(Self::WebIdentity {
                     url: AwsService::Sts.url(region, &variable)?,
-                    role: variable("AWS_ROLE_ARN").ok_or(wrong("AWS_ROLE_ARN is not set"))?,
+                    role: variable("AWS_ROLE_ARN").ok_or(role_error("AWS_ROLE_ARN is not set"))?,
                     session: variable("AWS_ROLE_SESSION_NAME").unwrap_or_else(|| "postrider".to_owned()),
-                    token_file: token_file.ok_or(wrong("AWS_WEB_IDENTITY_TOKEN_FILE is not set"))?.into(),
+                    token_file: token_file.ok_or(role_error("AWS_WEB_IDENTITY_TOKEN_FILE is not set"))?.into(),
                 })
             }
         }
@@ -267,7 +272,7 @@ fn read_file(file: &std::path::Path) -> Result<SecretString, CredentialError> {
     })
 }
 
-fn header(secret: &SecretString) -> Result<HeaderValue, CredentialError> {
+fn sensitive_header(secret: &SecretString) -> Result<HeaderValue, CredentialError> {
     let value = HeaderValue::from_str(secret.expose_secret());
     let mut value = value.map_err(|_| CredentialError::refused("the token of the role is invalid in a header"))?;
     value.set_sensitive(true);
@@ -275,14 +280,14 @@ fn header(secret: &SecretString) -> Result<HeaderValue, CredentialError> {
 }
 
 /// Whether keys fetched from this URL are safe from eavesdropping.
-fn is_private(url: &Url) -> bool {
+fn is_safe_from_eavesdropping(url: &Url) -> bool {
     let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
     let is_loopback = host.parse().map_or(host == "localhost", |address: IpAddr| address.is_loopback());
-    url.scheme() == "https" || is_loopback || CONTAINERS.contains(&host)
+    url.scheme() == "https" || is_loopback || CONTAINER_AGENT_HOSTS.contains(&host)
 }
 
 /// Credentials from the access key id, the secret, the session token and the expiration.
-fn issued(fields: [Option<&str>; 4]) -> Option<IssuedCredential<Credentials>> {
+fn parse_credentials(fields: [Option<&str>; 4]) -> Option<IssuedCredential<Credentials>> {
     let [Some(id), Some(secret), Some(token), Some(expiration)] = fields else { return None };
     let expiration = SystemTime::from(OffsetDateTime::parse(expiration, &Rfc3339).ok()?);
     let lifetime = expiration.duration_since(SystemTime::now()).unwrap_or(Duration::ZERO);
@@ -291,7 +296,7 @@ fn issued(fields: [Option<&str>; 4]) -> Option<IssuedCredential<Credentials>> {
 }
 
 /// The text of the first element with this name.
-fn element(xml: &str, name: &str) -> Option<String> {
+fn element_text(xml: &str, name: &str) -> Option<String> {
     let mut reader = Reader::from_str(xml);
     let mut is_inside = false;
     loop {

@@ -47,22 +47,22 @@ pub(crate) struct CredentialError {
 
 impl CredentialError {
     /// Our account is misconfigured, so a retry does not help.
-    pub(crate) fn refused(why: &str) -> Self {
-        Self::new(ProviderSignal::Misconfigured, why)
+    pub(crate) fn refused(cause_text: &str) -> Self {
+        Self::new(ProviderSignal::Misconfigured, cause_text)
     }
 
     /// The credential may be issued later.
-    pub(crate) fn failing(why: &str) -> Self {
-        Self::new(ProviderSignal::Failing { retry_after: None }, why)
+    pub(crate) fn failing(cause_text: &str) -> Self {
+        Self::new(ProviderSignal::Failing { retry_after: None }, cause_text)
     }
 
     /// The issuer throttles us, without naming a delay.
-    pub(crate) fn throttled(why: &str) -> Self {
-        Self::new(ProviderSignal::Cooldown { retry_after: None }, why)
+    pub(crate) fn throttled(cause_text: &str) -> Self {
+        Self::new(ProviderSignal::Cooldown { retry_after: None }, cause_text)
     }
 
-    fn new(signal: ProviderSignal, why: &str) -> Self {
-        let cause = HealthCause::from_code(why).unwrap_or(HealthCause::CREDENTIALS_REFUSED);
+    fn new(signal: ProviderSignal, cause_text: &str) -> Self {
+        let cause = HealthCause::from_code(cause_text).unwrap_or(HealthCause::CREDENTIALS_REFUSED);
         Self { signal, cause }
     }
 
@@ -89,7 +89,7 @@ impl CredentialError {
 pub(crate) struct CredentialCache<I: Issuer> {
     provider: ProviderName,
     issuer: I,
-    held: Mutex<Option<CachedCredential<I::Credential>>>,
+    cached: Mutex<Option<CachedCredential<I::Credential>>>,
     /// Locked during a request to the issuer, so that only one request runs at a time. Contains the last failure.
     renewal: Arc<tokio::sync::Mutex<Option<FailedRenewal>>>,
 }
@@ -110,20 +110,20 @@ struct FailedRenewal {
 impl<I: Issuer> CredentialCache<I> {
     /// Creates an empty cache. The first credential is requested on first use.
     pub(crate) fn new(provider: ProviderName, issuer: I) -> Arc<Self> {
-        Arc::new(Self { provider, issuer, held: Mutex::default(), renewal: Arc::default() })
+        Arc::new(Self { provider, issuer, cached: Mutex::default(), renewal: Arc::default() })
     }
 
     /// The credential to use. One that is due for renewal is still returned, and renewed in the background.
     pub(crate) async fn get(self: &Arc<Self>) -> Result<Arc<I::Credential>, CredentialError> {
         let requested_at = Instant::now();
-        if let Some((credential, is_due)) = self.valid() {
+        if let Some((credential, is_due)) = self.usable_credential() {
             if is_due && let Ok(last_failure) = self.renewal.clone().try_lock_owned() {
                 tokio::spawn(self.clone().renew(last_failure));
             }
             return Ok(credential);
         }
         let last_failure = self.renewal.clone().lock_owned().await;
-        if let Some((credential, _)) = self.valid() {
+        if let Some((credential, _)) = self.usable_credential() {
             return Ok(credential);
         }
         // A renewal failed while this caller waited for the lock, so share that failure instead of asking again.
@@ -135,7 +135,7 @@ impl<I: Issuer> CredentialCache<I> {
 
     /// The credential in use, without requesting one.
     pub(crate) fn current(&self) -> Option<Arc<I::Credential>> {
-        self.valid().map(|(credential, _)| credential)
+        self.usable_credential().map(|(credential, _)| credential)
     }
 
     /// Renews the credential even if it is not due. If the issuer refuses while the previous credential is still valid,
@@ -143,7 +143,7 @@ impl<I: Issuer> CredentialCache<I> {
     pub(crate) async fn renew_now(self: &Arc<Self>) -> Result<(), CredentialError> {
         let last_failure = self.renewal.clone().lock_owned().await;
         match self.renew_in_task(last_failure).await {
-            Err(reason) if self.valid().is_some() && reason.signal == ProviderSignal::Misconfigured => {
+            Err(reason) if self.usable_credential().is_some() && reason.signal == ProviderSignal::Misconfigured => {
                 Err(CredentialError { signal: ProviderSignal::Neutral, ..reason })
             }
             renewed => renewed.map(drop),
@@ -152,12 +152,12 @@ impl<I: Issuer> CredentialCache<I> {
 
     /// Stops using a credential that the provider refused.
     pub(crate) fn forget(&self, refused: &Arc<I::Credential>) {
-        self.held.lock().take_if(|held| Arc::ptr_eq(&held.credential, refused));
+        self.cached.lock().take_if(|cached| Arc::ptr_eq(&cached.credential, refused));
     }
 
     /// Stops using the current credential.
-    pub(crate) fn forget_all(&self) {
-        *self.held.lock() = None;
+    pub(crate) fn forget_current(&self) {
+        *self.cached.lock() = None;
     }
 
     /// Renews in a separate task: other callers get the credential even if this caller times out.
@@ -179,20 +179,20 @@ impl<I: Issuer> CredentialCache<I> {
                 // Stop using it before it expires: it must still be valid when a request arrives, by the server's
                 // clock.
                 let usable_for = lifetime - (lifetime / 10).min(Duration::from_secs(30));
-                let held = CachedCredential {
+                let cached = CachedCredential {
                     credential: credential.clone(),
                     renew_at: now + lifetime * 3 / 4,
                     usable_until: now + usable_for,
                 };
-                *self.held.lock() = Some(held);
+                *self.cached.lock() = Some(cached);
                 *last_failure = None;
                 Ok(credential)
             }
             Err(reason) => {
                 let now = Instant::now();
-                if let Some(held) = self.held.lock().as_mut().filter(|held| held.usable_until > now) {
-                    let left = held.usable_until - now;
-                    held.renew_at = now + (left / 4).max(Duration::from_secs(1));
+                if let Some(cached) = self.cached.lock().as_mut().filter(|cached| cached.usable_until > now) {
+                    let left = cached.usable_until - now;
+                    cached.renew_at = now + (left / 4).max(Duration::from_secs(1));
                     let (provider, cause) = (&self.provider, &reason.cause);
                     tracing::warn!(target: LOG_TARGET, %provider, %cause, valid_s = left.as_secs(), "credentials were not renewed; will retry");
                 }
@@ -203,13 +203,13 @@ impl<I: Issuer> CredentialCache<I> {
     }
 
     /// The credential if it is still valid, and whether it is due for renewal.
-    fn valid(&self) -> Option<(Arc<I::Credential>, bool)> {
+    fn usable_credential(&self) -> Option<(Arc<I::Credential>, bool)> {
         let now = Instant::now();
-        self.held
+        self.cached
             .lock()
             .as_ref()
-            .filter(|held| held.usable_until > now)
-            .map(|held| (held.credential.clone(), held.renew_at <= now))
+            .filter(|cached| cached.usable_until > now)
+            .map(|cached| (cached.credential.clone(), cached.renew_at <= now))
     }
 }
 

@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// The longest wait for a response of the token server.
-const MAX_WAIT: Duration = Duration::from_secs(30);
+const MAX_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The assumed lifetime of a token if the response has no `expires_in`.
 const DEFAULT_LIFETIME: Duration = Duration::from_secs(5 * 60);
@@ -48,7 +48,7 @@ impl TokenServer {
         if let Some(scope) = scope {
             form.append_pair("scope", scope);
         }
-        let options = ClientOptions { timeout: MAX_WAIT.min(options.timeout), ..options };
+        let options = ClientOptions { timeout: MAX_REQUEST_TIMEOUT.min(options.timeout), ..options };
         Ok(Some(Self {
             server: Server::new("the token server", &options)?,
             url: parse_url(url)?,
@@ -72,7 +72,7 @@ impl TokenServer {
     fn read(&self, response: &ApiResponse) -> Result<IssuedCredential<SecretString>, CredentialError> {
         let json = response.json().unwrap_or_default();
         if let Some(error) = json["error"].as_str() {
-            return Err(self.refusal(error, json["error_description"].as_str().unwrap_or_default()));
+            return Err(self.error_for_code(error, json["error_description"].as_str().unwrap_or_default()));
         }
         let replacement = json["refresh_token"].as_str().filter(|token| response.status == 200 && !token.is_empty());
         if let (Some(held), Some(replacement)) = (&self.refresh_token, replacement) {
@@ -84,12 +84,12 @@ impl TokenServer {
             Some(token) if response.status == 200 && is_bearer => {
                 Ok(IssuedCredential { credential: token.into(), lifetime: lifetime(&json["expires_in"]) })
             }
-            _ => Err(self.server.unexpected(response)),
+            _ => Err(self.server.unexpected_response_error(response)),
         }
     }
 
-    fn refusal(&self, error: &str, description: &str) -> CredentialError {
-        let what = match error {
+    fn error_for_code(&self, error: &str, description: &str) -> CredentialError {
+        let refused_item = match error {
             "temporarily_unavailable" | "server_error" => {
                 return CredentialError::failing(&format!("the token server fails, {error}"));
             }
@@ -103,8 +103,8 @@ impl TokenServer {
         // Microsoft's error number, which tells an expired secret from a wrong one.
         let number = description.split(':').next().filter(|word| word.starts_with("AADSTS"));
         match number {
-            Some(number) => self.server.refuses(what, &format!("{error} {number}")),
-            None => self.server.refuses(what, error),
+            Some(number) => self.server.refusal_error(refused_item, &format!("{error} {number}")),
+            None => self.server.refusal_error(refused_item, error),
         }
     }
 }

@@ -23,24 +23,14 @@ impl Server {
     /// Sends a request. Fails if the server is unreachable, returns a 5xx status or throttles us. Other error responses
     /// are returned for the caller to interpret.
     pub(super) async fn send(&self, request: Request) -> Result<ApiResponse, CredentialError> {
-        let error = |signal, what: &str| CredentialError::new(signal, &format!("{} {what}", self.name));
-        let response =
-            self.client.exchange(request, Instant::now() + self.client.timeout).await.map_err(|failure| {
-                let what = match failure {
-                    RequestFailure::BadCertificate { .. } => "is not trusted",
-                    RequestFailure::Proxy(_) => "is not reached",
-                    _ => "does not answer",
-                };
-                let (signal, cause) = failure.signal();
-                let why = cause.map(|cause| format!(", {cause}")).unwrap_or_default();
-                error(signal, &format!("{what}{why}"))
-            })?;
+        let deadline = Instant::now() + self.client.timeout;
+        let response = self.client.exchange(request, deadline).await.map_err(|failure| self.request_error(failure))?;
         let retry_after = response.retry_after();
         match response.status {
             status @ 400..500 if status == 429 || retry_after.is_some() => {
-                Err(error(ProviderSignal::Cooldown { retry_after }, "gets too many requests"))
+                Err(self.error(ProviderSignal::Cooldown { retry_after }, "gets too many requests"))
             }
-            status @ 500.. => Err(error(ProviderSignal::Failing { retry_after }, &format!("fails, {status}"))),
+            status @ 500.. => Err(self.error(ProviderSignal::Failing { retry_after }, &format!("fails, {status}"))),
             _ if response.is_incomplete() => {
                 Err(CredentialError::failing(&format!("{} sent an incomplete response", self.name)))
             }
@@ -48,9 +38,26 @@ impl Server {
         }
     }
 
-    /// Builds the error "SERVER refused `what`", followed by the server's error code.
-    pub(super) fn refuses(&self, what: &str, code: &str) -> CredentialError {
-        let refusal = format!("{} refused {what}", self.name);
+    /// The error for a request that got no response.
+    fn request_error(&self, failure: RequestFailure) -> CredentialError {
+        let description = match failure {
+            RequestFailure::BadCertificate { .. } => "is not trusted",
+            RequestFailure::Proxy(_) => "is not reached",
+            _ => "does not answer",
+        };
+        let (signal, cause) = failure.signal();
+        let cause_suffix = cause.map(|cause| format!(", {cause}")).unwrap_or_default();
+        self.error(signal, &format!("{description}{cause_suffix}"))
+    }
+
+    /// Builds an error whose text is the server's name, followed by `description`.
+    fn error(&self, signal: ProviderSignal, description: &str) -> CredentialError {
+        CredentialError::new(signal, &format!("{} {description}", self.name))
+    }
+
+    /// Builds the error "SERVER refused `refused_item`", followed by the server's error code.
+    pub(super) fn refusal_error(&self, refused_item: &str, code: &str) -> CredentialError {
+        let refusal = format!("{} refused {refused_item}", self.name);
         let with_code = CredentialError::refused(&format!("{refusal}, {code}"));
         // `CredentialError` drops a text that could hold an address or a secret. In that case, leave out the code.
         if with_code.cause.as_str().starts_with(&refusal) { with_code } else { CredentialError::refused(&refusal) }
@@ -58,7 +65,7 @@ impl Server {
 
     /// The error for a response that has neither credentials nor a known error. The URL may point to the wrong kind of
     /// server.
-    pub(super) fn unexpected(&self, response: &ApiResponse) -> CredentialError {
+    pub(super) fn unexpected_response_error(&self, response: &ApiResponse) -> CredentialError {
         CredentialError::refused(&format!("{} gave an answer without credentials, {}", self.name, response.status))
     }
 }

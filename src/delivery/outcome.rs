@@ -274,7 +274,7 @@ impl Outcome {
     }
 
     /// Turns deferrals into unavailability, for a provider that defers every message: waiting for it would not help.
-    pub(crate) fn deferred_by_outage(mut self) -> Self {
+    pub(crate) fn with_deferrals_as_outage(mut self) -> Self {
         for (_, verdict) in &mut self.verdicts {
             if verdict.class == OutcomeClass::Deferred {
                 verdict.class = OutcomeClass::Unavailable;

@@ -6,7 +6,7 @@ use super::{ProviderName, RecipientState, RecordedVerdict, Status, Verdict, late
 
 /// The maximum number of recipients in one event that keep the provider's text. With more, the event might not fit into
 /// a response.
-const MAX_DETAILS: usize = 100;
+const MAX_RECIPIENTS_WITH_DETAIL: usize = 100;
 
 named_enum! {
     /// How a message ended.
@@ -67,8 +67,8 @@ pub(crate) fn recipient_results<'a>(
     history: impl Iterator<Item = RecordedVerdict<'a>>,
 ) -> Vec<RecipientResult> {
     let latest = latest_verdicts(addresses.len(), history);
-    let has_many = addresses.len() > MAX_DETAILS;
-    let mut details_left = MAX_DETAILS;
+    let exceeds_detail_limit = addresses.len() > MAX_RECIPIENTS_WITH_DETAIL;
+    let mut details_left = MAX_RECIPIENTS_WITH_DETAIL;
 
     let mut results = Vec::with_capacity(addresses.len());
     for (address, recorded) in addresses.into_iter().zip(latest) {
@@ -76,7 +76,7 @@ pub(crate) fn recipient_results<'a>(
         let mut result = RecipientResult { address, state, verdict: None, provider: None };
         if let Some(RecordedVerdict { verdict, provider, .. }) = recorded {
             let mut detail = "";
-            if details_left > 0 && (!has_many || state != RecipientState::Accepted) {
+            if details_left > 0 && (!exceeds_detail_limit || state != RecipientState::Accepted) {
                 details_left -= 1;
                 detail = &verdict.detail;
             }

@@ -30,7 +30,7 @@ pub(super) enum StopReason {
     /// The process is stopping.
     Draining,
     /// The start of the attempt could not be recorded.
-    NotWritten,
+    StartNotRecorded,
 }
 
 /// Records each step of a round, under the message's lease, before it is taken.
@@ -62,7 +62,7 @@ struct Steps {
     finished: Vec<Attempt>,
     in_flight: Option<AttemptInFlight>,
     /// How many attempts are already in the history.
-    written: usize,
+    recorded_count: usize,
     stopped: Option<StopReason>,
 }
 
@@ -75,8 +75,8 @@ struct AttemptInFlight {
 
 impl RoundProgress {
     /// How many attempts of the round are already in the history.
-    pub(super) fn written(&self) -> usize {
-        self.0.lock().written
+    pub(super) fn recorded_count(&self) -> usize {
+        self.0.lock().recorded_count
     }
 
     pub(super) fn stopped(&self) -> Option<StopReason> {
@@ -122,7 +122,7 @@ impl AttemptLog for LeasedAttemptLog {
         skipped: &'a [Skip],
     ) -> BoxFuture<'a, Proceed> {
         Box::pin(async move {
-            match self.write(finished, open, next).await {
+            match self.record_attempt_start(finished, open, next).await {
                 Ok(()) => {
                     self.progress.0.lock().in_flight = Some(AttemptInFlight {
                         provider: next.clone(),
@@ -164,16 +164,16 @@ fn offered_recipients(finished: &[Attempt], open: &[RecipientIndex]) -> Vec<Reci
 }
 
 impl LeasedAttemptLog {
-    async fn write(
+    async fn record_attempt_start(
         &self,
         finished: &[Attempt],
         open: &[RecipientIndex],
         next: &ProviderName,
     ) -> Result<(), StopReason> {
-        self.check_lease().await?;
+        self.ensure_round_may_continue().await?;
 
         let finished: Vec<Attempt> = self.rejection.iter().chain(finished).cloned().collect();
-        let unwritten = &finished[self.progress.written()..];
+        let unwritten = &finished[self.progress.recorded_count()..];
         if unwritten.is_empty() && self.recorded_provider.as_ref() == Some(next) {
             return Ok(());
         }
@@ -189,7 +189,7 @@ impl LeasedAttemptLog {
                     message_id = %self.lease.lease.id, %error,
                     "the start of an attempt could not be recorded; the round stops"
                 );
-                return Err(StopReason::NotWritten);
+                return Err(StopReason::StartNotRecorded);
             }
         };
 
@@ -197,12 +197,12 @@ impl LeasedAttemptLog {
         if self.lease.is_lost() {
             return Err(StopReason::LeaseLost);
         }
-        self.progress.0.lock().written = finished.len();
+        self.progress.0.lock().recorded_count = finished.len();
         // Checked again, since the statement took time and may have reported a cancellation.
-        self.check_lease().await
+        self.ensure_round_may_continue().await
     }
 
-    async fn check_lease(&self) -> Result<(), StopReason> {
+    async fn ensure_round_may_continue(&self) -> Result<(), StopReason> {
         if self.lease.is_lost() {
             return Err(StopReason::LeaseLost);
         }
@@ -217,7 +217,7 @@ impl LeasedAttemptLog {
         } else if self.lease.is_lost() {
             Err(StopReason::LeaseLost)
         } else {
-            Err(StopReason::NotWritten)
+            Err(StopReason::StartNotRecorded)
         }
     }
 }

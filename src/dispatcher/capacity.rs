@@ -239,7 +239,7 @@ impl ChainCapacities {
     }
 
     /// How many messages all chains accept when they are idle.
-    pub(super) fn when_idle(&self) -> usize {
+    pub(super) fn total_when_idle(&self) -> usize {
         self.open.values().map(|chain| chain.capacity).sum()
     }
 }

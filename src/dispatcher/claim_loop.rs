@@ -49,7 +49,7 @@ pub(super) struct ClaimLoop<'a> {
     /// Whether the last claim left due messages behind.
     has_backlog: bool,
     /// Before this time, a due time alone does not trigger a claim.
-    quiet_until: Instant,
+    ignore_due_times_until: Instant,
 }
 
 enum LoopStep {
@@ -77,7 +77,7 @@ impl<'a> ClaimLoop<'a> {
             block_reasons,
             poll_schedule: PollSchedule::new(&dispatcher.settings),
             has_backlog: false,
-            quiet_until: Instant::now(),
+            ignore_due_times_until: Instant::now(),
         }
     }
 
@@ -86,7 +86,7 @@ impl<'a> ClaimLoop<'a> {
         while !stop.is_cancelled() {
             // Never cancel a step halfway: its messages would stay leased until the lease expires.
             let step = self.step().await;
-            self.report(&step);
+            self.publish_fault(&step);
             match step {
                 Ok(LoopStep::FoundWork) => backoff.reset(),
                 Ok(LoopStep::IdleUntil(until)) => {
@@ -128,8 +128,8 @@ impl<'a> ClaimLoop<'a> {
         }
 
         let capacities = self.capacities();
-        if self.poll_schedule.expire_at <= Instant::now() && self.may_reclaim() {
-            self.expire_unclaimed(&capacities).await?;
+        if self.poll_schedule.end_overdue_at <= Instant::now() && self.may_reclaim() {
+            self.end_overdue_in_unclaimable_lanes(&capacities).await?;
         }
         if self.claim(capacities).await? {
             return Ok(LoopStep::FoundWork);
@@ -239,9 +239,9 @@ impl<'a> ClaimLoop<'a> {
         }
 
         let sent_at = self.now();
-        let claims = self.dispatcher.outbox.claim(&self.request(&plan)).await?;
+        let claims = self.dispatcher.outbox.claim(&self.claim_request(&plan)).await?;
         telemetry::count_claim(claims.messages.len());
-        self.check_clock(sent_at, claims.at);
+        self.correct_clock(sent_at, claims.at);
         self.lane_index.lock().apply_claim(&plan, &claims);
         self.has_backlog = claims.has_remaining();
         if claims.was_retried {
@@ -252,13 +252,13 @@ impl<'a> ClaimLoop<'a> {
         if found {
             self.poll_schedule.reset_poll_delay();
         } else {
-            self.quiet_until = Instant::now() + MIN_IDLE_DELAY;
+            self.ignore_due_times_until = Instant::now() + MIN_IDLE_DELAY;
         }
-        self.spawn(claims, slots);
+        self.spawn_sends(claims, slots);
         Ok(found)
     }
 
-    fn request(&self, plan: &ClaimPlan) -> ClaimRequest {
+    fn claim_request(&self, plan: &ClaimPlan) -> ClaimRequest {
         let Dispatcher { settings, retry, .. } = self.dispatcher;
         ClaimRequest {
             lanes: plan.lanes.clone(),
@@ -271,7 +271,7 @@ impl<'a> ClaimLoop<'a> {
     }
 
     /// Publishes when claiming starts to fail, and when it works again.
-    fn report(&self, step: &Result<LoopStep, StoreError>) {
+    fn publish_fault(&self, step: &Result<LoopStep, StoreError>) {
         self.dispatcher.fault.send_if_modified(|fault| {
             let was_working = fault.is_none();
             *fault = step.as_ref().err().cloned();
@@ -279,7 +279,7 @@ impl<'a> ClaimLoop<'a> {
         });
     }
 
-    fn spawn(&self, claimed: ClaimResult, slots: Vec<UnassignedSlot>) {
+    fn spawn_sends(&self, claimed: ClaimResult, slots: Vec<UnassignedSlot>) {
         let priorities = self.lane_index.lock().priorities(claimed.messages.iter().map(|message| message.lane));
         // A task for each chain: one that waits for memory must not delay the others.
         let mut by_chain: BTreeMap<String, Vec<SendJob>> = BTreeMap::new();
@@ -343,7 +343,7 @@ impl ClaimLoop<'_> {
 
     /// Ends the overdue messages in lanes that cannot be claimed from, because they are paused or lack capacity. In
     /// other lanes, the claim ends them.
-    async fn expire_unclaimed(&mut self, capacities: &ChainCapacities) -> Result<(), StoreError> {
+    async fn end_overdue_in_unclaimable_lanes(&mut self, capacities: &ChainCapacities) -> Result<(), StoreError> {
         // Without free capacity nothing is claimed, so all lanes count as unclaimable.
         let no_chains = BTreeMap::new();
         let is_full = self.sender.slots.free() == 0 || capacities.free() == 0;
@@ -353,7 +353,7 @@ impl ClaimLoop<'_> {
         if !unclaimable.is_empty() {
             self.dispatcher.outbox.end_overdue(&unclaimable).await?;
         }
-        self.poll_schedule.record_expiry(started_at.elapsed(), self.process_count());
+        self.poll_schedule.record_overdue_search(started_at.elapsed(), self.process_count());
         Ok(())
     }
 
@@ -369,7 +369,7 @@ impl ClaimLoop<'_> {
 
     /// Corrects the clock by the database's time `at`, returned by a statement that was sent at `sent_at`. With a
     /// clock that is ahead, messages would seem due too early and be claimed in vain.
-    fn check_clock(&mut self, sent_at: OffsetDateTime, at: OffsetDateTime) {
+    fn correct_clock(&mut self, sent_at: OffsetDateTime, at: OffsetDateTime) {
         let ahead = self.dispatcher.outbox.clock().correct_by(at, sent_at..=self.now());
         if ahead.unsigned_abs() > CLOCK_TOLERANCE {
             let ahead_ms = i64::try_from(ahead.whole_milliseconds()).unwrap_or_default();
@@ -405,7 +405,7 @@ impl ClaimLoop<'_> {
         let until = Instant::now() + max_wait;
         loop {
             let free = self.sender.slots.free().min(capacities.free());
-            let quarter_claim = settings.claim_size.min(capacities.when_idle()) / 4;
+            let quarter_claim = settings.claim_size.min(capacities.total_when_idle()) / 4;
             let half_prefetch = settings.claim_size.min(prefetch) / 2;
             let wanted = quarter_claim + half_prefetch;
             if free == 0 || free >= wanted || timeout_at(until, self.sender.slots.freed()).await.is_err() {
@@ -424,8 +424,8 @@ impl ClaimLoop<'_> {
         }
         if let Some(until) = capacities.check_at {
             let check_at = until.clamp(now + BATCH_WAIT, now + MAX_CHECK_DELAY);
-            let expire_at = self.poll_schedule.expire_at.max(now + BATCH_WAIT);
-            next = next.min(check_at).min(expire_at);
+            let end_overdue_at = self.poll_schedule.end_overdue_at.max(now + BATCH_WAIT);
+            next = next.min(check_at).min(end_overdue_at);
         }
         if !self.block_reasons.is_empty() {
             next = next.min(now + MAX_CHECK_DELAY);
@@ -439,7 +439,7 @@ impl ClaimLoop<'_> {
         if let Some(due_at) = self.lane_index.lock().next_due(self.now()) {
             // Add a millisecond, the precision of the clocks, so that the message really is due by then.
             let until_due = Duration::try_from(due_at - self.now()).unwrap_or_default() + Duration::from_millis(1);
-            next = next.min((now + until_due).max(self.quiet_until));
+            next = next.min((now + until_due).max(self.ignore_due_times_until));
         }
         next
     }
@@ -450,8 +450,8 @@ impl ClaimLoop<'_> {
         // Includes unavailable chains: a provider that is being probed has capacity as soon as the probe succeeds.
         let waits_for_slot = self.lane_index.lock().is_waiting(&*self.chains, self.now());
         // If the last claim found nothing although messages seemed due, try again after a moment.
-        let found_nothing = waits_for_slot && self.quiet_until > Instant::now();
-        let until = if found_nothing { until.min(self.quiet_until) } else { until };
+        let found_nothing = waits_for_slot && self.ignore_due_times_until > Instant::now();
+        let until = if found_nothing { until.min(self.ignore_due_times_until) } else { until };
         tokio::select! {
             () = self.dispatcher.notifier.next_event() => {}
             () = self.sender.slots.freed(), if waits_for_slot => {}

@@ -7,8 +7,8 @@ use tokio::time::Instant;
 
 use crate::config;
 
-/// The minimum delay after a scan, or after expiring messages, as a multiple of the time that it took. The database
-/// thus spends at most one percent of the time on that work.
+/// The minimum delay after a scan, or after ending overdue messages, as a multiple of the time that it took. The
+/// database thus spends at most one percent of the time on that work.
 const DELAY_FACTOR: u32 = 100;
 
 /// The upper limit of that delay after a scan, since a scan may have been slow only because it waited for a connection.
@@ -18,7 +18,7 @@ const MAX_LOAD_DELAY: Duration = Duration::from_secs(30);
 const REQUESTED_SCAN_DELAY_FACTOR: u32 = 2;
 
 /// How often overdue messages are ended in lanes that cannot be claimed from, such as paused lanes.
-const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
+const OVERDUE_SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 
 const MIN_SCAN_DELAY: Duration = Duration::from_millis(10);
 
@@ -33,7 +33,7 @@ pub(super) struct PollSchedule {
     pub(super) poll_at: Instant,
     poll_delay: Duration,
     /// When to end the overdue messages in lanes that cannot be claimed from.
-    pub(super) expire_at: Instant,
+    pub(super) end_overdue_at: Instant,
 }
 
 impl PollSchedule {
@@ -46,7 +46,7 @@ impl PollSchedule {
             earliest_scan_at: now,
             poll_at: now + settings.poll_shortest,
             poll_delay: settings.poll_shortest,
-            expire_at: now,
+            end_overdue_at: now,
         }
     }
 
@@ -86,10 +86,10 @@ impl PollSchedule {
     }
 
     /// Schedules the next search for overdue messages. `elapsed` is the duration of the last search.
-    pub(super) fn record_expiry(&mut self, elapsed: Duration, processes: usize) {
+    pub(super) fn record_overdue_search(&mut self, elapsed: Duration, processes: usize) {
         let processes = u32::try_from(processes).unwrap_or(u32::MAX);
-        let delay = EXPIRY_INTERVAL.max(elapsed.saturating_mul(DELAY_FACTOR));
-        self.expire_at = Instant::now() + delay.saturating_mul(processes);
+        let delay = OVERDUE_SEARCH_INTERVAL.max(elapsed.saturating_mul(DELAY_FACTOR));
+        self.end_overdue_at = Instant::now() + delay.saturating_mul(processes);
     }
 }
 

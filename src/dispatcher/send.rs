@@ -172,7 +172,7 @@ impl Sender {
         let Some(window) = resend_window(chain, &claimed, self.outbox.clock().now()) else {
             return self.fail(&claimed, Status::FailedOutcomeUnknown, recipients.open).await;
         };
-        if !self.check_account(chain, &claimed, &recipients.open).await {
+        if !self.ensure_same_account(chain, &claimed, &recipients.open).await {
             return;
         }
         if recipients.rejection.is_some() && must_not_duplicate(&claimed) {
@@ -209,12 +209,12 @@ impl Sender {
         let next = delivery::next(&state, &recipients.allowed, &round, &self.retry, now, rand::random());
         let mut settlement = Settlement::new(claimed.lease, state.rounds + 1, round, next);
         recipients.add_rejection(&mut settlement);
-        settlement.attempts = settlement.attempts.into_iter().skip(attempt_log.progress.written()).collect();
+        settlement.attempts = settlement.attempts.into_iter().skip(attempt_log.progress.recorded_count()).collect();
         self.settler.settle(settlement, claimed.lane, Some(timing)).await;
     }
 
     /// Returns whether the round may go on. If not, the message has been failed or released.
-    async fn check_account(&self, chain: &Chain, claimed: &ClaimedMessage, open: &[RecipientIndex]) -> bool {
+    async fn ensure_same_account(&self, chain: &Chain, claimed: &ClaimedMessage, open: &[RecipientIndex]) -> bool {
         match self.is_account_replaced(chain, claimed).await {
             Ok(false) => return true,
             Ok(true) => {
@@ -256,8 +256,10 @@ impl Sender {
             () = self.interrupted(progress) => progress.interrupted_round(chain, self.outbox.clock().now()),
         };
 
-        let was_interrupted =
-            matches!(progress.stopped(), Some(StopReason::LeaseLost | StopReason::Draining | StopReason::NotWritten));
+        let was_interrupted = matches!(
+            progress.stopped(),
+            Some(StopReason::LeaseLost | StopReason::Draining | StopReason::StartNotRecorded)
+        );
         if was_interrupted && round.attempts.is_empty() { None } else { Some(round) }
     }
 

@@ -177,6 +177,7 @@ impl WriteBatch {
                 self.settlements.push(*settlement);
             }
             PendingWrite::Release(lease, lane) => {
+                // The due time is not known here. The earliest possible one makes the next claim read the whole lane.
                 self.due_times.push((lane, OffsetDateTime::UNIX_EPOCH));
                 self.releases.push(lease);
             }
@@ -243,7 +244,7 @@ impl Worker {
             match self.retry_while_unavailable("settle", || self.outbox.settle(&batch)).await {
                 Ok(settled) => {
                     for (settlement, settled) in batch.iter().zip(settled) {
-                        report(settlement, settled, timings.get(&settlement.lease), self.outbox.clock().now());
+                        log_and_count(settlement, settled, timings.get(&settlement.lease), self.outbox.clock().now());
                     }
                 }
                 Err(error) if batch.len() == 1 => {
@@ -302,7 +303,11 @@ impl Worker {
         }
     }
 
-    async fn retry_while_unavailable<T, F>(&self, what: &'static str, call: impl Fn() -> F) -> Result<T, StoreError>
+    async fn retry_while_unavailable<T, F>(
+        &self,
+        operation: &'static str,
+        call: impl Fn() -> F,
+    ) -> Result<T, StoreError>
     where
         F: Future<Output = Result<T, StoreError>>,
     {
@@ -313,13 +318,13 @@ impl Worker {
             // be lost.
             let Err(error @ (StoreError::Unavailable(_) | StoreError::NotSetUp(_))) = result else { return result };
             self.outage.report(&error);
-            tracing::warn!(what, %error, "outcomes are kept until the database is back");
+            tracing::warn!(what = operation, %error, "outcomes are kept until the database is back");
             tokio::time::sleep(backoff.next_delay()).await;
         }
     }
 }
 
-fn report(settlement: &Settlement, settled: SettleResult, timing: Option<&SendTiming>, now: OffsetDateTime) {
+fn log_and_count(settlement: &Settlement, settled: SettleResult, timing: Option<&SendTiming>, now: OffsetDateTime) {
     let message_id = settlement.lease.id;
     let _entered = timing.map(|timing| timing.span.enter());
     match settled {

@@ -91,7 +91,7 @@ impl Sender {
     }
 
     /// The recipients in `open` that `policy.recipients` does not allow. The message may have been accepted under other
-    /// settings, as in a copy of a production database.
+    /// settings, as in a clone of a production database.
     fn forbidden_recipients(&self, message: &Message, open: &[RecipientIndex]) -> Vec<RecipientIndex> {
         let policies = self.policies.get();
         let policy = policies.for_client(&message.client);

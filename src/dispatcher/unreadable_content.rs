@@ -16,7 +16,7 @@ use crate::{
 const GRACE_PERIOD: Duration = Duration::from_secs(30);
 
 /// With this many waiting messages, the problem is critical even if the bodies of other messages can be read.
-const MANY_MESSAGES: usize = 10;
+const CRITICAL_MESSAGE_COUNT: usize = 10;
 
 const NEXT_STEP: &str = "Run `postrider check-config --connect`. If the store works, give every process the same \
                          `content_store` settings, or restore the object.";
@@ -27,8 +27,8 @@ pub struct UnreadableContent(Arc<Mutex<Option<WaitingMessages>>>);
 
 struct WaitingMessages {
     since: OffsetDateTime,
-    /// For each message, the time until which it counts as waiting. At most [`MANY_MESSAGES`] entries are kept: the
-    /// ones with the latest times.
+    /// For each message, the time until which it counts as waiting. At most [`CRITICAL_MESSAGE_COUNT`] entries are
+    /// kept: the ones with the latest times.
     messages: HashMap<MessageId, OffsetDateTime>,
     /// The most recently postponed message, with its error.
     last: (MessageId, String),
@@ -47,7 +47,7 @@ impl UnreadableContent {
             None => (now, HashMap::new()),
         };
         messages.insert(id, next_try + GRACE_PERIOD);
-        if messages.len() > MANY_MESSAGES
+        if messages.len() > CRITICAL_MESSAGE_COUNT
             && let Some((&first_to_end, _)) = messages.iter().min_by_key(|(_, until)| **until)
         {
             messages.remove(&first_to_end);
@@ -70,7 +70,7 @@ impl ProblemSource for UnreadableContent {
 impl WaitingMessages {
     /// The problem has the same key as the one that the content store reports, so that one cause shows as one entry.
     fn problem(&self) -> Problem {
-        let is_critical = self.is_suspended || self.messages.len() >= MANY_MESSAGES;
+        let is_critical = self.is_suspended || self.messages.len() >= CRITICAL_MESSAGE_COUNT;
         let severity = if is_critical { Severity::Critical } else { Severity::Warning };
         let summary = "Emails wait because their bodies cannot be read from the content store";
         let (id, error) = &self.last;
@@ -117,7 +117,7 @@ mod tests {
         for second in 0..50 {
             unreadable.record(MessageId::new_at(at(second)), MISSING, "missing".to_owned(), at(second));
         }
-        assert_eq!(unreadable.0.lock().as_ref().unwrap().messages.len(), MANY_MESSAGES);
+        assert_eq!(unreadable.0.lock().as_ref().unwrap().messages.len(), CRITICAL_MESSAGE_COUNT);
         assert_eq!(severity(&unreadable, 120), Some(Severity::Critical));
     }
 

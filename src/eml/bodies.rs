@@ -106,7 +106,7 @@ fn to_html(text: &str) -> String {
 }
 
 /// The block elements, which get lines of their own in the text.
-const BLOCKS: [&str; 12] = ["blockquote", "div", "h1", "h2", "h3", "h4", "li", "ol", "p", "table", "tr", "ul"];
+const BLOCK_ELEMENTS: [&str; 12] = ["blockquote", "div", "h1", "h2", "h3", "h4", "li", "ol", "p", "table", "tr", "ul"];
 
 /// The text that HTML shows, with the URL of each link after it.
 fn to_text(html: &str) -> String {
@@ -135,7 +135,7 @@ fn to_text(html: &str) -> String {
                 None => hidden_elements.retain(|element| *element != name),
             }
         }
-        let is_block = BLOCKS.contains(&name.trim_start_matches('/'));
+        let is_block = BLOCK_ELEMENTS.contains(&name.trim_start_matches('/'));
         match &*name {
             "a" => {
                 let url = images::urls(tag, &["href"]).into_iter().next();

@@ -9,7 +9,7 @@ use mail_parser::decoders::charsets::map::charset_decoder;
 /// sequences by which old Japanese programs switch to that (RFC 1468).
 pub(super) fn decode(bytes: &[u8], charset: Option<&str>) -> Result<String, String> {
     let declared = charset.map(str::trim).filter(|name| !name.is_empty());
-    let charset = declared.filter(|name| !is_unknown(name));
+    let charset = declared.filter(|name| !is_ascii_or_unknown(name));
     // Coloured terminal output has one of these escape sequences too, so a failure here falls through to UTF-8.
     if charset.is_none()
         && has_iso_2022_escape(bytes)
@@ -35,7 +35,8 @@ fn has_iso_2022_escape(bytes: &[u8]) -> bool {
 /// Decodes text that [`decode`] refuses. If it is damaged UTF-8, or declares another known charset, each invalid
 /// sequence becomes U+FFFD. Any other text is read as windows-1252.
 pub(super) fn decode_lossy(bytes: &[u8], charset: Option<&str>) -> String {
-    let declared = charset.map(str::trim).filter(|name| !name.is_empty() && !is_unknown(name) && !is_utf8(name));
+    let declared =
+        charset.map(str::trim).filter(|name| !name.is_empty() && !is_ascii_or_unknown(name) && !is_utf8(name));
     match declared.and_then(|name| read_lossy(bytes, name)) {
         Some(text) if str::from_utf8(bytes).is_err() || bytes.is_ascii() => text,
         _ if is_damaged_utf8(bytes) => String::from_utf8_lossy(bytes).into_owned(),
@@ -80,7 +81,7 @@ pub(super) fn declared_in(text: &[u8]) -> impl Iterator<Item = String> {
 }
 
 /// Whether the name is that of ASCII, or one that programs use for an unknown charset.
-fn is_unknown(charset: &str) -> bool {
+fn is_ascii_or_unknown(charset: &str) -> bool {
     let names = ["us-ascii", "ascii", "ansi_x3.4-1968", "unknown-8bit", "x-unknown", "unknown"];
     names.iter().any(|known| charset.eq_ignore_ascii_case(known))
 }
@@ -90,7 +91,7 @@ fn is_utf8(charset: &str) -> bool {
 }
 
 /// Pairs of a charset name that `mail_parser` knows and its other names, separated by spaces.
-const ALIASES: [(&str, &str); 11] = [
+const OTHER_CHARSET_NAMES: [(&str, &str); 11] = [
     ("big5", "cp950 ms950 x-windows-950"),
     ("euc-jp", "cp51932 euc-jp-ms eucjp eucjp-ms eucjp-win"),
     ("euc-kr", "cp949 ms949 uhc x-windows-949"),
@@ -111,6 +112,6 @@ fn read(bytes: &[u8], charset: &str) -> Option<String> {
 /// Decodes text, with U+FFFD for each invalid sequence. Returns `None` if the charset is unknown.
 fn read_lossy(bytes: &[u8], charset: &str) -> Option<String> {
     let lower = charset.to_ascii_lowercase();
-    let alias = ALIASES.iter().find(|(_, names)| names.split(' ').any(|name| name == lower));
+    let alias = OTHER_CHARSET_NAMES.iter().find(|(_, names)| names.split(' ').any(|name| name == lower));
     Some(charset_decoder(alias.map_or(charset, |(known, _)| known).as_bytes())?(bytes))
 }

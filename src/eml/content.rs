@@ -24,7 +24,7 @@ use crate::{
 const MAX_ESCAPED_BYTES: usize = 1024 * 1024;
 
 /// The longest file name in bytes, as in most file systems.
-const MAX_FILENAME: usize = 255;
+const MAX_FILENAME_BYTES: usize = 255;
 
 /// The bodies and attachments of an email, as a mail client shows them.
 pub(super) struct DecodedContent {
@@ -212,10 +212,10 @@ fn valid_name(name: &str) -> String {
     if matches!(name.trim(), "" | "." | "..") {
         return attachments::FALLBACK_NAME.to_owned();
     }
-    if name.len() <= MAX_FILENAME {
+    if name.len() <= MAX_FILENAME_BYTES {
         return name.to_owned();
     }
     let (stem, extension) = split_extension(name);
     // Dots are replaced, so that truncating the name cannot create an extension that the policy has not checked.
-    stem[..stem.floor_char_boundary(MAX_FILENAME - extension.len())].replace('.', "_") + extension
+    stem[..stem.floor_char_boundary(MAX_FILENAME_BYTES - extension.len())].replace('.', "_") + extension
 }

@@ -15,7 +15,7 @@ use crate::message::{EMAIL_TYPE, MediaType};
 const MAX_VALUE_BYTES: usize = 4 * 1024;
 
 /// The maximum number of file names in one header.
-const MAX_NAMES: usize = 4;
+const MAX_FILENAMES: usize = 4;
 
 pub(super) const NO_BOUNDARY: &str = "is a multipart without exactly one valid boundary parameter";
 
@@ -210,7 +210,7 @@ fn possible_names(value: &[u8], decoder: &Decoder<'_>) -> Result<Vec<String>, St
         name.last_chunk::<4>()?.eq_ignore_ascii_case(b"name").then(|| (value[at + 1..].trim_ascii(), is_encoded))
     });
     for (index, (rest, is_encoded)) in values.enumerate() {
-        if index == MAX_NAMES {
+        if index == MAX_FILENAMES {
             return Err(AMBIGUOUS.to_owned());
         }
         // Mail clients differ in which characters end an unquoted name, so both readings are kept.

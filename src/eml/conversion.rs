@@ -46,17 +46,17 @@ pub(crate) fn preview(email: &Email) -> Email {
     convert(email).or_else(|_| read(email, original, |_| None)).unwrap_or_else(|_| email.clone())
 }
 
-/// Converts the original, or fails with the first error that `check` returns for a part. A panic of a decoder is an
-/// error too.
+/// Converts the original, or fails with the first error that `part_error` returns for a part. A panic of a decoder is
+/// an error too.
 fn read(
     email: &Email,
     original: &Original,
-    check: fn(&Part) -> Option<ConversionError>,
+    part_error: fn(&Part) -> Option<ConversionError>,
 ) -> Result<Email, ConversionError> {
     let result = catch_unwind(AssertUnwindSafe(|| {
         let decoder = Decoder::new(&original.mime);
         let parts = Reader::new(&decoder).read(&original.mime).map_err(|_| ConversionError::Unreadable)?;
-        if let Some(error) = parts.iter().find_map(check) {
+        if let Some(error) = parts.iter().find_map(part_error) {
             return Err(error);
         }
         as_fields(email, original, &parts, &decoder).ok_or(ConversionError::Unreadable)

@@ -14,11 +14,11 @@ use super::{
 use crate::message::{Email, Mailbox, Original, Repair, Repairs, Requirement, mime};
 
 /// The headers that list mailboxes (RFC 5322, section 3.6).
-const ADDRESS_LISTS: [&str; 9] =
+const ADDRESS_LIST_HEADERS: [&str; 9] =
     ["From", "Sender", "Reply-To", "To", "Cc", "Resent-From", "Resent-Sender", "Resent-To", "Resent-Cc"];
 
 /// The headers that allow no encoded words and cannot be dropped. Only a conversion can repair them.
-const NOT_ENCODABLE: [&str; 5] =
+const UNENCODABLE_HEADERS: [&str; 5] =
     ["Content-Type", "Content-Disposition", "Content-Transfer-Encoding", "Date", "Message-ID"];
 
 /// Rewrites the headers of a MIME email's original so that a provider with the MIME support `supported` can send it.
@@ -67,7 +67,7 @@ struct HeaderWriter<'a> {
 impl HeaderWriter<'_> {
     fn write_all(&mut self, section: &HeaderSection<'_>, allows_duplicates: impl Fn(&str) -> bool) -> Option<()> {
         let mut lists_to_rewrite = Vec::new();
-        for name in ADDRESS_LISTS {
+        for name in ADDRESS_LIST_HEADERS {
             let has_refused_duplicate = section.all(name).count() > 1 && !allows_duplicates(&name.to_ascii_lowercase());
             if has_refused_duplicate || !self.supports_list(section, name) {
                 lists_to_rewrite.push(name);
@@ -110,7 +110,7 @@ impl HeaderWriter<'_> {
             self.repairs.insert(Repair::FoldedHeader);
             return Some(());
         }
-        if NOT_ENCODABLE.iter().any(|name| field.is(name)) {
+        if UNENCODABLE_HEADERS.iter().any(|name| field.is(name)) {
             return None;
         }
         let encoded = mime::custom_header(field.name, &on_one_line(&self.decoder.text(field.value)));

@@ -163,9 +163,9 @@ fn with_escaped_words(value: &[u8]) -> Cow<'_, [u8]> {
         return Cow::Borrowed(value);
     }
     let (mut escaped, mut rest) = (Vec::with_capacity(value.len()), value);
-    while let Some(word) = find(rest, b"=?")
-        && let Some(start) = find(&rest[word..], b"?Q?").map(|mark| word + mark + "?Q?".len())
-        && let Some(length) = find(&rest[start..], b"?=")
+    while let Some(word) = find_ignore_case(rest, b"=?")
+        && let Some(start) = find_ignore_case(&rest[word..], b"?Q?").map(|mark| word + mark + "?Q?".len())
+        && let Some(length) = find_ignore_case(&rest[start..], b"?=")
     {
         escaped.extend_from_slice(&rest[..start]);
         for &byte in &rest[start..start + length] {
@@ -182,7 +182,7 @@ fn with_escaped_words(value: &[u8]) -> Cow<'_, [u8]> {
 }
 
 /// The position of `needle` in `text`. Case is ignored.
-fn find(text: &[u8], needle: &[u8]) -> Option<usize> {
+fn find_ignore_case(text: &[u8], needle: &[u8]) -> Option<usize> {
     text.windows(needle.len()).position(|window| window.eq_ignore_ascii_case(needle))
 }
 
@@ -197,19 +197,19 @@ struct EncodedWord<'a> {
 fn as_one_encoded_word(value: &str) -> Result<String, String> {
     let unfolded = value.lines().map(str::trim).collect::<Vec<_>>().join(" ");
     let text = join_words(&unfolded, str::to_owned, read)?;
-    Ok(if text == unfolded { value.to_owned() } else { format!(" {}\r\n", encoded(&text)) })
+    Ok(if text == unfolded { value.to_owned() } else { format!(" {}\r\n", to_encoded_word(&text)) })
 }
 
 /// Writes text in an address header, encoded only if necessary: the parser decodes an encoded word only after a space.
 fn encode_for_address(text: &str) -> String {
     if text.contains(|c: char| c.is_control() || "\"(),:;<>@[\\]=?".contains(c)) {
-        encoded(text)
+        to_encoded_word(text)
     } else {
         text.to_owned()
     }
 }
 
-fn encoded(text: &str) -> String {
+fn to_encoded_word(text: &str) -> String {
     format!("=?utf-8?B?{}?=", BASE64_STANDARD.encode(text))
 }
 
@@ -323,14 +323,14 @@ fn join_sections(value: &str, read: DecodeFn) -> Result<String, String> {
     }
     let mut joined = joined.join(";");
     for (name, sections) in extended {
-        let text = utf8_percent_encode(&join(sections, read)?, NON_ALPHANUMERIC).to_string();
+        let text = utf8_percent_encode(&decode_sections(sections, read)?, NON_ALPHANUMERIC).to_string();
         write!(joined, "; {name}*=utf-8''{text}").expect("writing to a string cannot fail");
     }
     Ok(joined + &value[content.len()..])
 }
 
 /// Joins and decodes sections. The first one names the charset.
-fn join(mut sections: BTreeMap<u32, Section>, read: DecodeFn) -> Result<String, String> {
+fn decode_sections(mut sections: BTreeMap<u32, Section>, read: DecodeFn) -> Result<String, String> {
     let mut charset = String::new();
     if let Some(mut first) = sections.first_entry().filter(|first| first.get().is_encoded) {
         let mut fields = first.get().text.splitn(3, '\'');

@@ -20,7 +20,7 @@ const MAX_REFERENCE_BYTES: usize = 512;
 /// Two kinds of URL are rewritten: the Content-Location of a part, as in saved web pages, and a `cid:` URL whose
 /// Content-ID Postrider would refuse.
 pub(super) fn refer_by_id(html: &mut String, message: &Message<'_>) -> HashMap<MessagePartId, String> {
-    let base = base(message);
+    let base = base_url(message);
     let mut locations = Vec::new();
     for (&id, part) in message.attachments.iter().filter_map(|id| Some((id, message.part(*id)?))) {
         let refused_id = part.content_id().filter(|id| !is_content_id(id)).map(|id| format!("cid:{id}"));
@@ -58,7 +58,8 @@ fn valid_content_id(message: &Message<'_>, part: MessagePartId) -> String {
 }
 
 /// The base for relative URLs: the Content-Location of the HTML or of the whole email, else `thismessage:/`.
-fn base(message: &Message<'_>) -> Url {
+fn base_url(message: &Message<'_>) -> Url {
+    // Part 0 is the whole email.
     let parts = message.html_body.iter().chain([&0]).filter_map(|part| message.part(*part));
     let mut locations = parts.filter_map(|part| Url::parse(part.content_location()?).ok());
     locations.next().unwrap_or_else(|| Url::parse("thismessage:/").expect("it is a URL"))

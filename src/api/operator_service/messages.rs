@@ -8,7 +8,7 @@ use tonic::Status;
 use crate::{
     api::{context::check_count, errors},
     contract::{
-        from_proto::{no_value, time},
+        from_proto::{time, unknown_enum_value},
         to_proto,
     },
     delivery::{self, EventCause, OutcomeClass},
@@ -148,7 +148,7 @@ fn read_filter(path: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, 
 
     let mut statuses = Vec::new();
     for (index, &value) in filter.statuses.iter().enumerate() {
-        let status = read_status(value).ok_or_else(|| no_value(&format!("{path}.statuses[{index}]"), value));
+        let status = read_status(value).ok_or_else(|| unknown_enum_value(&format!("{path}.statuses[{index}]"), value));
         statuses.extend(violations.take(status));
     }
 
@@ -179,7 +179,7 @@ fn read_enum<T>(field: &str, value: i32, read: fn(i32) -> Option<T>, violations:
     if value == 0 {
         return None;
     }
-    violations.take(read(value).ok_or_else(|| no_value(field, value)))
+    violations.take(read(value).ok_or_else(|| unknown_enum_value(field, value)))
 }
 
 fn read_status(value: i32) -> Option<delivery::Status> {

@@ -127,7 +127,7 @@ where
             let outcome = health.classify_refusal(&message, outcome);
             let defers_all = health.finish(message.id, &outcome);
             // If the provider defers every message, this one goes to the next provider immediately.
-            Ok(if defers_all { outcome.deferred_by_outage() } else { outcome })
+            Ok(if defers_all { outcome.with_deferrals_as_outage() } else { outcome })
         })
     }
 }

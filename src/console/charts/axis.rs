@@ -14,9 +14,9 @@ const MAX_GAPS: u32 = 4;
 pub(super) enum ValueAxis {
     /// A linear axis that starts at zero.
     Linear { step: f64, gaps: i32 },
-    /// An axis of milliseconds that starts at 10^`lowest` and grows tenfold with each tick. On a linear axis, a single
-    /// timeout would flatten all normal durations.
-    Logarithmic { lowest: i32, gaps: i32 },
+    /// An axis of milliseconds that starts at 10^`min_exponent` and grows tenfold with each tick. On a linear axis, a
+    /// single timeout would flatten all normal durations.
+    Logarithmic { min_exponent: i32, gaps: i32 },
 }
 
 impl ValueAxis {
@@ -30,16 +30,16 @@ impl ValueAxis {
     }
 
     pub(super) fn logarithmic(values: impl Iterator<Item = f64> + Clone) -> Self {
-        let lowest = values.clone().reduce(f64::min).unwrap_or(1.0).log10().floor() as i32;
-        let highest = values.fold(0.0, f64::max).log10().ceil() as i32;
-        Self::Logarithmic { lowest, gaps: highest.max(lowest + 1) - lowest }
+        let min_exponent = values.clone().reduce(f64::min).unwrap_or(1.0).log10().floor() as i32;
+        let max_exponent = values.fold(0.0, f64::max).log10().ceil() as i32;
+        Self::Logarithmic { min_exponent, gaps: max_exponent.max(min_exponent + 1) - min_exponent }
     }
 
     /// The height of a value, from 0 to 1.
     pub(super) fn height(self, value: f64) -> f64 {
         match self {
             Self::Linear { step, gaps } => value / step / f64::from(gaps),
-            Self::Logarithmic { lowest, gaps } => (value.log10() - f64::from(lowest)) / f64::from(gaps),
+            Self::Logarithmic { min_exponent, gaps } => (value.log10() - f64::from(min_exponent)) / f64::from(gaps),
         }
     }
 
@@ -52,7 +52,7 @@ impl ValueAxis {
     fn tick_label(self, index: i32) -> String {
         match self {
             Self::Linear { step, .. } => abbreviated(step * f64::from(index)),
-            Self::Logarithmic { lowest, .. } => milliseconds(10f64.powi(lowest + index)),
+            Self::Logarithmic { min_exponent, .. } => milliseconds(10f64.powi(min_exponent + index)),
         }
     }
 }
@@ -85,7 +85,7 @@ impl TimeAxis {
     /// The label for the start of an interval, in UTC: `09:05`, or `Mon 09:00` on an axis of several days.
     pub(super) fn label(self, index: usize) -> String {
         let time = self.time(index).to_utc();
-        let day = if self.has_days() { format!("{} ", self.weekday(index)) } else { String::new() };
+        let day = if self.spans_days() { format!("{} ", self.weekday(index)) } else { String::new() };
         format!("{day}{:02}:{:02}", time.hour(), time.minute())
     }
 
@@ -93,7 +93,7 @@ impl TimeAxis {
     pub(super) fn ticks(self) -> impl Iterator<Item = (usize, String)> {
         let minutes = self.tick_minutes();
         let round = (0..=self.last).filter(move |index| self.time(*index).unix_timestamp() % (minutes * 60) == 0);
-        round.map(move |index| (index, if self.has_days() { self.weekday(index) } else { self.label(index) }))
+        round.map(move |index| (index, if self.spans_days() { self.weekday(index) } else { self.label(index) }))
     }
 
     /// The distance between two ticks.
@@ -104,11 +104,11 @@ impl TimeAxis {
 
     pub(super) fn rate_unit(self) -> RateUnit {
         let (seconds, caption, symbol) =
-            if self.has_days() { (3600.0, "per hour", "h") } else { (60.0, "per minute", "min") };
+            if self.spans_days() { (3600.0, "per hour", "h") } else { (60.0, "per minute", "min") };
         RateUnit { per_interval: self.step.as_secs_f64() / seconds, caption, symbol }
     }
 
-    pub(super) fn has_days(self) -> bool {
+    pub(super) fn spans_days(self) -> bool {
         self.time(self.last) - self.start > time::Duration::DAY
     }
 

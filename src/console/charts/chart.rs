@@ -13,14 +13,14 @@ const HEIGHT: f64 = 500.0;
 
 /// How many color and dash classes `charts.css` defines. The two numbers are coprime, so cycling through both gives 42
 /// different line styles.
-const COLORS: usize = 7;
-const DASHES: usize = 6;
+const COLOR_COUNT: usize = 7;
+const DASH_PATTERN_COUNT: usize = 6;
 
 pub(super) struct Chart<'a> {
     pub(super) title: &'static str,
     pub(super) quantity: Quantity,
     /// Shown in place of the chart if no value is above zero.
-    pub(super) if_empty: &'static str,
+    pub(super) empty_text: &'static str,
     pub(super) time: TimeAxis,
     pub(super) series: Vec<Series<'a>>,
 }
@@ -48,7 +48,7 @@ pub(super) struct Series<'a> {
 
 /// The CSS classes for the line of the provider or client with this index.
 pub(super) fn line_class(index: usize) -> String {
-    format!("color-{} dash-{}", index % COLORS, index % DASHES)
+    format!("color-{} dash-{}", index % COLOR_COUNT, index % DASH_PATTERN_COUNT)
 }
 
 impl Chart<'_> {
@@ -66,7 +66,7 @@ impl Chart<'_> {
                     (self.plot())
                     (self.legend())
                 } @else {
-                    p.no-data.muted { (self.if_empty) }
+                    p.no-data.muted { (self.empty_text) }
                 }
             }
         }
@@ -82,7 +82,7 @@ impl Chart<'_> {
         html! {
             svg.plot role="img" aria-label=(self.description())
                 data-start=(self.time.start.unix_timestamp() * 1000) data-step=(self.time.step.as_millis())
-                data-last=(self.time.last) data-tick=(self.time.tick_minutes()) data-days[self.time.has_days()] {
+                data-last=(self.time.last) data-tick=(self.time.tick_minutes()) data-days[self.time.spans_days()] {
                 (grid(self.time, axis))
                 svg viewBox={ "0 0 " (self.time.last) " " (HEIGHT) } preserveAspectRatio="none" {
                     @for (series, points) in self.series.iter().zip(&lines) {

@@ -38,27 +38,27 @@ pub(super) fn render_clients(statistics: &ClientStatistics, clients: &[ClientAct
         count_series(&activity.client, &line_class(index), activity.intervals.iter().map(|counts| counts.accepted))
     });
     let time = client_time_axis(statistics);
-    let if_empty = "No email was accepted in this period.";
-    Chart { title: "Accepted by client", quantity: Quantity::Rate, if_empty, time, series: series.collect() }.render()
+    let empty_text = "No email was accepted in this period.";
+    Chart { title: "Accepted by client", quantity: Quantity::Rate, empty_text, time, series: series.collect() }.render()
 }
 
 /// Draws the emails of one client. Bounces and refusals get a second chart, since they would be invisible on the scale
 /// of accepted emails.
-pub(super) fn render_client(statistics: &ClientStatistics, activity: &ClientActivity, has_bounces: bool) -> Markup {
+pub(super) fn render_client(statistics: &ClientStatistics, activity: &ClientActivity, tracks_bounces: bool) -> Markup {
     let intervals = &activity.intervals;
     let accepted = vec![count_series("Accepted", "color-0", intervals.iter().map(|counts| counts.accepted))];
     let mut failed =
         vec![count_series("Refused", "series-retrying dash-1", intervals.iter().map(|counts| counts.refused))];
-    if has_bounces {
+    if tracks_bounces {
         failed.push(count_series("Bounced", "series-failed", intervals.iter().map(|counts| counts.bounced)));
     }
 
     let time = client_time_axis(statistics);
-    let failed_title = if has_bounces { "Refused and bounced" } else { "Refused" };
+    let failed_title = if tracks_bounces { "Refused and bounced" } else { "Refused" };
     let charts = [("Accepted", accepted), (failed_title, failed)].map(|(title, series)| Chart {
         title,
         quantity: Quantity::Rate,
-        if_empty: "None in this period.",
+        empty_text: "None in this period.",
         time,
         series,
     });
@@ -79,7 +79,7 @@ pub(super) fn render_deliveries(statistics: &DeliveryStatistics) -> Markup {
         ("Deliveries", delivered, "No delivery was reported."),
         ("Bounces and complaints", failed, "No bounce and no complaint was reported."),
     ]
-    .map(|(title, series, if_empty)| Chart { title, quantity: Quantity::Rate, if_empty, time, series });
+    .map(|(title, series, empty_text)| Chart { title, quantity: Quantity::Rate, empty_text, time, series });
     html! { div.charts { @for chart in charts { (chart.render()) } } }
 }
 
@@ -104,7 +104,7 @@ fn activity_charts(statistics: &Statistics) -> [Chart<'_>; 2] {
         ("Emails accepted and sent", Quantity::Rate, throughput(statistics), "No emails in this period."),
         ("Messages by status", Quantity::Level, statuses(statistics), "No backlog and no failed messages."),
     ]
-    .map(|(title, quantity, series, if_empty)| Chart { title, quantity, if_empty, time, series })
+    .map(|(title, quantity, series, empty_text)| Chart { title, quantity, empty_text, time, series })
 }
 
 fn provider_charts(statistics: &Statistics) -> [Chart<'_>; 4] {
@@ -120,7 +120,7 @@ fn provider_charts(statistics: &Statistics) -> [Chart<'_>; 4] {
         ("Latency, median", Quantity::Latency, median, NO_ATTEMPTS),
         ("Latency, 95th percentile", Quantity::Latency, p95, NO_ATTEMPTS),
     ]
-    .map(|(title, quantity, series, if_empty)| Chart { title, quantity, if_empty, time, series })
+    .map(|(title, quantity, series, empty_text)| Chart { title, quantity, empty_text, time, series })
 }
 
 fn time_axis(statistics: &Statistics) -> TimeAxis {

@@ -27,11 +27,11 @@ use crate::{
 const PAGE: &str = "resend-all";
 
 /// The time limits for counting, and for one step of sending. A call that is running at the limit is allowed to finish.
-const COUNT_TIME: Duration = Duration::from_secs(10);
-const STEP_TIME: Duration = Duration::from_secs(5);
+const COUNT_TIME_LIMIT: Duration = Duration::from_secs(10);
+const STEP_TIME_LIMIT: Duration = Duration::from_secs(5);
 
 /// The value of the form field `count` if counting ran out of time. It means "all messages that match".
-const ALL: &str = "all";
+const ALL_MATCHING: &str = "all";
 
 /// The form fields that are not filter conditions, in addition to [`SKIP_FIELDS`].
 const FORM_FIELDS: [&str; 6] = ["token", "counted_at", "count", "not_through", "page", "sent"];
@@ -70,7 +70,7 @@ pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageErro
     let _permit = context.console.count_permit.acquire().await.ok();
     let filter = selection.filter.clone();
     let request = BulkResendRequest { filter, not_through: None, dry_run: true, from: None, limit: None };
-    let plan = resend_pages(context, request, COUNT_TIME).await?;
+    let plan = resend_pages(context, request, COUNT_TIME_LIMIT).await?;
     let choice = resend::provider_choice(context, "The provider that accepted it, if there is another").await?;
     Ok(selection.confirmation_page(context, &plan, choice).into())
 }
@@ -89,7 +89,7 @@ pub(crate) async fn send(context: &PageContext) -> Result<PageReply, PageError> 
         from: message_list::cursor(context)?,
         limit: progress.remaining(),
     };
-    let step = resend_pages(context, request, STEP_TIME).await?;
+    let step = resend_pages(context, request, STEP_TIME_LIMIT).await?;
     progress.sent = progress.sent.saturating_add(step.counts.sent);
     for (total, count) in progress.skipped.iter_mut().zip(skip_counts(&step)) {
         *total = total.saturating_add(count);
@@ -124,11 +124,11 @@ async fn resend_pages(
 
 impl Progress {
     fn read(form: &Parameters) -> Result<Self, PageError> {
-        let confirmed = if form.get("count") == ALL { None } else { Some(number(form, "count")?) };
-        let sent = if form.has("sent") { number(form, "sent")? } else { 0 };
+        let confirmed = if form.get("count") == ALL_MATCHING { None } else { Some(parse_count(form, "count")?) };
+        let sent = if form.has("sent") { parse_count(form, "sent")? } else { 0 };
         let mut skipped = [0; 5];
         for (count, field) in skipped.iter_mut().zip(SKIP_FIELDS) {
-            *count = if form.has(field) { number(form, field)? } else { 0 };
+            *count = if form.has(field) { parse_count(form, field)? } else { 0 };
         }
         Ok(Self { confirmed, sent, skipped })
     }
@@ -138,7 +138,7 @@ impl Progress {
     }
 }
 
-fn number(form: &Parameters, name: &str) -> Result<u64, PageError> {
+fn parse_count(form: &Parameters, name: &str) -> Result<u64, PageError> {
     form.get(name).parse().map_err(|_| PageError::invalid(name, "is not a number"))
 }
 
@@ -163,7 +163,7 @@ impl ResendSelection {
         let (emails, confirmed) = if is_complete {
             (format::count(count, "email"), count.to_string())
         } else {
-            ("all that match".to_owned(), ALL.to_owned())
+            ("all that match".to_owned(), ALL_MATCHING.to_owned())
         };
         let action = format!("Send {emails} again");
         let back = self.parameters.link("messages");

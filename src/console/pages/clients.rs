@@ -25,7 +25,7 @@ pub(crate) struct ClientsView {
     statistics: ClientStatistics,
     hours: u32,
     /// `false` if delivery events are not set up. The number of bounces is then unknown, not zero.
-    has_bounces: bool,
+    tracks_bounces: bool,
 }
 
 /// Shows all clients, or the one in the parameter `client`.
@@ -48,7 +48,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
 impl ClientsView {
     pub(crate) async fn read(context: &PageContext, hours: u32, events_are_set_up: bool) -> Result<Self, PageError> {
         let statistics = context.store().statistics.clients(hours).await?;
-        Ok(Self { statistics, hours, has_bounces: events_are_set_up })
+        Ok(Self { statistics, hours, tracks_bounces: events_are_set_up })
     }
 
     /// The chart and the table of the busiest clients; nothing if there are none.
@@ -88,7 +88,7 @@ impl ClientsView {
         html! {
             @if let Some(activity) = found {
                 section.card { (self.table(std::slice::from_ref(activity))) }
-                div.charts { (charts::render_client(&self.statistics, activity, self.has_bounces)) }
+                div.charts { (charts::render_client(&self.statistics, activity, self.tracks_bounces)) }
                 @if !activity.refusals.is_empty() { (refusals(activity)) }
             } @else {
                 p.notice.neutral { "No emails of this client in this period." }
@@ -103,7 +103,7 @@ impl ClientsView {
                 thead {
                     tr {
                         th { "Client" } th.number { "Accepted" }
-                        @if self.has_bounces { th.number { "Bounced" } }
+                        @if self.tracks_bounces { th.number { "Bounced" } }
                         th.number { "Refused" }
                     }
                 }
@@ -120,7 +120,7 @@ impl ClientsView {
             tr {
                 td { a href=(page) { (activity.client) } }
                 (count_cell(activity.total.accepted, &messages.link("messages")))
-                @if self.has_bounces { (count_cell(activity.total.bounced, &bounced.link("messages"))) }
+                @if self.tracks_bounces { (count_cell(activity.total.bounced, &bounced.link("messages"))) }
                 (count_cell(activity.total.refused, &format!("{page}#refusals")))
             }
         }
@@ -132,8 +132,8 @@ impl ClientsView {
     }
 }
 
-/// The filter that lists the messages of a table row. One row can combine several clients. No filter selects just those
-/// clients, so that row links to all messages of the period.
+/// The filter that lists the messages of a table row. No filter selects the rows `(other)` and `(unknown)`, so they
+/// link to all messages of the period.
 fn message_filter(activity: &ClientActivity, start: OffsetDateTime) -> Parameters {
     let client = if activity.is_real_client() { activity.client.as_str() } else { "" };
     Parameters::from_pairs(&[("client", client), ("accepted_after", &filter::write_time(start))])

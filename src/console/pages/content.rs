@@ -20,9 +20,9 @@ use crate::{
 };
 
 /// How many bytes of the text body and of the source the page shows.
-const SHOWN_BYTES: usize = 256 * 1024;
+const MAX_SHOWN_BYTES: usize = 256 * 1024;
 
-const SENSITIVE: &str = "the caller has marked this email as sensitive, so nobody is shown its body";
+const SENSITIVE_TEXT: &str = "the caller has marked this email as sensitive, so nobody is shown its body";
 
 pub(crate) fn message_id(context: &PageContext) -> Result<MessageId, PageError> {
     context.parameters().message_ids("id")?.pop().ok_or_else(|| PageError::invalid("id", "is missing"))
@@ -34,7 +34,7 @@ pub(crate) fn section(context: &PageContext, id: &str, content: &Result<MessageC
     let body = match content {
         Ok(MessageContent { message, .. }) if message.sensitive => html! {
             (fields(id, &message.email))
-            p.notice.neutral { (format::capitalized(SENSITIVE)) ". It cannot be sent again." }
+            p.notice.neutral { (format::capitalized(SENSITIVE_TEXT)) ". It cannot be sent again." }
         },
         Ok(content) => html! { (fields(id, &content.message.email)) (views(context, id, content)) },
         Err(PageError::ScopeMissing(_)) => {
@@ -79,7 +79,7 @@ pub(crate) async fn attachment(context: &PageContext) -> Result<PageReply, PageE
 /// Like [`read`], but refuses a sensitive email.
 async fn read_body(context: &PageContext, id: MessageId) -> Result<MessageContent, PageError> {
     let content = read(context, id).await?;
-    if content.message.sensitive { Err(PageError::NotFound(SENSITIVE.to_owned())) } else { Ok(content) }
+    if content.message.sensitive { Err(PageError::NotFound(SENSITIVE_TEXT.to_owned())) } else { Ok(content) }
 }
 
 /// Reads the content of a message, and records the read in the audit log.
@@ -141,7 +141,7 @@ fn views(context: &PageContext, id: &str, MessageContent { message, mime, .. }: 
     let views: Vec<(&str, &str, &[u8])> = all.into_iter().filter(|(.., bytes)| !bytes.is_empty()).collect();
     let requested = views.iter().find(|(view, ..)| *view == context.parameters().get("view"));
     let Some(&(current_view, _, bytes)) = requested.or(views.first()) else { return Markup::default() };
-    let limit = if current_view == "html" { preview::HTML_BYTES } else { SHOWN_BYTES };
+    let limit = if current_view == "html" { preview::MAX_HTML_BYTES } else { MAX_SHOWN_BYTES };
     html! {
         div.heading {
             nav aria-label="Views of the email" {

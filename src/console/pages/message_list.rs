@@ -18,7 +18,7 @@ use crate::{
 
 /// After this time, no further query for matches is started. The aim is a page within 2 s, which leaves 0.8 s for the
 /// last query.
-const SEARCH_TIME: Duration = Duration::from_millis(1_200);
+const SEARCH_TIME_LIMIT: Duration = Duration::from_millis(1_200);
 
 /// The messages of one page.
 pub(crate) struct MessageList {
@@ -54,7 +54,7 @@ impl MessageList {
             // Return as soon as all exact matches are found, which is when `searched_back_to` is set. The user can
             // continue the search for partial matches.
             let is_answered = has_exact_matches && list.searched_back_to.is_some();
-            if !list.is_incomplete() || is_answered || started_at.elapsed() > SEARCH_TIME {
+            if !list.is_incomplete() || is_answered || started_at.elapsed() > SEARCH_TIME_LIMIT {
                 return Ok(list);
             }
         }

@@ -23,7 +23,7 @@ use crate::{
 
 /// The tabs above the list: the text of each, and its values for the parameters `status` and `delivery`. Other states
 /// can be selected in the filter form.
-const STATES: [(&str, &str, &str); 6] = [
+const STATE_TABS: [(&str, &str, &str); 6] = [
     ("All", "", ""),
     ("Bounced", "", "BOUNCED"),
     ("Failed", filter::FAILED, ""),
@@ -71,7 +71,7 @@ fn state_tabs(parameters: &Parameters) -> Markup {
     let has_value = |name, value: &str| parameters.get(name).eq_ignore_ascii_case(value);
     html! {
         nav.tabs aria-label="State" {
-            @for (text, status, delivery) in STATES {
+            @for (text, status, delivery) in STATE_TABS {
                 a href=(others.clone().with("status", status).with("delivery", delivery).link("messages"))
                     aria-current=[(has_value("status", status) && has_value("delivery", delivery)).then_some("true")] {
                     (text)

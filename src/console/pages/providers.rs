@@ -48,7 +48,9 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
                 @for chain in &chains {
                     dt { (chain.chain) }
                     dd {
-                        @if let Some(settings) = context.settings.chains.get(&chain.chain) { (order(settings)) " " }
+                        @if let Some(settings) = context.settings.chains.get(&chain.chain) {
+                            (chain_order_text(settings)) " "
+                        }
                         (provider_checks::second_provider(chain))
                     }
                 }
@@ -150,7 +152,7 @@ fn limits(settings: &config::Provider) -> Markup {
 }
 
 /// Describes the order of a chain, for example "east (weight 3) or west (weight 1), then relay".
-fn order(chain: &config::Chain) -> String {
+fn chain_order_text(chain: &config::Chain) -> String {
     chain.positions().iter().map(position_text).collect::<Vec<_>>().join(", then ")
 }
 

@@ -24,11 +24,12 @@ use crate::{
 };
 
 /// The value of `recipient` for all recipients.
-const ALL: &str = "all";
+const ALL_RECIPIENTS: &str = "all";
 
-const NOT_THROUGH: &str = "Do not send through";
+const NOT_THROUGH_LABEL: &str = "Do not send through";
 
-const LABELS: [(&str, &str); 3] = [("recipient", "Send to"), ("to", "Another address"), ("not_through", NOT_THROUGH)];
+const LABELS: [(&str, &str); 3] =
+    [("recipient", "Send to"), ("to", "Another address"), ("not_through", NOT_THROUGH_LABEL)];
 
 /// The data that the resend form shows.
 struct ResendForm<'a> {
@@ -74,7 +75,7 @@ pub(crate) async fn send(context: &PageContext) -> Result<PageReply, PageError> 
             remove_suppression: parameters.get("remove") == removal_value(parameters),
             not_through: not_through(parameters),
             dry_run: false,
-            ..dry_run(context, id, to)
+            ..dry_run_request(context, id, to)
         };
         context.operator().resend(&context.session.actor(), request).await
     };
@@ -105,7 +106,7 @@ async fn page(context: &PageContext, mut form_error: Option<FormError>) -> Resul
     };
 
     let mut subject = String::new();
-    match operator.resend(&context.session.actor(), dry_run(context, first.id, selected.clone())).await {
+    match operator.resend(&context.session.actor(), dry_run_request(context, first.id, selected.clone())).await {
         Ok(plan) => subject = plan.subject,
         Err(operator::Error::Resend(refusal @ (ResendRefusal::Policy(..) | ResendRefusal::AlreadySent(_)))) => {
             form_error.get_or_insert(FormError::Refused(refusal));
@@ -123,7 +124,7 @@ async fn page(context: &PageContext, mut form_error: Option<FormError>) -> Resul
     Ok(Page::dialog("Send the email again?", form.render()))
 }
 
-fn dry_run(context: &PageContext, id: MessageId, to: Option<EmailAddress>) -> ResendRequest {
+fn dry_run_request(context: &PageContext, id: MessageId, to: Option<EmailAddress>) -> ResendRequest {
     let may_operate = context.may(Access::Operate);
     ResendRequest {
         id,
@@ -144,7 +145,7 @@ pub(super) async fn provider_choice(context: &PageContext, default: &str) -> Res
     Ok(html! {
         @if providers.len() > 1 {
             div.field {
-                label for="not_through" { (NOT_THROUGH) }
+                label for="not_through" { (NOT_THROUGH_LABEL) }
                 select id="not_through" name="not_through" {
                     option value="" { (default) }
                     @for name in providers.iter().map(|state| state.provider.as_str()) {
@@ -164,7 +165,7 @@ pub(super) fn not_through(parameters: &Parameters) -> Option<ProviderName> {
 /// The selected recipient of the first message; `None` for all recipients.
 fn selected_recipient(parameters: &Parameters) -> Result<Option<EmailAddress>, operator::Error> {
     let text = parameters.get("recipient");
-    if text.is_empty() || text == ALL {
+    if text.is_empty() || text == ALL_RECIPIENTS {
         return Ok(None);
     }
     input::address("recipient", text).map(Some)
@@ -276,7 +277,7 @@ impl ResendForm<'_> {
                     }
                 }
                 label {
-                    input type="radio" name="recipient" value=(ALL) checked[self.selected.is_none()];
+                    input type="radio" name="recipient" value=(ALL_RECIPIENTS) checked[self.selected.is_none()];
                     span { "All " (recipients.len()) " recipients, as the first time" }
                 }
             }

@@ -117,7 +117,7 @@ impl Api for Graph {
     }
 
     fn forget_credentials(&self) {
-        self.tokens.forget_all();
+        self.tokens.forget_current();
     }
 
     /// A token can be revoked before it expires.

@@ -206,7 +206,7 @@ async fn upload(
     day: Date,
     plain: PlainContent,
 ) -> (PlainContent, Result<Location, RequestError>) {
-    if let Err(error) = store.check_uploads() {
+    if let Err(error) = store.ensure_uploads_allowed() {
         return (plain, Err(error));
     }
     let (part, plain) = run_by_size(plain.bytes.len(), || (SealedPart::seal(compress(plain.body())), plain)).await;
