@@ -26,7 +26,7 @@ pub struct KnownClient {
     pub name: String,
     /// The scopes that decide which calls it may make.
     pub scopes: BTreeSet<ClientScope>,
-    rate: Option<Arc<Rate>>,
+    rate: Option<Arc<ClientRateLimiter>>,
     keys: Vec<KeyHash>,
     certificate_names: Vec<String>,
 }
@@ -44,7 +44,7 @@ pub(crate) enum Credential {
 
 /// A client's rate limiter in this process.
 #[derive(Debug)]
-struct Rate {
+struct ClientRateLimiter {
     calls_per_second: NonZeroU32,
     limiter: DefaultDirectRateLimiter,
 }
@@ -75,7 +75,7 @@ impl KnownClient {
 
     /// Counts a call. Fails if the client exceeds its rate limit.
     pub(crate) fn count_call(&self) -> Result<(), RateLimited> {
-        let Some(Rate { calls_per_second, limiter }) = self.rate.as_deref() else { return Ok(()) };
+        let Some(ClientRateLimiter { calls_per_second, limiter }) = self.rate.as_deref() else { return Ok(()) };
         limiter.check().map_err(|not_until| RateLimited {
             calls_per_second: calls_per_second.get(),
             retry_after: not_until.wait_time_from(DefaultClock::default().now()),
@@ -100,7 +100,7 @@ impl ClientDirectory {
     }
 
     /// Returns the client's current rate limiter if the limit is unchanged. Otherwise creates a limiter.
-    fn rate_for(&self, name: &str, calls_per_second: NonZeroU32) -> Arc<Rate> {
+    fn rate_for(&self, name: &str, calls_per_second: NonZeroU32) -> Arc<ClientRateLimiter> {
         if let Some(client) = self.0.iter().find(|client| client.name == name)
             && let Some(rate) = &client.rate
             && rate.calls_per_second == calls_per_second
@@ -108,7 +108,7 @@ impl ClientDirectory {
             return Arc::clone(rate);
         }
         let limiter = RateLimiter::direct(governor::Quota::per_second(calls_per_second));
-        Arc::new(Rate { calls_per_second, limiter })
+        Arc::new(ClientRateLimiter { calls_per_second, limiter })
     }
 
     /// Whether no clients are configured. Calls then need no authentication.

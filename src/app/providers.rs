@@ -30,7 +30,7 @@ pub(super) fn build(
     let mut providers = Vec::new();
     for (name, settings) in &settings.providers {
         let adapter = match in_use.iter().find(|adapter| adapter.name().as_str() == name) {
-            Some(adapter) if !changes.affect(&format!("providers.{name}")) => adapter.clone(),
+            Some(adapter) if !changes.affect_table(&format!("providers.{name}")) => adapter.clone(),
             _ => provider::registry::build(name, settings)?,
         };
         providers.push(ConfiguredProvider { adapter, settings: settings.clone(), mode: ProviderMode::On });

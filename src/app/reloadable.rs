@@ -138,7 +138,7 @@ impl ReloadableParts {
         self.policies.set(rules.policies.clone());
         self.rules.set(rules);
         self.clients.set(self.clients.get().reloaded(&settings.clients));
-        if changes.affect("providers") || changes.affect("chains") {
+        if changes.affect_table("providers") || changes.affect_table("chains") {
             self.announce(&settings);
         }
         self.settings.set(settings);

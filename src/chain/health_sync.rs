@@ -100,7 +100,7 @@ impl ManagedProviders {
 
     /// The number of calls to the current providers.
     pub fn calls(&self) -> u64 {
-        self.providers.get().values().map(|provider| provider.calls.load(Ordering::Relaxed)).sum()
+        self.providers.get().values().map(|provider| provider.call_count.load(Ordering::Relaxed)).sum()
     }
 }
 

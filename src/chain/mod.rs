@@ -107,12 +107,12 @@ impl Chain {
     }
 
     /// The hash that identifies the account of a provider of this chain. It may be stored.
-    pub fn account(&self, provider: &ProviderName) -> Option<&[u8]> {
+    pub fn account_hash(&self, provider: &ProviderName) -> Option<&[u8]> {
         Some(&self.provider(provider)?.account_hash)
     }
 
     /// The providers that recognize a message by an idempotency key.
-    pub fn idempotent(&self) -> Vec<ProviderName> {
+    pub fn idempotent_providers(&self) -> Vec<ProviderName> {
         let idempotent = self.providers().filter(|provider| provider.capabilities().idempotency.is_some());
         idempotent.map(|provider| provider.name().clone()).collect()
     }

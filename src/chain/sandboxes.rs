@@ -10,7 +10,7 @@ use time::OffsetDateTime;
 
 use super::{
     Chain, ManagedProviders,
-    managed_provider::{ManagedProvider, SandboxFinding},
+    managed_provider::{ManagedProvider, SandboxStatus},
 };
 use crate::{delivery::ProviderName, provider::Provider};
 
@@ -25,15 +25,15 @@ impl ManagedProviders {
     pub(crate) fn record_sandbox(&self, adapter: &Arc<dyn Provider>, is_sandbox: bool, at: OffsetDateTime) {
         let Some(provider) = self.with_adapter(adapter) else { return };
         let mut known = provider.sandbox.lock();
-        if known.is_none_or(|known| known.at <= at) {
-            *known = Some(SandboxFinding { at, is_sandbox });
+        if known.is_none_or(|known| known.checked_at <= at) {
+            *known = Some(SandboxStatus { checked_at: at, is_sandbox });
         }
     }
 }
 
 impl ManagedProvider {
     fn discards_emails(&self) -> bool {
-        self.settings.sandbox_discards_emails() && self.sandbox.lock().is_some_and(|finding| finding.is_sandbox)
+        self.settings.sandbox_discards_emails() && self.sandbox.lock().is_some_and(|status| status.is_sandbox)
     }
 }
 

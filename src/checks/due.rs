@@ -50,12 +50,12 @@ pub(super) fn is_trial_due(demotions: &[Demotion], record: &ProviderRecord, now:
 
 /// Whether a process has claimed a check, and may still save its result.
 pub(super) fn is_check_running(record: &ProviderRecord, now: OffsetDateTime) -> bool {
-    has_unanswered_claim(record) && happened_within(record.check_claimed_at, CLAIM_DURATION, now)
+    has_claim_without_result(record) && happened_within(record.check_claimed_at, CLAIM_DURATION, now)
 }
 
 fn is_check_due(interval: Duration, provider: &config::Provider, record: &ProviderRecord, now: OffsetDateTime) -> bool {
     let evidence = &record.evidence;
-    if has_unanswered_claim(record) {
+    if has_claim_without_result(record) {
         return !is_check_running(record, now);
     }
     if record.next_check_at.is_some_and(|at| at > now) {
@@ -67,14 +67,14 @@ fn is_check_due(interval: Duration, provider: &config::Provider, record: &Provid
         return is_idle || evidence.is_failed_check_cleared();
     }
     // Do not retry early: some relays count even a temporary login failure toward a ban.
-    if provider.counts_failed_logins() && record.failed_step == "login" {
+    if provider.may_ban_for_failed_logins() && record.failed_step == "login" {
         return !happened_within(evidence.checked_at(), interval, now);
     }
     !happened_within(evidence.checked_at(), interval / RETRY_DIVISOR, now)
 }
 
 /// Whether a process has claimed a check, and has saved no result yet.
-fn has_unanswered_claim(record: &ProviderRecord) -> bool {
+fn has_claim_without_result(record: &ProviderRecord) -> bool {
     let Some(claimed_at) = record.check_claimed_at else { return false };
     record.evidence.checked_at().is_none_or(|checked_at| checked_at < claimed_at)
 }

@@ -143,6 +143,7 @@ impl Checker {
     }
 }
 
+/// Whether the adapter's [`LoginGate`] is closed: it stops logging in after refused logins, to avoid a ban.
 fn has_stopped_logins(adapter: &dyn Provider) -> bool {
     adapter.login_gate().is_some_and(LoginGate::is_closed)
 }

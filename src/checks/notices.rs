@@ -46,11 +46,11 @@ pub(crate) async fn send_notice(
 ) -> Vec<CheckStep> {
     let message = match notice_message(settings, email, now) {
         Ok(message) => message,
-        Err(violations) => return vec![failed(violations.summary())],
+        Err(violations) => return vec![failed_step(violations.summary())],
     };
     let recipients: Vec<RecipientIndex> = (0..=u16::MAX).take(message.email.to.len()).map(RecipientIndex).collect();
     if let Some(missing) = adapter.capabilities().missing(&message.email, &recipients, OtherRecipients::Refused) {
-        return vec![failed(missing.to_string())];
+        return vec![failed_step(missing.to_string())];
     }
     let request = SendRequest {
         message: Arc::new(message),
@@ -61,7 +61,7 @@ pub(crate) async fn send_notice(
         traceparent: String::new(),
     };
     let Ok(outcome) = AssertUnwindSafe(async { adapter.send(request).await }).catch_unwind().await else {
-        return vec![failed("the adapter panicked".to_owned())];
+        return vec![failed_step("the adapter panicked".to_owned())];
     };
     recipients.iter().map(|recipient| recipient_step(&outcome, *recipient)).collect()
 }
@@ -71,11 +71,11 @@ fn recipient_step(outcome: &Outcome, recipient: RecipientIndex) -> CheckStep {
         Some((_, verdict)) if verdict.class == OutcomeClass::Accepted => {
             CheckStep::new(NOTICE_STEP, StepResult::Passed, "accepted")
         }
-        Some((_, verdict)) => failed(format!("{} {}", verdict.code, verdict.detail).trim().to_owned()),
-        None => failed("no answer".to_owned()),
+        Some((_, verdict)) => failed_step(format!("{} {}", verdict.code, verdict.detail).trim().to_owned()),
+        None => failed_step("no answer".to_owned()),
     }
 }
 
-fn failed(detail: String) -> CheckStep {
+fn failed_step(detail: String) -> CheckStep {
     CheckStep::new(NOTICE_STEP, StepResult::Failed, detail)
 }

@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// After this many refusals in a series, the backoff is at its maximum.
-const MAX_PER_HOUR: u32 = 4;
+const MAX_REFUSALS_PER_HOUR: u32 = 4;
 
 const HOUR: Duration = Duration::from_secs(60 * 60);
 
@@ -25,7 +25,7 @@ pub(super) fn max_gap_in_series(account_cooldown: Duration) -> Duration {
 }
 
 /// Whether this process must stop logging in because the logins of other processes were refused. It must stop when one
-/// more refusal would reach [`MAX_PER_HOUR`].
+/// more refusal would reach [`MAX_REFUSALS_PER_HOUR`].
 ///
 /// `trusted_at` is when the process read its settings or last logged in. If that was after the series began, it may
 /// have a different password, and need not stop.
@@ -36,7 +36,7 @@ pub(super) fn must_stop_logins(
     now: OffsetDateTime,
 ) -> bool {
     let Some(refused) = &record.refused_logins else { return false };
-    refused.count + 1 >= MAX_PER_HOUR
+    refused.count + 1 >= MAX_REFUSALS_PER_HOUR
         && trusted_at < refused.first_at
         && now < retry_at(account_cooldown, refused, record)
 }
@@ -69,12 +69,12 @@ pub(super) fn is_retry_due(
 fn retry_at(account_cooldown: Duration, refused: &RefusedLogins, record: &ProviderRecord) -> OffsetDateTime {
     match record.evidence.cleared_at {
         Some(cleared_at) if cleared_at > refused.last_at => cleared_at,
-        _ => refused.last_at + delay(account_cooldown, refused.count),
+        _ => refused.last_at + retry_delay(account_cooldown, refused.count),
     }
 }
 
-fn delay(account_cooldown: Duration, refusals: u32) -> Duration {
-    if refusals >= MAX_PER_HOUR {
+fn retry_delay(account_cooldown: Duration, refusals: u32) -> Duration {
+    if refusals >= MAX_REFUSALS_PER_HOUR {
         return longest_delay(account_cooldown);
     }
     doubled(account_cooldown, refusals.saturating_sub(1)).min(longest_delay(account_cooldown))

@@ -43,10 +43,10 @@ const READ_INTERVAL: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How often to look for refused logins, and for providers that a reload has added or changed. This needs no query.
-const TICK: Duration = Duration::from_secs(1);
+const TICK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What this process has done for one adapter.
-struct Progress {
+struct AdapterProgress {
     adapter: Weak<dyn Provider>,
     is_account_saved: bool,
     /// When this process last began a check.
@@ -57,7 +57,7 @@ struct Progress {
     chains: Option<Vec<String>>,
 }
 
-impl Progress {
+impl AdapterProgress {
     fn new(adapter: &Arc<dyn Provider>) -> Self {
         Self {
             adapter: Arc::downgrade(adapter),
@@ -71,7 +71,7 @@ impl Progress {
 
 struct Schedule {
     checker: Checker,
-    progress: BTreeMap<ProviderName, Progress>,
+    progress: BTreeMap<ProviderName, AdapterProgress>,
     /// The account that this process last saved for each provider.
     accounts: BTreeMap<ProviderName, AccountFingerprint>,
     tasks: JoinSet<()>,
@@ -101,7 +101,7 @@ impl Checker {
             // Do not hold the adapters while waiting, since a reload may replace them.
             drop(providers);
             tokio::select! {
-                () = sleep(TICK) => continue,
+                () = sleep(TICK_INTERVAL) => continue,
                 Some(_) = schedule.tasks.join_next() => {}
                 () = notifier.next_test_request() => {}
                 _ = schedule.checker.settings.replaced(&settings) => {}
@@ -120,7 +120,7 @@ impl Schedule {
 
         let count_before = self.progress.len();
         for ProviderInUse { adapter, .. } in providers {
-            self.progress.entry(adapter.name().clone()).or_insert_with(|| Progress::new(adapter));
+            self.progress.entry(adapter.name().clone()).or_insert_with(|| AdapterProgress::new(adapter));
         }
         self.progress.len() > count_before
     }
@@ -280,6 +280,7 @@ impl Schedule {
     }
 }
 
+/// Whether the provider has refused logins that other processes do not know of yet.
 fn has_unshared_refusals(provider: &ProviderInUse) -> bool {
     provider.adapter.login_gate().is_some_and(LoginGate::has_unshared)
 }

@@ -42,14 +42,14 @@ pub(super) struct TestEmailResult {
 impl TestEmailResult {
     fn failed(kind: FailureKind, cause: &str, detail: impl Into<String>) -> Self {
         let answer = Some(TestEmailAnswer::Failed { kind, cause: cause.to_owned() });
-        Self { answer, ..Self::wrong_address(detail) }
+        Self { answer, ..Self::failed_for_address(detail) }
     }
 
     fn not_sent(reason: &str) -> Self {
-        Self::wrong_address(format!("not sent: {reason}"))
+        Self::failed_for_address(format!("not sent: {reason}"))
     }
 
-    fn wrong_address(detail: impl Into<String>) -> Self {
+    fn failed_for_address(detail: impl Into<String>) -> Self {
         Self { answer: None, step: CheckStep::new(EMAIL_STEP, StepResult::Failed, detail) }
     }
 }
@@ -133,16 +133,16 @@ pub(super) fn database_unavailable_step(error: &StoreError) -> CheckStep {
 pub(super) async fn check(adapter: &dyn Provider) -> Check {
     match timeout(TEST_TIMEOUT, AssertUnwindSafe(async { adapter.check().await }).catch_unwind()).await {
         Ok(Ok(check)) => check,
-        Ok(Err(_)) => unfinished(StepResult::Inconclusive, "the adapter panicked".to_owned(), None),
+        Ok(Err(_)) => unfinished_check(StepResult::Inconclusive, "the adapter panicked".to_owned(), None),
         Err(_) => {
             let detail = format!("the provider did not complete the check within {} s", TEST_TIMEOUT.as_secs());
-            unfinished(StepResult::Failed, detail, Some(HealthCause::new("timeout")))
+            unfinished_check(StepResult::Failed, detail, Some(HealthCause::new("timeout")))
         }
     }
 }
 
 /// The result of a check that the adapter did not finish.
-fn unfinished(result: StepResult, detail: String, cause: Option<HealthCause>) -> Check {
+fn unfinished_check(result: StepResult, detail: String, cause: Option<HealthCause>) -> Check {
     Check {
         steps: vec![CheckStep::new("connection", result, detail)],
         signal: ProviderSignal::Neutral,
@@ -191,7 +191,7 @@ fn classify_outcome(outcome: Outcome) -> TestEmailResult {
                 awaited_until: None,
             }),
         },
-        (Some(OutcomeClass::RecipientRejected), None) => TestEmailResult::wrong_address(reply.trim()),
+        (Some(OutcomeClass::RecipientRejected), None) => TestEmailResult::failed_for_address(reply.trim()),
         (_, kind) => {
             let cause = outcome.health_cause();
             let cause = cause.as_ref().map_or("no cause is known", HealthCause::as_str);

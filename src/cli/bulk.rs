@@ -161,7 +161,9 @@ impl Cancel {
         }
         let mut may_have_been_sent = 0;
         let count = run_batches(self.options.dry_run, canceled_text, async || {
-            let Some(selection) = selected.next(&self.options.service, &mut client).await? else { return Ok(None) };
+            let Some(selection) = selected.next_batch(&self.options.service, &mut client).await? else {
+                return Ok(None);
+            };
             let request = CancelMessagesRequest { selection: Some(selection), dry_run: self.options.dry_run };
             let answer = client.cancel_messages(self.options.service.request(request)).await?.into_inner();
             may_have_been_sent += answer.may_have_been_sent;
@@ -191,13 +193,13 @@ pub(super) async fn run_batches(
     let mut count = 0;
     loop {
         let changed = next_batch().await;
-        output::progress("");
+        output::clear_progress();
         if changed.is_err() && count > 0 && !is_dry_run {
             output::print_note(&format!("{}; run the same command again for the others", describe(count)))?;
         }
         let Some(changed) = changed? else { return Ok(count) };
         count += changed;
-        output::progress(&format!("{count} so far …"));
+        output::show_progress(&format!("{count} so far …"));
     }
 }
 

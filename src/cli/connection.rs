@@ -85,10 +85,11 @@ pub(super) struct ConnectionOptions {
     /// The API key.
     ///
     /// Prefer the file or the variable: other users of the machine can see the options of a program.
-    #[arg(long, global = true, env = "POSTRIDER_API_KEY", value_name = "KEY", hide_env_values = true, value_parser = secret)]
+    #[arg(long, global = true, env = "POSTRIDER_API_KEY", value_name = "KEY", hide_env_values = true)]
+    #[arg(value_parser = parse_secret)]
     api_key: Option<SecretString>,
     /// Timeout of a call, in seconds.
-    #[arg(long, global = true, default_value_t = 30, value_name = "SECONDS", value_parser = seconds(1))]
+    #[arg(long, global = true, default_value_t = 30, value_name = "SECONDS", value_parser = seconds_parser(1))]
     timeout: u64,
 }
 
@@ -97,7 +98,7 @@ pub(super) struct ConnectionOptions {
 struct Caller {
     name: String,
     /// Whether the name came from the command line rather than the environment.
-    is_option: bool,
+    is_from_command_line: bool,
 }
 
 #[derive(Clone)]
@@ -118,7 +119,7 @@ impl TypedValueParser for CallerParser {
         source: ValueSource,
     ) -> Result<Caller, clap::Error> {
         let name = StringValueParser::new().parse_ref(command, option, value)?;
-        Ok(Caller { name, is_option: source == ValueSource::CommandLine })
+        Ok(Caller { name, is_from_command_line: source == ValueSource::CommandLine })
     }
 }
 
@@ -147,7 +148,7 @@ impl ConnectionOptions {
     /// client.
     pub(super) fn refuse_client_option(&self, advice: &str) -> Result<(), CommandError> {
         match &self.client {
-            Some(Caller { is_option: true, .. }) => Err(CommandError::Usage(format!(
+            Some(Caller { is_from_command_line: true, .. }) => Err(CommandError::Usage(format!(
                 "--client names the caller and is not a filter: {advice}\n  to name the caller, set POSTRIDER_CLIENT"
             ))),
             _ => Ok(()),
@@ -174,7 +175,7 @@ impl ConnectionOptions {
         let endpoint = Endpoint::from_shared(address.clone())
             .ok()
             .filter(|endpoint| matches!(endpoint.uri().scheme_str(), Some("http" | "https")))
-            .ok_or_else(|| CommandError::Usage(self.invalid_address(address)))?
+            .ok_or_else(|| CommandError::Usage(self.invalid_address_text(address)))?
             .connect_timeout(Duration::from_secs(5))
             .tcp_nodelay(true);
         let endpoint = configure_tls(endpoint, &profile)?;
@@ -184,7 +185,7 @@ impl ConnectionOptions {
     }
 
     /// The error message for an invalid address.
-    fn invalid_address(&self, address: &str) -> String {
+    fn invalid_address_text(&self, address: &str) -> String {
         let place = if self.address.is_some() { "--address" } else { "the profile's address" };
         format!("{place}: {address:?} is not a URL such as {DEFAULT_ADDRESS} or https://mail.example.com")
     }
@@ -192,7 +193,7 @@ impl ConnectionOptions {
     /// Loads the profile. It is empty if none was requested and none exists.
     fn read_profile(&self) -> Result<Profile, CommandError> {
         let home = env::home_dir();
-        let file = self.profiles.clone().or_else(|| default_file(home.as_deref()));
+        let file = self.profiles.clone().or_else(|| default_profiles_file(home.as_deref()));
         let name = self.profile.as_deref().unwrap_or(DEFAULT_PROFILE);
         let Some(file) = file else {
             if self.profile.is_some() {
@@ -273,7 +274,7 @@ fn with_scheme(address: &str) -> String {
     format!("{}://{address}", if config::is_loopback(authority.host()) { "http" } else { "https" })
 }
 
-fn default_file(home: Option<&Path>) -> Option<PathBuf> {
+fn default_profiles_file(home: Option<&Path>) -> Option<PathBuf> {
     let config_folder = match env::var_os("XDG_CONFIG_HOME") {
         Some(folder) if !folder.is_empty() => PathBuf::from(folder),
         _ => home?.join(".config"),
@@ -296,13 +297,13 @@ fn key_file_error(file: &Path, cause: &str) -> CommandError {
 }
 
 /// Parses a secret option. It accepts every value, because clap's error for a rejected value would print the secret.
-fn secret(text: &str) -> Result<SecretString, std::convert::Infallible> {
+fn parse_secret(text: &str) -> Result<SecretString, std::convert::Infallible> {
     Ok(text.into())
 }
 
 /// A parser for a number of seconds, from `min` to one day. The upper limit ensures that adding the value to the
 /// current time cannot overflow.
-pub(super) fn seconds(min: u64) -> clap::builder::RangedU64ValueParser {
+pub(super) fn seconds_parser(min: u64) -> clap::builder::RangedU64ValueParser {
     clap::value_parser!(u64).range(min..=86_400)
 }
 

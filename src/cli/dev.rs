@@ -59,12 +59,12 @@ impl Dev {
             .map_err(|error| CommandError::Usage(format!("telemetry: {error}")))?;
         let mut signals = StopSignals::new()?;
         // Check the ports first, since startup takes some seconds.
-        self.check_ports()?;
-        output::print_result(STARTING)?;
+        self.ensure_ports_free()?;
+        output::print_result(STARTING_TEXT)?;
         let system = LocalSystem::start(Some(self)).await?;
         let switches = vec![system.primary.switch(), system.backup.switch()];
         let inbox = InboxServer::start(Some(self.inbox), system.inbox.clone(), switches, system.sign_in_link()).await?;
-        output::print_result(&welcome(&system, &inbox))?;
+        output::print_result(&welcome_text(&system, &inbox))?;
         signals.received().await;
         output::print_result("Stopping.\n")?;
         system.stop().await?;
@@ -73,7 +73,7 @@ impl Dev {
     }
 
     /// Checks that the ports are free. Each stays bound until all are checked, so that a port given twice fails too.
-    fn check_ports(&self) -> Result<(), CommandError> {
+    fn ensure_ports_free(&self) -> Result<(), CommandError> {
         let _api = bind_port("--listen", self.listen)?;
         let _inbox = bind_port("--inbox", self.inbox)?;
         let _web = bind_port("--web", self.web)?;
@@ -106,7 +106,7 @@ fn bind_port(option: &str, address: SocketAddr) -> Result<TcpListener, CommandEr
         .map_err(|error| CommandError::Other(format!("cannot listen on {address}: {error}\n  {advice}")))
 }
 
-fn welcome(system: &LocalSystem, inbox: &InboxServer) -> String {
+fn welcome_text(system: &LocalSystem, inbox: &InboxServer) -> String {
     let service = system.app.address();
     let inbox = inbox.url();
     let program = std::env::args().next().unwrap_or_else(|| "postrider".to_owned());
@@ -178,7 +178,7 @@ pub(super) const BACKUP: &str = "backup";
 /// The third provider of the demo, which has a wrong password.
 pub(super) const SPARE: &str = "spare";
 
-const STARTING: &str = "Starting a private Postgres, two providers and Postrider …\n";
+const STARTING_TEXT: &str = "Starting a private Postgres, two providers and Postrider …\n";
 
 const DATABASE: &str = "postrider";
 
@@ -193,7 +193,7 @@ const SOURCE: &str = "sandbox";
 
 /// Creates the database role that the README uses. Its password is public, so the role gets no more rights than the
 /// unauthenticated gRPC port already gives.
-const CREATE_CALLER: &str = "\
+const CREATE_ROLE_SQL: &str = "\
     do $$ begin create role shop login password 'shop'; exception when duplicate_object then null; end $$;
     grant usage on schema postrider_intake to shop;
     grant execute on all functions in schema postrider_intake to shop";
@@ -313,7 +313,7 @@ async fn install_function(settings: &mut Settings, postgres: &Postgres) -> Resul
     settings.intake.insert(SOURCE.to_owned(), IntakeSource::default());
     let installed = sql_intake::install(settings, SOURCE).await;
     installed.map_err(|error| CommandError::Other(format!("cannot install the SQL function: {error}")))?;
-    Ok(postgres.execute(DATABASE, CREATE_CALLER).await?)
+    Ok(postgres.execute(DATABASE, CREATE_ROLE_SQL).await?)
 }
 
 /// A provider whose circuit breaker opens and recovers within seconds, for demonstration.

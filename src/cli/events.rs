@@ -10,7 +10,7 @@ use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, EmailClient},
     output::{self, Format, cell},
-    status::{bounce_reason, delivery_json, enum_name, event_cause, or_null, recipient_json, status_name, time},
+    status::{bounce_reason, delivery_json, enum_name, event_cause, or_null, recipient_json, status_name, time_text},
 };
 use crate::{
     delivery::text_after_code,
@@ -116,7 +116,7 @@ fn status_kind(status: &StatusEvent) -> &'static str {
 fn status_line(event: &StreamedEvent, status: &StatusEvent) -> String {
     let recipients = status.recipients.iter().map(recipient_text).collect::<Vec<_>>().join(", ");
     let StreamedEvent { cursor, message_id, .. } = event;
-    let at = time(status.occurred_at);
+    let at = time_text(status.occurred_at);
     let line =
         format!("{cursor}  {at}  {message_id}  {}  {}  {recipients}", status_kind(status), status_name(status.status));
     line.trim_end().to_owned()
@@ -132,19 +132,19 @@ fn status_json(status: &StatusEvent) -> Value {
     json!({
         "kind": status_kind(status),
         "status": status_name(status.status),
-        "occurred_at": time(status.occurred_at),
+        "occurred_at": time_text(status.occurred_at),
         "recipients": status.recipients.iter().map(recipient_json).collect::<Value>(),
     })
 }
 
-fn kind(delivery: &DeliveryEvent) -> &'static str {
+fn delivery_kind(delivery: &DeliveryEvent) -> &'static str {
     enum_name(delivery.kind().as_str_name(), "DELIVERY_EVENT_KIND_")
 }
 
 fn delivery_line(event: &StreamedEvent, delivery: &DeliveryEvent) -> String {
     let StreamedEvent { cursor, message_id, .. } = event;
-    let at = time(delivery.occurred_at);
-    let kind = kind(delivery);
+    let at = time_text(delivery.occurred_at);
+    let kind = delivery_kind(delivery);
     let recipient = cell(&delivery.recipient);
     let reason = bounce_reason(delivery).unwrap_or_default();
     let cause = event_cause(delivery).map(|cause| format!("cause {cause}")).unwrap_or_default();
@@ -161,6 +161,6 @@ fn to_json(event: StreamedEvent, mut json: Value) -> Value {
     json["correlation_id"] = or_null(event.correlation_id);
     json["idempotency_key"] = or_null(event.idempotency_key);
     json["copy_of"] = or_null(event.copy_of);
-    json["received_at"] = time(event.received_at).into();
+    json["received_at"] = time_text(event.received_at).into();
     json
 }

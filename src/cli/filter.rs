@@ -91,7 +91,7 @@ pub(super) const UNFINISHED: [Status; 6] = [
 
 impl FilterArgs {
     /// Rejects `--client`, which users mistake for a filter, unless `--of-client` is given too.
-    pub(super) fn check_client(&self, service: &ConnectionOptions) -> Result<(), CommandError> {
+    pub(super) fn refuse_client_as_filter(&self, service: &ConnectionOptions) -> Result<(), CommandError> {
         if self.of_client.is_some() { Ok(()) } else { service.refuse_client_option("use --of-client") }
     }
 
@@ -110,8 +110,8 @@ impl FilterArgs {
         let delivery =
             parse_optional_enum("--delivery", &self.delivery, "DELIVERY_FILTER_", DeliveryFilter::as_str_name)?;
         let cause = parse_optional_enum("--cause", &self.cause, "EVENT_CAUSE_", EventCause::as_str_name)?;
-        let accepted_after = self.since.as_deref().map(|text| read_time("--since", text)).transpose()?;
-        let accepted_before = self.before.as_deref().map(|text| read_time("--before", text)).transpose()?;
+        let accepted_after = self.since.as_deref().map(|text| parse_time("--since", text)).transpose()?;
+        let accepted_before = self.before.as_deref().map(|text| parse_time("--before", text)).transpose()?;
 
         Ok(MessageFilter {
             statuses,
@@ -132,7 +132,10 @@ impl FilterArgs {
 }
 
 /// Fails if an older service ignored a condition that it does not support, and so listed too many messages.
-pub(super) fn check_applied(request: &ListMessagesRequest, page: &ListMessagesResponse) -> Result<(), CommandError> {
+pub(super) fn ensure_filters_applied(
+    request: &ListMessagesRequest,
+    page: &ListMessagesResponse,
+) -> Result<(), CommandError> {
     if (!request.search.is_empty() || request.delivery != 0) && !page.search_applied {
         return Err(CommandError::other("the service has a version without --search and --delivery"));
     }
@@ -182,7 +185,7 @@ fn parse_optional_enum<T: TryFrom<i32> + Default>(
 
 /// Parses a relative time (`1h` means an hour ago) or an RFC 3339 time. The offset, the seconds and the time of day are
 /// optional.
-fn read_time(option: &str, text: &str) -> Result<Timestamp, CommandError> {
+fn parse_time(option: &str, text: &str) -> Result<Timestamp, CommandError> {
     // Require a unit, because `humantime` accepts a bare "0" as a duration.
     if text.ends_with(char::is_alphabetic)
         && let Ok(age) = humantime::parse_duration(text)
@@ -191,7 +194,7 @@ fn read_time(option: &str, text: &str) -> Result<Timestamp, CommandError> {
         return Ok(Timestamp::from(time));
     }
     for suffix in ["", "Z", ":00Z", "T00:00:00Z"] {
-        if let Ok(time) = input_files::timestamp(option, &format!("{text}{suffix}")) {
+        if let Ok(time) = input_files::parse_timestamp(option, &format!("{text}{suffix}")) {
             return Ok(time);
         }
     }
@@ -229,7 +232,7 @@ impl SelectedMessages {
         service: &ConnectionOptions,
     ) -> Result<Self, CommandError> {
         if ids.is_empty() {
-            filter.check_client(service)?;
+            filter.refuse_client_as_filter(service)?;
         }
         let mut filter = filter.read()?;
         let has_filter = all || filter != MessageFilter::default();
@@ -281,9 +284,9 @@ impl SelectedMessages {
                     confirmed.extend(ids);
                 }
             }
-            output::progress(&format!("{} counted …", counts.values().sum::<u64>()));
+            output::show_progress(&format!("{} counted …", counts.values().sum::<u64>()));
         }
-        output::progress("");
+        output::clear_progress();
         if counts.is_empty() {
             return Ok(Self::Nothing);
         }
@@ -294,7 +297,7 @@ impl SelectedMessages {
     }
 
     /// The messages for the next call; `None` at the end.
-    pub(super) async fn next(
+    pub(super) async fn next_batch(
         &mut self,
         service: &ConnectionOptions,
         client: &mut OperatorClient,
@@ -322,7 +325,7 @@ impl SelectedMessages {
             let request =
                 ListMessagesRequest { filter, page_size, page_token: page_token.clone(), ..Default::default() };
             let page = client.list_messages(service.request(request.clone())).await?.into_inner();
-            check_applied(&request, &page)?;
+            ensure_filters_applied(&request, &page)?;
             *page_token = page.next_page_token;
             if page_token.is_empty() {
                 *self = Self::Nothing;

@@ -49,13 +49,13 @@ fn parse(text: &str, folder: &Path) -> Result<v1::SendEmailRequest, String> {
         return Err(format!("begins with {beginning:?}, not with \"{{\" as a request in JSON does"));
     }
     json_request::read(text.as_bytes(), Some(folder)).map_err(|error| match error {
-        JsonError::Syntax(error) => explain(text, &error),
+        JsonError::Syntax(error) => explain_syntax_error(text, &error),
         other => other.to_string(),
     })
 }
 
 /// Describes a JSON syntax error. Names a typographic character, such as a curly quote, if that is the cause.
-fn explain(text: &str, error: &serde_json::Error) -> String {
+fn explain_syntax_error(text: &str, error: &serde_json::Error) -> String {
     let lines_before = text.split_inclusive('\n').take(error.line().saturating_sub(1));
     let position = lines_before.map(str::len).sum::<usize>() + error.column();
     config::find_typographic(text, position.saturating_sub(1)).unwrap_or_else(|| error.to_string())
@@ -118,7 +118,7 @@ fn header_json(header: &v1::Header) -> Value {
 }
 
 /// Parses `address` or `Name <address>`. The service validates the address.
-pub(super) fn mailbox(text: &str) -> v1::Mailbox {
+pub(super) fn parse_mailbox(text: &str) -> v1::Mailbox {
     match text.trim().strip_suffix('>').and_then(|rest| rest.rsplit_once('<')) {
         Some((name, address)) => v1::Mailbox { name: display_name(name.trim()), address: address.trim().to_owned() },
         None => v1::Mailbox { name: String::new(), address: text.trim().to_owned() },
@@ -140,14 +140,14 @@ fn display_name(text: &str) -> String {
     name
 }
 
-pub(super) fn attachment(path: &PathBuf, content_id: String) -> Result<v1::Attachment, CommandError> {
+pub(super) fn read_attachment(path: &PathBuf, content_id: String) -> Result<v1::Attachment, CommandError> {
     let content = std::fs::read(path).map_err(|error| cannot_read(path, &error))?;
     let filename = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     Ok(v1::Attachment { filename, content_type: String::new(), content: Bytes::from(content), content_id })
 }
 
 /// Parses an RFC 3339 time. `option` names it in the error.
-pub(super) fn timestamp(option: &str, text: &str) -> Result<Timestamp, CommandError> {
+pub(super) fn parse_timestamp(option: &str, text: &str) -> Result<Timestamp, CommandError> {
     json_request::timestamp(option, text).map_err(|error| CommandError::Usage(error.to_string()))
 }
 
@@ -166,11 +166,11 @@ mod tests {
         let mailbox = |address: &str| v1::Mailbox { address: address.into(), name: "A".into() };
         let request = v1::SendEmailRequest {
             email: Some(v1::Email {
-                from: Some(mailbox("from@example.com")),
-                to: vec![mailbox("to@example.com")],
-                cc: vec![mailbox("cc@example.com")],
-                bcc: vec![mailbox("bcc@example.com")],
-                reply_to: vec![mailbox("reply@example.com")],
+                from: Some(parse_mailbox("from@example.com")),
+                to: vec![parse_mailbox("to@example.com")],
+                cc: vec![parse_mailbox("cc@example.com")],
+                bcc: vec![parse_mailbox("bcc@example.com")],
+                reply_to: vec![parse_mailbox("reply@example.com")],
                 subject: "Subject".into(),
                 text: "Text".into(),
                 html: "<p>".into(),

@@ -11,9 +11,9 @@ use serde_json::{Value, json};
 use super::{
     CommandError, ExitStatus,
     connection::ConnectionOptions,
-    filter::{FilterArgs, check_applied, not_blank},
+    filter::{FilterArgs, ensure_filters_applied, not_blank},
     output::{self, Format, Table, cell},
-    status::{delivery_json, delivery_label, enum_name, or_null, status_name, time, time_cell},
+    status::{delivery_json, delivery_label, enum_name, or_null, status_name, time_cell, time_text},
 };
 use crate::{
     delivery::text_after_code,
@@ -84,10 +84,10 @@ impl List {
             request.page_size = i32::try_from(remaining.min(MAX_PAGE_SIZE)).unwrap_or(i32::MAX);
             let page = client.list_messages(self.service.request(request.clone())).await;
             if shows_progress {
-                output::progress("");
+                output::clear_progress();
             }
             let page = page?.into_inner();
-            check_applied(&request, &page)?;
+            ensure_filters_applied(&request, &page)?;
             remaining = remaining.saturating_sub(page.messages.len());
             request.page_token = page.next_page_token;
             let is_last = request.page_token.is_empty();
@@ -109,13 +109,13 @@ impl List {
                 if has_found_nothing {
                     self.note_empty_search(None)?;
                 }
-                let back_to = time(page.searched_back_to);
+                let back_to = time_text(page.searched_back_to);
                 let advice = "older partial matches need a longer --search-time, or --before";
                 output::print_note(&format!("searched back to {back_to}: {advice}"))?;
                 return Ok(ExitStatus::Done);
             }
             if shows_progress {
-                output::progress(&format!("searched back to {} …", time(page.searched_back_to)));
+                output::show_progress(&format!("searched back to {} …", time_text(page.searched_back_to)));
             }
         }
         output::print_note(&format!("there may be more: --limit {} is reached", self.limit))?;
@@ -127,13 +127,13 @@ impl List {
         let Some(text) = &self.search else { return Ok(()) };
         output::print_note(&format!("found nothing for \"{text}\" in {SEARCHED_FIELDS}"))?;
         if since.is_some() {
-            output::print_note(&format!("searched the stored messages back to {}", time(since)))?;
+            output::print_note(&format!("searched the stored messages back to {}", time_text(since)))?;
         }
         Ok(())
     }
 
     fn first_request(&self) -> Result<ListMessagesRequest, CommandError> {
-        self.filter.check_client(&self.service)?;
+        self.filter.refuse_client_as_filter(&self.service)?;
         let mut filter = self.filter.read()?;
         // An older service reads the event kind only from the request's `delivery` field, not from the filter.
         let name = enum_name(filter.delivery().as_str_name(), "DELIVERY_FILTER_");
@@ -154,7 +154,7 @@ impl List {
             let lines: String = messages.iter().map(|message| format!("{}\n", summary_json(message))).collect();
             return output::print_part(&lines);
         }
-        output::print_part_colored(&table.part(messages.iter().map(summary_row)))
+        output::print_part_colored(&table.format_rows(messages.iter().map(summary_row)))
     }
 }
 
@@ -163,29 +163,29 @@ fn summary_json(message: &MessageSummary) -> Value {
         "message_id": message.message_id,
         "client": message.client,
         "status": status_name(message.status),
-        "accepted_at": or_null(time(message.accepted_at)),
-        "next_attempt_at": or_null(time(message.next_attempt_at)),
-        "finished_at": or_null(time(message.finished_at)),
+        "accepted_at": or_null(time_text(message.accepted_at)),
+        "next_attempt_at": or_null(time_text(message.next_attempt_at)),
+        "finished_at": or_null(time_text(message.finished_at)),
         "attempts": message.attempts,
         "rounds": message.rounds,
         "last_provider": or_null(message.last_provider.clone()),
-        "last_outcome": Some(outcome(message)).filter(|outcome| *outcome != "-"),
+        "last_outcome": Some(outcome_name(message)).filter(|outcome| *outcome != "-"),
         "last_code": or_null(message.last_code.clone()),
         "correlation_id": or_null(message.correlation_id.clone()),
         "document_type": or_null(message.document_type.clone()),
         "recipients": message.recipients,
         "subject": or_null(message.subject.clone()),
-        "delivery": Some(delivery(message)).filter(|kind| *kind != "-"),
+        "delivery": Some(delivery_name(message)).filter(|kind| *kind != "-"),
         "delivery_event": message.delivery_event.as_ref().map(delivery_json),
         "has_copy": message.has_copy,
     })
 }
 
-fn outcome(message: &MessageSummary) -> &'static str {
+fn outcome_name(message: &MessageSummary) -> &'static str {
     enum_name(message.last_outcome().as_str_name(), "OUTCOME_CLASS_")
 }
 
-fn delivery(message: &MessageSummary) -> &'static str {
+fn delivery_name(message: &MessageSummary) -> &'static str {
     enum_name(message.delivery().as_str_name(), DELIVERY_KIND_PREFIX)
 }
 
@@ -202,23 +202,23 @@ fn summary_row(message: &MessageSummary) -> [String; 12] {
         message.client.clone(),
         message.attempts.to_string(),
         cell(&message.last_provider),
-        outcome(message).to_owned(),
+        outcome_name(message).to_owned(),
         cell(&message.last_code),
-        delivery(message).to_owned(),
+        delivery_name(message).to_owned(),
         to,
         one_line(&cell(&message.subject), SUBJECT_WIDTH),
-        detail(message),
+        detail_cell(message),
     ]
 }
 
 /// The DETAIL column: whether the message was resent, and why it bounced or is delayed.
-fn detail(message: &MessageSummary) -> String {
-    let has_problem = matches!(message.delivery(), DeliveryEventKind::Bounced | DeliveryEventKind::Delayed);
+fn detail_cell(message: &MessageSummary) -> String {
+    let is_bounced_or_delayed = matches!(message.delivery(), DeliveryEventKind::Bounced | DeliveryEventKind::Delayed);
     let mut parts = Vec::new();
     if message.has_copy {
         parts.push("sent again".to_owned());
     }
-    if has_problem && let Some(event) = &message.delivery_event {
+    if is_bounced_or_delayed && let Some(event) = &message.delivery_event {
         let reply = format!("{} {}", event.code, text_after_code(&event.code, &event.detail));
         parts.push(format!("{} {}", delivery_label(event), one_line(reply.trim(), REPLY_WIDTH)));
     }

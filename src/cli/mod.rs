@@ -56,7 +56,7 @@ pub async fn run(arguments: Vec<OsString>) -> ExitCode {
     let cli = match Cli::read(arguments) {
         Ok(cli) => cli,
         Err(error) => {
-            output::usage(&error);
+            output::print_usage(&error);
             return ExitCode::from(u8::try_from(error.exit_code()).unwrap_or(2));
         }
     };
@@ -71,7 +71,8 @@ pub async fn run(arguments: Vec<OsString>) -> ExitCode {
 
 /// Sends transactional email for other services: a Postgres outbox, a chain of providers, failover.
 #[derive(Debug, Parser)]
-#[command(version = version::text(), propagate_version = true, max_term_width = 100, after_help = output::HELP)]
+#[command(version = version::text(), propagate_version = true, max_term_width = 100)]
+#[command(after_help = output::EXIT_CODES_HELP)]
 #[command(help_template = help_template())]
 pub struct Cli {
     #[command(subcommand)]

@@ -12,7 +12,7 @@ use super::{
     overview_clients::{clients_json, clients_text},
     providers::{demotion_json, demotions_table, time_to_second},
     send::PriorityArg,
-    status::{enum_name, or_null, status_name, time},
+    status::{enum_name, or_null, status_name, time_text},
 };
 use crate::proto::v1::{
     DeliveryCount, DeliveryOverview, GetOverviewRequest, GetOverviewResponse, Lane, ListLanesRequest, OldestDue,
@@ -97,13 +97,13 @@ fn lane_json(lane: &Lane) -> Value {
         "priority": enum_name(lane.priority().as_str_name(), "PRIORITY_"),
         "client": lane.client,
         "mode": lane_mode(lane.paused),
-        "next_due_at": or_null(time(lane.next_due_at)),
+        "next_due_at": or_null(time_text(lane.next_due_at)),
         "waiting": counts.map(|counts| counts.waiting),
         "scheduled": counts.map(|counts| counts.scheduled),
         "failed": counts.map(|counts| counts.failed),
         "longest_wait_seconds": longest_wait(lane).map(|wait| wait.as_secs_f64()),
         "oldest_message_id": counts.map(|counts| or_null(counts.oldest_message_id.clone())),
-        "counted_at": or_null(time(counts.and_then(|counts| counts.counted_at))),
+        "counted_at": or_null(time_text(counts.and_then(|counts| counts.counted_at))),
     })
 }
 
@@ -122,7 +122,7 @@ fn lane_row(lane: &Lane) -> [String; 9] {
         enum_name(lane.priority().as_str_name(), "PRIORITY_").to_owned(),
         lane.client.clone(),
         lane_mode(lane.paused).to_owned(),
-        cell(&time(lane.next_due_at)),
+        cell(&time_text(lane.next_due_at)),
         waiting,
         scheduled,
         failed,
@@ -189,19 +189,19 @@ fn overview_json(overview: &GetOverviewResponse) -> Value {
     })
 }
 
-fn kind(count: &DeliveryCount) -> &'static str {
+fn kind_name(count: &DeliveryCount) -> &'static str {
     enum_name(count.kind().as_str_name(), "DELIVERY_EVENT_KIND_")
 }
 
-fn rate(count: &DeliveryCount) -> Option<f64> {
+fn event_rate(count: &DeliveryCount) -> Option<f64> {
     (count.recipients > 0).then(|| count.count as f64 / count.recipients as f64)
 }
 
 fn deliveries_json(deliveries: &DeliveryOverview) -> Value {
     let mut events: Map<String, Value> = Map::new();
     for count in &deliveries.counts {
-        let json = json!({ "count": count.count, "recipients": count.recipients, "rate": rate(count) });
-        events.insert(kind(count).to_owned(), json);
+        let json = json!({ "count": count.count, "recipients": count.recipients, "rate": event_rate(count) });
+        events.insert(kind_name(count).to_owned(), json);
     }
     json!({
         "since": time_to_second(deliveries.since),
@@ -222,11 +222,11 @@ fn deliveries_text(deliveries: &DeliveryOverview) -> String {
 }
 
 fn delivery_row(events: &DeliveryCount, since: &str) -> [String; 4] {
-    let (count, rate) = match rate(events) {
+    let (count, rate) = match event_rate(events) {
         Some(rate) => (events.count.to_string(), format!("{:.2}% of {}", rate * 100.0, events.recipients)),
         None => ("-".to_owned(), "not reported".to_owned()),
     };
-    [kind(events).to_owned(), count, rate, since.to_owned()]
+    [kind_name(events).to_owned(), count, rate, since.to_owned()]
 }
 
 fn oldest_row(oldest: &OldestDue) -> [String; 2] {

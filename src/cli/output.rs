@@ -117,14 +117,19 @@ pub(super) fn prompt(text: &str) -> Result<(), CommandError> {
 }
 
 /// Replaces the progress line, if standard error is a terminal. Errors are ignored.
-pub(super) fn progress(text: &str) {
+pub(super) fn show_progress(text: &str) {
     if io::stderr().is_terminal() {
         write(&mut io::stderr().lock(), format!("{CLEAR_LINE}{}", printable(text)).as_bytes()).ok();
     }
 }
 
+/// Removes the progress line.
+pub(super) fn clear_progress() {
+    show_progress("");
+}
+
 /// Writes an error in the arguments, or the help. Text with control characters is escaped and has no colors.
-pub(super) fn usage(error: &clap::Error) {
+pub(super) fn print_usage(error: &clap::Error) {
     let text = error.to_string();
     match printable(&text) {
         Cow::Borrowed(_) => error.print().ok(),
@@ -154,7 +159,7 @@ fn colored(text: &str) -> String {
 }
 
 /// The exit codes, for `--help`.
-pub(super) const HELP: &str = "\
+pub(super) const EXIT_CODES_HELP: &str = "\
 Exit codes:
   0  done; for `status`, `watch` and `send --wait`: sent; for `cancel`: canceled
   1  any other failure; for `problems`: there is a problem
@@ -332,7 +337,7 @@ fn describe(status: &tonic::Status) -> String {
 
 /// Formats a table with aligned columns.
 pub(super) fn table<const N: usize>(headers: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
-    Table::new(headers).part(rows)
+    Table::new(headers).format_rows(rows)
 }
 
 /// A table that is printed in parts. A column never gets narrower than it was.
@@ -348,7 +353,7 @@ impl<const N: usize> Table<N> {
     }
 
     /// Formats the next rows. The first call also emits the header row.
-    pub(super) fn part(&mut self, rows: impl IntoIterator<Item = [String; N]>) -> String {
+    pub(super) fn format_rows(&mut self, rows: impl IntoIterator<Item = [String; N]>) -> String {
         // Escape control characters before measuring the columns, since an escape is wider than its character.
         let rows = rows.into_iter().map(|row| row.map(|cell| printable(&cell).into_owned()));
         let rows: Vec<[String; N]> = self.headers.take().into_iter().chain(rows).collect();

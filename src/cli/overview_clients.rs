@@ -34,7 +34,7 @@ pub(super) fn clients_text(overview: &ClientOverview, events_are_set_up: bool) -
             total.accepted.to_string(),
             if events_are_set_up { total.bounced.to_string() } else { cell("") },
             total.refused.to_string(),
-            cell(&peak(overview, client).unwrap_or_default()),
+            cell(&peak_text(overview, client).unwrap_or_default()),
             cell(&reasons.join(", ")),
         ]
     });
@@ -66,7 +66,7 @@ fn interval(overview: &ClientOverview) -> Duration {
 }
 
 /// The number of accepted emails in the client's busiest interval, and the start of that interval.
-fn peak(overview: &ClientOverview, client: &ClientEmails) -> Option<String> {
+fn peak_text(overview: &ClientOverview, client: &ClientEmails) -> Option<String> {
     let (index, counts) = client.intervals.iter().enumerate().max_by_key(|(_, counts)| counts.accepted)?;
     let seconds = overview.since?.seconds + (interval(overview).as_secs() * index as u64).cast_signed();
     let start = time_to_second(Some(Timestamp { seconds, nanos: 0 }));

@@ -78,14 +78,14 @@ fn test_json(test: &ChannelTest) -> Value {
     json!({ "channel": test.channel, "failed": test.failed, "detail": test.detail })
 }
 
-fn severity(problem: &Problem) -> &'static str {
+fn severity_name(problem: &Problem) -> &'static str {
     enum_name(problem.severity().as_str_name(), "PROBLEM_SEVERITY_")
 }
 
 fn problem_json(problem: &Problem) -> Value {
     json!({
         "code": problem.code,
-        "severity": severity(problem),
+        "severity": severity_name(problem),
         "subject": problem.subject.iter().collect::<BTreeMap<_, _>>(),
         "since": or_null(time_to_second(problem.since)),
         "summary": problem.summary,
@@ -113,7 +113,7 @@ fn problem_text(problem: &Problem) -> String {
         ("message", &problem.message_id),
         ("next", &problem.next_step),
     ];
-    let mut text = format!("{:<9} {}\n", severity(problem), problem.summary);
+    let mut text = format!("{:<9} {}\n", severity_name(problem), problem.summary);
     for (name, value) in fields.into_iter().filter(|(_, value)| !value.is_empty()) {
         // Indent every line of the value, so that a provider's multi-line reply cannot look like another problem.
         text.push_str(&format!("  {name:<7} {}\n", value.replace('\n', "\n          ")));

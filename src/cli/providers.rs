@@ -7,7 +7,7 @@ use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient},
     output::{Format, cell, table},
-    status::{enum_name, or_null, time},
+    status::{enum_name, or_null, time_text},
 };
 use crate::proto::v1::{
     EventCause, ListProvidersRequest, ListProvidersResponse, Provider, ProviderChain, ProviderCondition,
@@ -155,12 +155,12 @@ fn provider_mode(provider: &Provider) -> String {
     enum_name(provider.mode().as_str_name(), "PROVIDER_MODE_").to_ascii_lowercase()
 }
 
-fn circuit(provider: &Provider) -> String {
+fn circuit_name(provider: &Provider) -> String {
     enum_name(provider.circuit().as_str_name(), "CIRCUIT_STATE_").to_ascii_lowercase().replace('_', "-")
 }
 
 /// The provider's condition as a word. An older server does not report it, which shows as "unknown".
-fn condition(provider: &Provider) -> &'static str {
+fn condition_name(provider: &Provider) -> &'static str {
     match provider.condition() {
         ProviderCondition::Working => "working",
         ProviderCondition::Failing => "failing",
@@ -173,7 +173,7 @@ fn provider_json(provider: &Provider, chains: &[ProviderChain]) -> Value {
         json!({
             "summary": problem.summary,
             "reply": or_null(problem.reply.clone()),
-            "seen_at": or_null(time(problem.seen_at)),
+            "seen_at": or_null(time_text(problem.seen_at)),
         })
     });
     let mut provider_chains = Vec::new();
@@ -186,14 +186,14 @@ fn provider_json(provider: &Provider, chains: &[ProviderChain]) -> Value {
         "name": provider.name,
         "kind": provider.kind,
         "mode": provider_mode(provider),
-        "circuit": circuit(provider),
-        "resting_until": or_null(time(provider.resting_until)),
+        "circuit": circuit_name(provider),
+        "resting_until": or_null(time_text(provider.resting_until)),
         "reason": or_null(provider.reason.clone()),
-        "condition": condition(provider),
-        "worked_at": or_null(time(provider.worked_at)),
-        "accepted_at": or_null(time(provider.accepted_at)),
-        "checked_at": or_null(time(provider.checked_at)),
-        "last_event_at": or_null(time(provider.last_event_at)),
+        "condition": condition_name(provider),
+        "worked_at": or_null(time_text(provider.worked_at)),
+        "accepted_at": or_null(time_text(provider.accepted_at)),
+        "checked_at": or_null(time_text(provider.checked_at)),
+        "last_event_at": or_null(time_text(provider.last_event_at)),
         "problem": problem,
         "demotions": provider.demotions.iter().map(demotion_json).collect::<Value>(),
         "chains": provider_chains,
@@ -208,9 +208,9 @@ pub(super) fn demotion_json(demotion: &ProviderDemotion) -> Value {
         "sender_domain": or_null(demotion.sender_domain.clone()),
         "cause": cause.map(|cause| enum_name(cause.as_str_name(), "EVENT_CAUSE_")),
         "evidence": demotion.evidence,
-        "hit_since": or_null(time(demotion.hit_since)),
-        "demoted_at": or_null(time(demotion.demoted_at)),
-        "next_trial_at": or_null(time(demotion.next_trial_at)),
+        "hit_since": or_null(time_text(demotion.hit_since)),
+        "demoted_at": or_null(time_text(demotion.demoted_at)),
+        "next_trial_at": or_null(time_text(demotion.next_trial_at)),
     })
 }
 
@@ -257,8 +257,8 @@ fn provider_row(provider: &Provider) -> [String; 9] {
         provider.name.clone(),
         provider.kind.clone(),
         provider_mode(provider),
-        circuit(provider),
-        condition(provider).to_owned(),
+        circuit_name(provider),
+        condition_name(provider).to_owned(),
         cell(&time_to_second(provider.worked_at)),
         if is_unused { "not used yet".to_owned() } else { cell(&time_to_second(provider.accepted_at)) },
         cell(&time_to_second(provider.last_event_at)),
@@ -278,7 +278,7 @@ fn chain_row(chain: &ProviderChain) -> [String; 3] {
 }
 
 pub(super) fn time_to_second(at: Option<prost_types::Timestamp>) -> String {
-    time(at.map(|at| prost_types::Timestamp { nanos: 0, ..at }))
+    time_text(at.map(|at| prost_types::Timestamp { nanos: 0, ..at }))
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use super::{
     filter::{FilterArgs, not_blank},
     output::{self, Format},
     resend_matching::ResendMatching,
-    status::{enum_name, or_null, time},
+    status::{enum_name, or_null, time_text},
     suppressions::entry_json,
 };
 use crate::proto::v1::{MessageFilter, ResendMessageRequest, ResendMessageResponse, ResendMessagesRequest};
@@ -87,7 +87,7 @@ impl Resend {
         if self.to.is_some() || self.remove_suppression || self.idempotency_key.is_some() {
             return Err(CommandError::usage("--to, --remove-suppression and --idempotency-key need a message ID"));
         }
-        self.filter.check_client(&self.service)?;
+        self.filter.refuse_client_as_filter(&self.service)?;
         let request = ResendMessagesRequest {
             filter: Some(filter),
             not_through: self.not_through.clone().unwrap_or_default(),
@@ -197,7 +197,7 @@ impl Resend {
         for entry in &answer.suppressions {
             let reason = enum_name(entry.reason().as_str_name(), "SUPPRESSION_REASON_");
             let name = if self.dry_run { "suppressed" } else { "unsuppressed" };
-            text += &field_line(name, &format!("{}  {reason} since {}", entry.address, time(entry.created_at)));
+            text += &field_line(name, &format!("{}  {reason} since {}", entry.address, time_text(entry.created_at)));
         }
         if answer.first_canceled {
             text += &field_line("first message", if self.dry_run { "would be canceled" } else { "canceled" });

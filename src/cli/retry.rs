@@ -51,7 +51,9 @@ impl Retry {
             self.options.dry_run,
             |count| format!("{count} will be retried"),
             async || {
-                let Some(selection) = selected.next(&self.options.service, &mut client).await? else { return Ok(None) };
+                let Some(selection) = selected.next_batch(&self.options.service, &mut client).await? else {
+                    return Ok(None);
+                };
                 let answer = self.call(&mut client, self.request(selection)).await?;
                 skipped.extend(answer.skipped);
                 Ok(Some(answer.count))

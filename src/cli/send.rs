@@ -11,7 +11,7 @@ use super::{
     CommandError, ExitStatus,
     connection::{self, ConnectionOptions},
     eml,
-    input_files::{self, attachment, mailbox, timestamp},
+    input_files::{self, parse_mailbox, parse_timestamp, read_attachment},
     output::{self, Format, FormatArg},
     status,
 };
@@ -116,7 +116,8 @@ pub(super) struct Send {
     /// Wait until it is sent or has failed, 60 s at most.
     ///
     /// A value sets another maximum, in seconds. Each failed attempt is shown immediately, on standard error.
-    #[arg(long, value_name = "SECONDS", num_args = 0..=1, default_missing_value = "60", value_parser = connection::seconds(0))]
+    #[arg(long, value_name = "SECONDS", num_args = 0..=1, default_missing_value = "60")]
+    #[arg(value_parser = connection::seconds_parser(0))]
     wait: Option<u64>,
     /// Output format.
     ///
@@ -205,17 +206,17 @@ impl Send {
             request.set_priority(priority.into());
         }
         if let Some(text) = &self.send_at {
-            request.send_at = Some(timestamp("--send-at", text)?);
+            request.send_at = Some(parse_timestamp("--send-at", text)?);
         }
         if let Some(text) = &self.expire_at {
-            request.expire_at = Some(timestamp("--expire-at", text)?);
+            request.expire_at = Some(parse_timestamp("--expire-at", text)?);
         }
         Ok(())
     }
 
     fn add_addresses(&self, email: &mut v1::Email) -> Result<(), CommandError> {
         if let Some(from) = &self.from {
-            email.from = Some(mailbox(from));
+            email.from = Some(parse_mailbox(from));
         }
         // `--to` replaces all recipients, so that a user who tests a file with their own address does not email the
         // customers in it.
@@ -224,10 +225,10 @@ impl Send {
             email.cc.clear();
             email.bcc.clear();
         }
-        email.to.extend(self.to.iter().map(|text| mailbox(text)));
-        email.cc.extend(self.cc.iter().map(|text| mailbox(text)));
-        email.bcc.extend(self.bcc.iter().map(|text| mailbox(text)));
-        email.reply_to.extend(self.reply_to.iter().map(|text| mailbox(text)));
+        email.to.extend(self.to.iter().map(|text| parse_mailbox(text)));
+        email.cc.extend(self.cc.iter().map(|text| parse_mailbox(text)));
+        email.bcc.extend(self.bcc.iter().map(|text| parse_mailbox(text)));
+        email.reply_to.extend(self.reply_to.iter().map(|text| parse_mailbox(text)));
         for header in &self.header {
             let (name, value) =
                 header.split_once(':').ok_or_else(|| CommandError::usage("--header: expected \"Name: value\""))?;
@@ -243,11 +244,11 @@ impl Send {
         overwrite(&mut email.document_type, &self.document_type);
         email.tags.extend(self.tag.iter().cloned());
         for path in &self.attach {
-            email.attachments.push(attachment(path, String::new())?);
+            email.attachments.push(read_attachment(path, String::new())?);
         }
         for inline in &self.inline {
             let (id, path) = inline.split_once('=').ok_or_else(|| CommandError::usage("--inline: expected ID=FILE"))?;
-            email.attachments.push(attachment(&PathBuf::from(path), id.to_owned())?);
+            email.attachments.push(read_attachment(&PathBuf::from(path), id.to_owned())?);
         }
         Ok(())
     }
@@ -302,7 +303,7 @@ mod tests {
             ("\"A\" und \"B\" <a@b.example>", "\"A\" und \"B\""),
         ] {
             let expected = v1::Mailbox { address: "a@b.example".to_owned(), name: name.to_owned() };
-            assert_eq!(mailbox(typed), expected, "{typed}");
+            assert_eq!(parse_mailbox(typed), expected, "{typed}");
         }
     }
 }

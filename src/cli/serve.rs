@@ -82,16 +82,16 @@ impl Serve {
 }
 
 /// The part of the shutdown timeout that is reserved for the operating system to end the process.
-const EXIT_TIME: Duration = Duration::from_millis(250);
+const EXIT_MARGIN: Duration = Duration::from_millis(250);
 
 /// Exits with `code` if the process is still running after `limit`. Each shutdown step has its own timeout, but their
 /// sum can exceed the limit. This uses a thread because the runtime's shutdown waits for blocking tasks.
 fn exit_within(limit: Duration, code: i32) {
     thread::spawn(move || {
-        thread::sleep(limit.saturating_sub(EXIT_TIME));
+        thread::sleep(limit.saturating_sub(EXIT_MARGIN));
         // Log from another thread, because logging blocks if nobody reads the log.
         thread::spawn(|| tracing::warn!("the time limit for stopping has passed; the process exits now"));
-        thread::sleep(EXIT_TIME / 2);
+        thread::sleep(EXIT_MARGIN / 2);
         process::exit(code);
     });
 }

@@ -161,9 +161,9 @@ fn field_line(name: &str, value: &str) -> String {
 
 /// The names and values of an email's fields, one for each line.
 fn email_fields(email: &Email) -> Vec<(&'static str, String)> {
-    let mut fields = vec![("from", email.from.as_ref().map(mailbox).unwrap_or_default())];
+    let mut fields = vec![("from", email.from.as_ref().map(mailbox_text).unwrap_or_default())];
     for (name, list) in [("to", &email.to), ("cc", &email.cc), ("bcc", &email.bcc), ("reply to", &email.reply_to)] {
-        fields.extend(list.iter().map(|entry| (name, mailbox(entry))));
+        fields.extend(list.iter().map(|entry| (name, mailbox_text(entry))));
     }
     fields.push(("subject", email.subject.clone()));
     for header in &email.headers {
@@ -171,11 +171,11 @@ fn email_fields(email: &Email) -> Vec<(&'static str, String)> {
     }
     for (name, body) in [("text", &email.text), ("html", &email.html)] {
         if !body.is_empty() {
-            fields.push((name, bytes(body.len())));
+            fields.push((name, size_text(body.len())));
         }
     }
     for attachment in &email.attachments {
-        let size = bytes(attachment.content.len());
+        let size = size_text(attachment.content.len());
         fields.push(("attachment", format!("{}  {}  {size}", attachment.filename, attachment.content_type)));
     }
     for tag in &email.tags {
@@ -184,13 +184,13 @@ fn email_fields(email: &Email) -> Vec<(&'static str, String)> {
     fields
 }
 
-fn mailbox(mailbox: &Mailbox) -> String {
+fn mailbox_text(mailbox: &Mailbox) -> String {
     match mailbox.name.as_str() {
         "" => mailbox.address.clone(),
         name => format!("{name} <{}>", mailbox.address),
     }
 }
 
-fn bytes(count: usize) -> String {
+fn size_text(count: usize) -> String {
     counted(count as u64, "byte", "bytes")
 }

@@ -77,7 +77,7 @@ async fn install(settings: &Settings, name: Option<&String>) -> Result<(), Comma
         return Err(CommandError::usage("the settings name no source: add a table [intake.NAME]"));
     }
     for name in names {
-        sql_intake::install(settings, name).await.map_err(|error| failure(name, &error))?;
+        sql_intake::install(settings, name).await.map_err(|error| setup_error(name, &error))?;
         output::print_result(&format!("{name}: postrider_intake.send_email is installed.\n"))?;
     }
     output::print_note(
@@ -87,7 +87,7 @@ async fn install(settings: &Settings, name: Option<&String>) -> Result<(), Comma
 }
 
 async fn resume(settings: &Settings, name: &str) -> Result<(), CommandError> {
-    let summary = match sql_intake::resume(settings, name).await.map_err(|error| failure(name, &error))? {
+    let summary = match sql_intake::resume(settings, name).await.map_err(|error| setup_error(name, &error))? {
         ResumeResult::NothingSkipped => "no problem of the slot is known, and nothing was skipped".to_owned(),
         ResumeResult::AfterGap(since) => {
             let since = since.and_then(|time| rfc3339::seconds(time.to_utc().into()).ok());
@@ -98,7 +98,7 @@ async fn resume(settings: &Settings, name: &str) -> Result<(), CommandError> {
     output::print_result(&format!("{name}: {summary}.\n"))
 }
 
-fn failure(name: &str, error: &SetupError) -> CommandError {
+fn setup_error(name: &str, error: &SetupError) -> CommandError {
     let text = format!("intake.{name}: {error}");
     match error {
         SetupError::Settings(_) => CommandError::Usage(text),

@@ -36,7 +36,7 @@ pub(super) struct ShowStatus {
 impl ShowStatus {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect().await?;
-        let response = get(&self.service, &mut client, &self.message_id).await?;
+        let response = get_status(&self.service, &mut client, &self.message_id).await?;
         self.format.print(&to_json(&response), &to_text(&response))?;
         Ok(exit_status(response.status()))
     }
@@ -59,7 +59,7 @@ pub(super) async fn wait(
     let mut backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
     let mut printed = Vec::new();
     loop {
-        let answer = get(service, client, message_id).await;
+        let answer = get_status(service, client, message_id).await;
         let keeps_waiting = match &answer {
             Ok(response) => exit_status(response.status()) == ExitStatus::Waiting,
             Err(failure) => matches!(failure, CommandError::Unavailable(_)),
@@ -98,7 +98,7 @@ fn progress_lines(response: &GetStatusResponse) -> Vec<String> {
     lines
 }
 
-async fn get(
+async fn get_status(
     service: &ConnectionOptions,
     client: &mut EmailClient,
     id: &str,
@@ -151,9 +151,9 @@ pub(super) fn to_text(response: &GetStatusResponse) -> String {
     for copy in &response.copies {
         add_field("sent again as", copy.clone());
     }
-    add_field("accepted", time(response.accepted_at));
-    add_field("next attempt", time(response.next_attempt_at));
-    add_field("finished", time(response.finished_at));
+    add_field("accepted", time_text(response.accepted_at));
+    add_field("next attempt", time_text(response.next_attempt_at));
+    add_field("finished", time_text(response.finished_at));
     add_field("chain", response.chain.clone());
     add_field("rounds", response.rounds.to_string());
     let has_failed = exit_status(response.status()) == ExitStatus::Failed;
@@ -165,9 +165,9 @@ pub(super) fn to_text(response: &GetStatusResponse) -> String {
         .recipients
         .iter()
         .map(|recipient| (recipient_cells(recipient), recipient.delivery.iter().map(delivery_line)));
-    lines.extend(section("recipients", ["ADDRESS", "STATE", "OUTCOME", "PROVIDER", "CODE", "REPLY"], recipients));
+    lines.extend(table_section("recipients", ["ADDRESS", "STATE", "OUTCOME", "PROVIDER", "CODE", "REPLY"], recipients));
     let history = response.events.iter().map(|event| (event_cells(event), event.skipped.iter().map(skipped_line)));
-    lines.extend(section("history", ["TIME", "EVENT", "PROVIDER", "OUTCOME", "CODE", "TOOK", "REPLY"], history));
+    lines.extend(table_section("history", ["TIME", "EVENT", "PROVIDER", "OUTCOME", "CODE", "TOOK", "REPLY"], history));
     if !response.skipped.is_empty() {
         lines.push("  skipped since".to_owned());
     }
@@ -211,7 +211,7 @@ fn event_cells(event: &v1::Event) -> [String; 7] {
         Some(delivery) => delivery_label(delivery) + &enclosed(" to ", &delivery.recipient, ""),
         None => enum_name(event.outcome().as_str_name(), "OUTCOME_CLASS_").to_owned(),
     };
-    let took = event.duration.as_ref().map_or(String::new(), |duration| format!("{:.3} s", seconds(duration)));
+    let took = event.duration.as_ref().map_or(String::new(), |duration| format!("{:.3} s", to_seconds(duration)));
     [time_cell(event.started_at), kind, event.provider.clone(), outcome, event.code.clone(), took, event.detail.clone()]
 }
 
@@ -223,7 +223,7 @@ fn event_line(event: &v1::Event) -> String {
 /// Formats the latest delivery event of a recipient, for the line below the recipient's row.
 fn delivery_line(event: &v1::DeliveryEvent) -> String {
     let v1::DeliveryEvent { occurred_at, code, detail, .. } = event;
-    format!("      {}  {}  {code}  {detail}", delivery_label(event), time(*occurred_at)).trim_end().to_owned()
+    format!("      {}  {}  {code}  {detail}", delivery_label(event), time_text(*occurred_at)).trim_end().to_owned()
 }
 
 /// The kind of a delivery event, with the details of a bounce.
@@ -247,7 +247,7 @@ pub(super) fn bounce_reason(event: &v1::DeliveryEvent) -> Option<&'static str> {
 
 /// Formats a skipped provider. In the history, the line is printed below the event that followed the skip.
 fn skipped_line(skipped: &v1::SkippedProvider) -> String {
-    let until = enclosed(" until ", &time(skipped.until), "");
+    let until = enclosed(" until ", &time_text(skipped.until), "");
     let cause = enclosed(" (", &skipped.cause, ")");
     format!("      not {}: {}{until}{cause}", skipped.provider, skipped.reason)
 }
@@ -257,12 +257,12 @@ fn enclosed(before: &str, text: &str, after: &str) -> String {
     if text.is_empty() { String::new() } else { format!("{before}{text}{after}") }
 }
 
-fn seconds(duration: &prost_types::Duration) -> f64 {
+fn to_seconds(duration: &prost_types::Duration) -> f64 {
     duration.seconds as f64 + f64::from(duration.nanos) / 1e9
 }
 
 /// A time as RFC 3339, to the millisecond; empty if there is none.
-pub(super) fn time(timestamp: Option<prost_types::Timestamp>) -> String {
+pub(super) fn time_text(timestamp: Option<prost_types::Timestamp>) -> String {
     let Some(time) = timestamp.and_then(to_date_time) else { return String::new() };
     rfc3339::milliseconds(time).unwrap_or_default()
 }
@@ -272,9 +272,9 @@ fn to_date_time(timestamp: prost_types::Timestamp) -> Option<OffsetDateTime> {
     time.replace_nanosecond(timestamp.nanos.try_into().ok()?).ok()
 }
 
-/// Like `time`, but always with three decimals, so that the times in a column have the same width.
+/// Like `time_text`, but always with three decimals, so that the times in a column have the same width.
 pub(super) fn time_cell(timestamp: Option<prost_types::Timestamp>) -> String {
-    let text = time(timestamp);
+    let text = time_text(timestamp);
     let Some(text) = text.strip_suffix('Z') else { return String::new() };
     let (seconds, fraction) = text.split_once('.').unwrap_or((text, ""));
     format!("{seconds}.{fraction:0<3}Z")
@@ -292,9 +292,9 @@ pub(super) fn to_json(response: &GetStatusResponse) -> Value {
         "copy_of": or_null(response.copy_of.clone()),
         "copies": response.copies,
         "status": status_name(response.status),
-        "accepted_at": or_null(time(response.accepted_at)),
-        "next_attempt_at": or_null(time(response.next_attempt_at)),
-        "finished_at": or_null(time(response.finished_at)),
+        "accepted_at": or_null(time_text(response.accepted_at)),
+        "next_attempt_at": or_null(time_text(response.next_attempt_at)),
+        "finished_at": or_null(time_text(response.finished_at)),
         "rounds": response.rounds,
         "waiting_for": or_null(response.waiting_for.clone()),
         "correlation_id": or_null(response.correlation_id.clone()),
@@ -321,8 +321,8 @@ pub(super) fn recipient_json(recipient: &v1::RecipientStatus) -> Value {
 fn event_json(event: &v1::Event) -> Value {
     json!({
         "kind": enum_name(event.kind().as_str_name(), "EVENT_KIND_"),
-        "started_at": time(event.started_at),
-        "duration_seconds": event.duration.as_ref().map(seconds),
+        "started_at": time_text(event.started_at),
+        "duration_seconds": event.duration.as_ref().map(to_seconds),
         "round": event.round,
         "provider": event.provider,
         "outcome": enum_name(event.outcome().as_str_name(), "OUTCOME_CLASS_"),
@@ -338,7 +338,7 @@ fn event_json(event: &v1::Event) -> Value {
 pub(super) fn delivery_json(event: &v1::DeliveryEvent) -> Value {
     json!({
         "kind": enum_name(event.kind().as_str_name(), "DELIVERY_EVENT_KIND_"),
-        "occurred_at": time(event.occurred_at),
+        "occurred_at": time_text(event.occurred_at),
         "recipient": or_null(event.recipient.clone()),
         "provider": event.provider,
         "code": event.code,
@@ -350,7 +350,7 @@ pub(super) fn delivery_json(event: &v1::DeliveryEvent) -> Value {
 }
 
 fn skipped_json(skipped: &v1::SkippedProvider) -> Value {
-    let (until, cause) = (or_null(time(skipped.until)), or_null(skipped.cause.clone()));
+    let (until, cause) = (or_null(time_text(skipped.until)), or_null(skipped.cause.clone()));
     json!({ "provider": skipped.provider, "reason": skipped.reason, "until": until, "cause": cause })
 }
 
@@ -391,14 +391,14 @@ struct WatchState {
 impl Watch {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect().await?;
-        let mut printed = WatchState::default();
+        let mut state = WatchState::default();
         loop {
-            let failure = match self.follow(&mut client, &mut printed).await {
+            let failure = match self.follow(&mut client, &mut state).await {
                 Ok(exit) => return Ok(exit),
                 Err(failure) => failure,
             };
-            let since = *printed.failing_since.get_or_insert_with(Instant::now);
-            let may_recover = matches!(failure, CommandError::Unavailable(_)) && printed.last.is_some();
+            let since = *state.failing_since.get_or_insert_with(Instant::now);
+            let may_recover = matches!(failure, CommandError::Unavailable(_)) && state.last.is_some();
             if !may_recover || since.elapsed() > self.service.timeout() {
                 return Err(failure);
             }
@@ -407,27 +407,27 @@ impl Watch {
     }
 
     /// Prints the changes of one stream until it ends.
-    async fn follow(&self, client: &mut EmailClient, printed: &mut WatchState) -> Result<ExitStatus, CommandError> {
+    async fn follow(&self, client: &mut EmailClient, state: &mut WatchState) -> Result<ExitStatus, CommandError> {
         let request = WatchStatusRequest {
             message_id: self.message_id.clone(),
             until_failed: self.until_failed,
             until_reported: self.until_reported,
         };
         let mut changes = match client.watch_status(self.service.request(request)).await {
-            Err(refusal) if any_client::is_permission_denied(&refusal) => return self.poll(&refusal, printed).await,
+            Err(refusal) if any_client::is_permission_denied(&refusal) => return self.poll(&refusal, state).await,
             result => result.map_err(|status| CommandError::from_client_status(&status))?.into_inner(),
         };
         while let Some(change) = changes.message().await.map_err(|status| CommandError::from_client_status(&status))? {
             if let Some(message) = change.message {
-                self.print(message, printed)?;
+                self.print(message, state)?;
             }
         }
-        let last = printed.last.as_ref().ok_or_else(|| CommandError::other("the service sent no status"))?;
+        let last = state.last.as_ref().ok_or_else(|| CommandError::other("the service sent no status"))?;
         Ok(exit_status(last.status()))
     }
 
     /// Like `follow`, but polls as an operator, because `OperatorService` has no status stream.
-    async fn poll(&self, refusal: &tonic::Status, printed: &mut WatchState) -> Result<ExitStatus, CommandError> {
+    async fn poll(&self, refusal: &tonic::Status, state: &mut WatchState) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect_as_operator().await?;
         loop {
             let message = any_client::status(&self.service, &mut client, &self.message_id, refusal).await?;
@@ -438,7 +438,7 @@ impl Watch {
                 ExitStatus::Done => !self.until_reported || any_client::is_reported(&message),
                 _ => true,
             };
-            self.print(message, printed)?;
+            self.print(message, state)?;
             if has_ended {
                 return Ok(exit);
             }
@@ -447,11 +447,11 @@ impl Watch {
     }
 
     /// Prints a status, unless it is the one printed last.
-    fn print(&self, message: GetStatusResponse, printed: &mut WatchState) -> Result<(), CommandError> {
-        printed.failing_since = None;
-        if printed.last.as_ref() != Some(&message) {
-            self.format.print_line(&to_json(&message), &change_text(printed.last.as_ref(), &message))?;
-            printed.last = Some(message);
+    fn print(&self, message: GetStatusResponse, state: &mut WatchState) -> Result<(), CommandError> {
+        state.failing_since = None;
+        if state.last.as_ref() != Some(&message) {
+            self.format.print_line(&to_json(&message), &change_text(state.last.as_ref(), &message))?;
+            state.last = Some(message);
         }
         Ok(())
     }

@@ -9,7 +9,7 @@ use super::{
     connection::ConnectionOptions,
     filter::not_blank,
     output::{self, Format},
-    status::{or_null, time},
+    status::{or_null, time_text},
 };
 use crate::{
     plural::counted,
@@ -122,7 +122,7 @@ impl Webhooks {
 }
 
 fn row(failed: &FailedWebhook) -> [String; 5] {
-    let next = if failed.next_attempt_at.is_some() { time(failed.next_attempt_at) } else { "given up".to_owned() };
+    let next = if failed.next_attempt_at.is_some() { time_text(failed.next_attempt_at) } else { "given up".to_owned() };
     [failed.client.clone(), failed.event_id.clone(), failed.attempts.to_string(), next, failed.last_error.clone()]
 }
 
@@ -132,8 +132,8 @@ fn to_json(failed: &FailedWebhook) -> Value {
         "event_id": failed.event_id,
         "message_id": failed.message_id,
         "attempts": failed.attempts,
-        "last_attempt_at": or_null(time(failed.last_attempt_at)),
+        "last_attempt_at": or_null(time_text(failed.last_attempt_at)),
         "last_error": failed.last_error,
-        "next_attempt_at": or_null(time(failed.next_attempt_at)),
+        "next_attempt_at": or_null(time_text(failed.next_attempt_at)),
     })
 }

@@ -7,14 +7,14 @@ use url::Url;
 use super::reader::{SettingsProblems, Value};
 
 /// The host as an IP address, which may be in square brackets.
-pub(super) fn address(host: &str) -> Option<IpAddr> {
+pub(super) fn parse_ip(host: &str) -> Option<IpAddr> {
     let bracketed = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
     bracketed.unwrap_or(host).parse().ok()
 }
 
 /// Whether the host of a URL is this machine.
 pub(crate) fn is_loopback(host: &str) -> bool {
-    match address(host) {
+    match parse_ip(host) {
         Some(address) => address.is_loopback(),
         None => host.eq_ignore_ascii_case("localhost"),
     }
@@ -66,8 +66,8 @@ pub(super) fn check_url(path: &str, text: &String, secret: &str, problems: &mut 
     match Url::parse(text) {
         Ok(url) if matches!(url.scheme(), "http" | "https") && url.host().is_some() && has_host => {
             let has_no_credentials = url.username().is_empty() && url.password().is_none();
-            let what = format!("expected no user and no password in it, give a {secret} instead");
-            problems.require(has_no_credentials, &[path], text, &what);
+            let error_text = format!("expected no user and no password in it, give a {secret} instead");
+            problems.require(has_no_credentials, &[path], text, &error_text);
         }
         _ => problems.add(path, Some(&text.show_redacted()), "expected an http:// or https:// URL"),
     }

@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 
 use super::{
     DEFAULT_CHAIN, Role, Settings,
-    reader::{DOMAIN_PATTERN, RawValue, SettingsProblems, Value, check_name, is_domain_pattern, nearest, section},
+    reader::{
+        EXPECTED_DOMAIN_PATTERN, RawValue, SettingsProblems, Value, check_name, is_domain_pattern, most_similar,
+        section,
+    },
 };
 
 /// The highest weight of a provider at a shared position.
@@ -179,19 +182,29 @@ fn check_route(path: &str, route: &Route, settings: &Settings, problems: &mut Se
             &format!("there is no chain of that name{hint}"),
         );
     }
-    problems.require_each(&path_of("sender_domains"), &route.sender_domains, is_domain_pattern, DOMAIN_PATTERN);
-    problems.require_each(&path_of("recipient_domains"), &route.recipient_domains, is_domain_pattern, DOMAIN_PATTERN);
-    let what = "expected \"HIGH\", \"NORMAL\" or \"BULK\"";
+    problems.require_each(
+        &path_of("sender_domains"),
+        &route.sender_domains,
+        is_domain_pattern,
+        EXPECTED_DOMAIN_PATTERN,
+    );
+    problems.require_each(
+        &path_of("recipient_domains"),
+        &route.recipient_domains,
+        is_domain_pattern,
+        EXPECTED_DOMAIN_PATTERN,
+    );
+    let error_text = "expected \"HIGH\", \"NORMAL\" or \"BULK\"";
     problems.require_each(
         &path_of("priorities"),
         &route.priorities,
         |word| matches!(word, "HIGH" | "NORMAL" | "BULK"),
-        what,
+        error_text,
     );
 }
 
 fn did_you_mean<'a>(name: &str, known: impl Iterator<Item = &'a String>) -> String {
-    let suggestion = nearest(name, known.map(String::as_str));
+    let suggestion = most_similar(name, known.map(String::as_str));
     suggestion.map(|suggestion| format!(", did you mean \"{suggestion}\"?")).unwrap_or_default()
 }
 

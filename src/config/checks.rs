@@ -24,8 +24,8 @@ section! {
 
 pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     let Checks { interval, from, to, .. } = &settings.checks;
-    let what = "expected \"1s\" at least, or \"0s\" for no checks";
-    problems.require(interval.is_zero() || *interval >= SECOND, &["checks.interval"], interval, what);
+    let error_text = "expected \"1s\" at least, or \"0s\" for no checks";
+    problems.require(interval.is_zero() || *interval >= SECOND, &["checks.interval"], interval, error_text);
     for (path, address, other) in [("checks.from", from, to), ("checks.to", to, from)] {
         match address {
             Some(address) => problems.require(is_address(address), &[path], address, "expected an email address"),

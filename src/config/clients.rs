@@ -111,20 +111,20 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
 fn check_client(path: &str, client: &Client, settings: &Settings, problems: &mut SettingsProblems) {
     let (keys, names) = (format!("{path}.keys"), format!("{path}.certificate_names"));
     if client.keys.is_empty() && client.certificate_names.is_empty() && problems.is_valid(&keys) {
-        let what = "missing, expected the hash of a key (`postrider key` makes one) or certificate_names";
-        problems.add(&keys, None, what);
+        let error_text = "missing, expected the hash of a key (`postrider key` makes one) or certificate_names";
+        problems.add(&keys, None, error_text);
     }
-    let what = "expected a DNS name such as \"billing.internal\", or a URI such as \"spiffe://shop/billing\"";
-    problems.require_each(&names, &client.certificate_names, is_certificate_name, what);
-    let what = "expected server.tls.client_ca_file as well: without it no client is asked for a certificate";
+    let error_text = "expected a DNS name such as \"billing.internal\", or a URI such as \"spiffe://shop/billing\"";
+    problems.require_each(&names, &client.certificate_names, is_certificate_name, error_text);
+    let error_text = "expected server.tls.client_ca_file as well: without it no client is asked for a certificate";
     let can_get_certificate = client.certificate_names.is_empty() || settings.server.tls.client_ca_file.is_some();
-    problems.require(can_get_certificate, &[&names, "server.tls"], &client.certificate_names, what);
+    problems.require(can_get_certificate, &[&names, "server.tls"], &client.certificate_names, error_text);
     if let Some(header) = &client.user_header {
         let setting = format!("{path}.user_header");
         let is_name = HeaderName::try_from(header).is_ok_and(|name| name != PROXY_KEY_HEADER);
         problems.require(is_name, &[&setting], header, "expected the name of a header, such as \"X-Forwarded-User\"");
-        let what = "expected keys as well: the proxy sends one with each request";
-        problems.require(!client.keys.is_empty(), &[&setting, &keys], header, what);
+        let error_text = "expected keys as well: the proxy sends one with each request";
+        problems.require(!client.keys.is_empty(), &[&setting, &keys], header, error_text);
     }
 }
 
@@ -136,8 +136,8 @@ fn check_owners(settings: &Settings, problems: &mut SettingsProblems) {
         let names = client.certificate_names.iter().map(|name| ("certificate_names", name.to_lowercase()));
         for (setting, credential) in keys.chain(names) {
             if let Some(owner) = owners.insert(credential.clone(), name) {
-                let what = format!("is also listed for clients.{owner}, expected only once");
-                problems.add(&format!("clients.{name}.{setting}"), Some(&credential.show_redacted()), &what);
+                let error_text = format!("is also listed for clients.{owner}, expected only once");
+                problems.add(&format!("clients.{name}.{setting}"), Some(&credential.show_redacted()), &error_text);
             }
         }
     }

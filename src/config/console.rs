@@ -36,7 +36,7 @@ impl Settings {
 
 pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     if !settings.console.keys.is_empty() && !settings.clients.is_empty() {
-        let what = "is only for a server without clients, expected the key at a client with the scope operate";
-        problems.add("console.keys", None, what);
+        let error_text = "is only for a server without clients, expected the key at a client with the scope operate";
+        problems.add("console.keys", None, error_text);
     }
 }

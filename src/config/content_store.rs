@@ -82,17 +82,22 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
         }
         return;
     };
-    let what = "expected only the name of a bucket: letters, digits, dots, hyphens and underscores";
-    problems.require(is_name(bucket), &[&setting_path("bucket")], bucket, what);
-    let what = "expected names of letters, digits, dots, hyphens and underscores, with / between them";
+    let error_text = "expected only the name of a bucket: letters, digits, dots, hyphens and underscores";
+    problems.require(is_name(bucket), &[&setting_path("bucket")], bucket, error_text);
+    let error_text = "expected names of letters, digits, dots, hyphens and underscores, with / between them";
     problems.require(
         store.prefix.trim_matches('/').split('/').all(is_name),
         &[&setting_path("prefix")],
         &store.prefix,
-        what,
+        error_text,
     );
-    let what = "expected false while database.compression is false, since content in the store is compressed";
-    problems.require(!store.write || settings.database.compression, &[&setting_path("write")], &store.write, what);
+    let error_text = "expected false while database.compression is false, since content in the store is compressed";
+    problems.require(
+        !store.write || settings.database.compression,
+        &[&setting_path("write")],
+        &store.write,
+        error_text,
+    );
     check_address(store, problems);
     if store.role.is_none() && !problems.is_secret_given(&setting_path("key")) {
         problems.add(&setting_path("key"), None, "missing, expected the secret of the access key, here or in key_file");
@@ -102,16 +107,16 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     if let Some(id) = &store.access_key_id {
         // The ID is part of the `Authorization` header, in which these characters separate values.
         let is_id = !id.is_empty() && id.chars().all(|c| c.is_ascii_graphic() && !"/,=".contains(c));
-        let what = "expected printable ASCII without spaces, slashes, commas and equals signs";
-        problems.require(is_id, &[&setting_path("access_key_id")], id, what);
+        let error_text = "expected printable ASCII without spaces, slashes, commas and equals signs";
+        problems.require(is_id, &[&setting_path("access_key_id")], id, error_text);
     }
 }
 
 fn check_address(store: &ContentStoreSettings, problems: &mut SettingsProblems) {
     match &store.region {
         Some(region) => {
-            let what = "expected the name of a region, such as \"eu-central-1\"";
-            problems.require(is_region(region), &[&setting_path("region")], region, what);
+            let error_text = "expected the name of a region, such as \"eu-central-1\"";
+            problems.require(is_region(region), &[&setting_path("region")], region, error_text);
         }
         None if !problems.is_given(&setting_path("url")) && !problems.is_given(&setting_path("region")) => {
             problems.add(

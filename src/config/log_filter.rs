@@ -5,7 +5,7 @@
 
 use tracing_subscriber::EnvFilter;
 
-use super::reader::nearest;
+use super::reader::most_similar;
 
 /// The levels, and `warning`, which many programs use for `warn`.
 const LEVELS: [&str; 7] = ["off", "error", "warn", "info", "debug", "trace", "warning"];
@@ -30,7 +30,7 @@ pub(crate) fn read_log_filter(text: &str) -> Result<EnvFilter, String> {
             }
             (Some(_), None) => return Err(unknown_level_error(level)),
             // A bare word that resembles a level is taken as a typo. Any other bare word is taken as a target.
-            (None, None) if nearest(&directive.to_ascii_lowercase(), LEVELS).is_some() => {
+            (None, None) if most_similar(&directive.to_ascii_lowercase(), LEVELS).is_some() => {
                 return Err(unknown_level_error(directive));
             }
             (None, None) => {
@@ -62,7 +62,7 @@ fn read_level(word: &str) -> Option<&str> {
 }
 
 fn unknown_level_error(word: &str) -> String {
-    let hint = nearest(&word.to_ascii_lowercase(), LEVELS).map(|level| format!(", did you mean {level}?"));
+    let hint = most_similar(&word.to_ascii_lowercase(), LEVELS).map(|level| format!(", did you mean {level}?"));
     format!("{word:?} is not a level{}; {EXPECTED}", hint.unwrap_or_default())
 }
 

@@ -114,7 +114,7 @@ section! {
         policy: Policy => section,
         /// Logs and traces.
         telemetry: Telemetry => section,
-        /// Metrics, probes and the console over HTTP.
+        /// Metrics, health checks and the console over HTTP.
         web: Web => section,
         /// The operator's console.
         console: ConsoleSettings => section,

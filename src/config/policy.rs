@@ -4,24 +4,24 @@ use std::{env, ops::RangeInclusive};
 
 use super::{
     Settings,
-    reader::{DOMAIN_PATTERN, GIB, SettingsProblems, is_domain_pattern, section},
+    reader::{EXPECTED_DOMAIN_PATTERN, GIB, SettingsProblems, is_domain_pattern, section},
 };
 
-const RECIPIENTS: RangeInclusive<usize> = 1..=10_000;
-const MESSAGE_BYTES: RangeInclusive<usize> = 1024..=GIB;
-const ATTACHMENTS: RangeInclusive<usize> = 0..=1000;
-const EMAILS_PER_HOUR: RangeInclusive<u32> = 0..=1_000_000;
+const RECIPIENTS_RANGE: RangeInclusive<usize> = 1..=10_000;
+const MESSAGE_BYTES_RANGE: RangeInclusive<usize> = 1024..=GIB;
+const ATTACHMENTS_RANGE: RangeInclusive<usize> = 0..=1000;
+const EMAILS_PER_HOUR_RANGE: RangeInclusive<u32> = 0..=1_000_000;
 
 section! {
     /// What may be sent.
     #[derive(Clone, Debug)]
     pub struct Policy {
         /// The maximum number of recipients of one message, `to`, `cc` and `bcc` together.
-        max_recipients: usize = 100 => within(RECIPIENTS),
+        max_recipients: usize = 100 => within(RECIPIENTS_RANGE),
         /// The maximum bytes of bodies and attachments together, before encoding.
-        max_message_bytes: usize = 25 * 1024 * 1024 => within(MESSAGE_BYTES),
+        max_message_bytes: usize = 25 * 1024 * 1024 => within(MESSAGE_BYTES_RANGE),
         /// The maximum number of attachments of one message.
-        max_attachments: usize = 50 => within(ATTACHMENTS),
+        max_attachments: usize = 50 => within(ATTACHMENTS_RANGE),
         /// The domains that `from` may have: `example.com` is that domain alone, `*.example.com` all its subdomains.
         sender_domains: Vec<String> => any,
         /// The allowed recipients: addresses, or domains written as in `sender_domains`.
@@ -35,7 +35,7 @@ section! {
         extra_attachment_types: Vec<String> => any,
         /// The maximum number of emails from one client to one address in an hour, counted in each process. 0 is no
         /// limit.
-        emails_per_recipient_per_hour: u32 = 0 => within(EMAILS_PER_HOUR),
+        emails_per_recipient_per_hour: u32 = 0 => within(EMAILS_PER_HOUR_RANGE),
         /// Whether an email that bounces because the receiver blocks its provider is sent again through another
         /// provider.
         resend_blocked: bool = false => any,
@@ -79,11 +79,11 @@ section! {
     #[derive(Clone, Debug)]
     pub struct ClientPolicy {
         /// Replaces [`Policy::max_recipients`].
-        max_recipients: Option<usize> => optional_within(RECIPIENTS),
+        max_recipients: Option<usize> => optional_within(RECIPIENTS_RANGE),
         /// Replaces [`Policy::max_message_bytes`].
-        max_message_bytes: Option<usize> => optional_within(MESSAGE_BYTES),
+        max_message_bytes: Option<usize> => optional_within(MESSAGE_BYTES_RANGE),
         /// Replaces [`Policy::max_attachments`].
-        max_attachments: Option<usize> => optional_within(ATTACHMENTS),
+        max_attachments: Option<usize> => optional_within(ATTACHMENTS_RANGE),
         /// Replaces [`Policy::sender_domains`].
         sender_domains: Option<Vec<String>> => optional,
         /// Replaces [`Policy::recipients`].
@@ -95,7 +95,7 @@ section! {
         /// Replaces [`Policy::extra_attachment_types`].
         extra_attachment_types: Option<Vec<String>> => optional,
         /// Replaces [`Policy::emails_per_recipient_per_hour`].
-        emails_per_recipient_per_hour: Option<u32> => optional_within(EMAILS_PER_HOUR),
+        emails_per_recipient_per_hour: Option<u32> => optional_within(EMAILS_PER_HOUR_RANGE),
         /// Replaces [`Policy::resend_blocked`].
         resend_blocked: Option<bool> => optional,
     }
@@ -103,7 +103,7 @@ section! {
 
 impl ClientPolicy {
     /// Returns the client's effective policy: the `general` policy, overridden by these settings.
-    pub fn over(&self, general: &Policy) -> Policy {
+    pub fn applied_to(&self, general: &Policy) -> Policy {
         // A client with its own `attachment_types` does not inherit the general `extra_attachment_types`.
         let extra = if self.attachment_types.is_some() { &Vec::new() } else { &general.extra_attachment_types };
         Policy {
@@ -133,7 +133,7 @@ fn policies(settings: &Settings) -> impl Iterator<Item = (String, Policy)> {
     let empty = Policy { attachment_types: Vec::new(), ..Policy::default() };
     let client_policies = settings.clients.iter();
     let client_policies =
-        client_policies.map(move |(name, client)| (format!("clients.{name}.policy"), client.policy.over(&empty)));
+        client_policies.map(move |(name, client)| (format!("clients.{name}.policy"), client.policy.applied_to(&empty)));
     std::iter::once(("policy".to_owned(), settings.policy.clone())).chain(client_policies)
 }
 
@@ -151,7 +151,12 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
             is_media_type,
             error_text,
         );
-        problems.require_each(&path_of("sender_domains"), &policy.sender_domains, is_domain_pattern, DOMAIN_PATTERN);
+        problems.require_each(
+            &path_of("sender_domains"),
+            &policy.sender_domains,
+            is_domain_pattern,
+            EXPECTED_DOMAIN_PATTERN,
+        );
         let error_text =
             "expected an address, a domain such as \"example.com\", or \"*.example.com\" for all its subdomains";
         problems.require_each(&path_of("recipients"), &policy.recipients, is_recipient, error_text);

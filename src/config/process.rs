@@ -116,7 +116,7 @@ pub(super) fn check_telemetry(telemetry: &Telemetry, problems: &mut SettingsProb
 }
 
 section! {
-    /// Metrics, probes and the console over HTTP.
+    /// Metrics, health checks and the console over HTTP.
     #[derive(Clone, Debug)]
     pub struct Web {
         /// The address of `/metrics`, `/livez`, `/readyz` and `/console`; port 0 takes any free port.

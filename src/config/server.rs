@@ -77,7 +77,7 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     problems.require(inflight / 2 >= request, &paths, &inflight, &error_text);
 }
 
-/// Checks that the API server does not take the port of metrics and probes.
+/// Checks that the API server does not take the port of metrics and health checks.
 fn check_ports(settings: &Settings, problems: &mut SettingsProblems) {
     let (server, Some(web)) = (settings.server.listen, settings.web.listen) else { return };
     let error_text = format!("expected another port than that of server.listen ({})", server.show());
@@ -134,7 +134,7 @@ pub(super) fn warnings(settings: &Settings) -> Vec<String> {
             "server.plain_text: has no effect, since there is a certificate in [server.tls]: only TLS is spoken";
         warnings.push(warning.to_owned());
     }
-    let problems = server_verifier::compatibility_problems(certificate_file);
+    let problems = server_verifier::compatibility_warnings(certificate_file);
     if !problems.is_empty() {
         warnings.push(format!(
             "server.tls.certificate_file: {}, so some gRPC clients refuse it; give openssl req -x509 the options \

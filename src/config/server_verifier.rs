@@ -158,7 +158,7 @@ pub(crate) fn explain_certificate(error: &Error, setting: &str) -> Option<String
 }
 
 /// Lists the reasons why other TLS clients may refuse the certificate in this file even if they trust it.
-pub(super) fn compatibility_problems(file: &Path) -> Vec<&'static str> {
+pub(super) fn compatibility_warnings(file: &Path) -> Vec<&'static str> {
     let Some(leaf) = credentials::read_certificates(file).ok().and_then(|chain| chain.into_iter().next()) else {
         return Vec::new();
     };

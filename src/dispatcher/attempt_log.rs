@@ -178,7 +178,7 @@ impl LeasedAttemptLog {
             return Ok(());
         }
 
-        let account = self.chain.account(next);
+        let account = self.chain.account_hash(next);
         let lease = &self.lease.lease;
         // Boxed, since the future is large and most attempts do not get here.
         let record = Box::pin(self.outbox.record_attempt_start(lease, self.round, unwritten, open, next, account));

@@ -265,7 +265,7 @@ impl<'a> ClaimLoop<'a> {
             limit: plan.messages,
             lease: settings.lease,
             max_rounds: retry.max_rounds,
-            idempotent: self.chains.values().flat_map(|chain| chain.idempotent()).collect(),
+            idempotent: self.chains.values().flat_map(|chain| chain.idempotent_providers()).collect(),
             may_reclaim: self.may_reclaim(),
         }
     }

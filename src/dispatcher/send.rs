@@ -242,7 +242,7 @@ impl Sender {
             return Ok(false);
         }
         let recorded = self.outbox.recorded_account(claimed.lease.id).await?;
-        Ok(recorded.is_some_and(|recorded| chain.account(&claimed.provider) != Some(recorded.as_slice())))
+        Ok(recorded.is_some_and(|recorded| chain.account_hash(&claimed.provider) != Some(recorded.as_slice())))
     }
 
     /// Runs a round; `None` if it was stopped before a provider was called, and the message is to be released.

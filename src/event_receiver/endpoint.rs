@@ -66,7 +66,7 @@ impl EventSources {
         let mut providers = HashMap::new();
         for (name, provider) in &settings.providers {
             if let Some(endpoint) = self.0.get(name)
-                && !changes.affect(&format!("providers.{name}"))
+                && !changes.affect_table(&format!("providers.{name}"))
             {
                 providers.insert(name.clone(), endpoint.clone());
             } else if let Some(source) = registry::build_event_source(name, provider)? {

@@ -52,7 +52,7 @@ impl Policies {
     /// Builds the general policy, and one for each client with settings of its own.
     pub fn new(settings: &config::Settings) -> Self {
         let by_client = settings.clients.iter().map(|(name, client)| {
-            let mut policy = Policy::new(&client.policy.over(&settings.policy));
+            let mut policy = Policy::new(&client.policy.applied_to(&settings.policy));
             // A violation names the setting that would allow the type. For a client with its own list of types, that is
             // the client's setting.
             if client.policy.attachment_types.is_some() || client.policy.extra_attachment_types.is_some() {

@@ -92,7 +92,7 @@ impl Webhooks {
         let mut workers = Vec::new();
         for (client, path, webhook) in webhooks {
             if let Some(existing) = in_use.0.iter().find(|worker| worker.client.as_str() == client)
-                && !changes.affect(&path)
+                && !changes.affect_table(&path)
             {
                 workers.push(existing.clone());
                 continue;

@@ -388,7 +388,7 @@ async fn chains_and_attempts_say_which_providers_recognize_idempotency_keys() {
         MockProvider::new("a"),
         MockProvider::new("b").with(|capabilities| capabilities.idempotency = Some(day)),
     ]);
-    assert_eq!(test.chain.idempotent(), [ProviderName::new("b")]);
+    assert_eq!(test.chain.idempotent_providers(), [ProviderName::new("b")]);
     test.mock("a").will([down()]);
     let round = test.send(offer(1)).await;
     let windows: Vec<_> = round.attempts.iter().map(|attempt| attempt.recognizes_key_for).collect();

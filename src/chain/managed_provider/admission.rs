@@ -116,11 +116,11 @@ impl Admission {
     /// How many extra messages to claim because the provider answers fast.
     pub(in crate::chain) fn prefetch(&self) -> usize {
         let concurrency = self.concurrency.local_slots();
-        self.prefetch.lock().extra(concurrency)
+        self.prefetch.lock().extra_messages(concurrency)
     }
 
     pub(in crate::chain) fn allow_prefetch(&self, limit: usize) {
-        self.prefetch.lock().allow(limit);
+        self.prefetch.lock().limit_to(limit);
     }
 
     pub(in crate::chain) fn forbid_prefetch(&self) {

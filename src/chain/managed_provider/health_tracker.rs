@@ -126,7 +126,7 @@ impl HealthTracker {
         state.logged = before.logged.clone();
         state.demotions.clone_from(&before.demotions);
         // If the account is refused with these settings too, that is logged again.
-        state.is_unconfirmed = health.misconfigured_until.is_some();
+        state.is_misconfiguration_inherited = health.misconfigured_until.is_some();
         state.unshared = before.unshared.clone();
         state.unshared.extend(HealthChange::changes_since(&before.health(), &health));
         state.adopt(health, context.random, now);
@@ -281,7 +281,7 @@ impl HealthTracker {
 
         // The shared health lacks our unshared changes, so apply them on top of it.
         remote.apply(&state.unshared);
-        state.is_unconfirmed = state.is_unconfirmed_after(&remote);
+        state.is_misconfiguration_inherited = state.is_misconfiguration_inherited_after(&remote);
         state.version = version;
         state.mode = mode;
         state.adopt(remote, self.shared.context.random, now);

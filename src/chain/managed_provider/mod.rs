@@ -126,9 +126,9 @@ pub(super) struct ManagedProvider {
     created_at: Instant,
     stack: ProviderStack,
     clock: Clock,
-    pub(super) calls: AtomicU64,
-    pub(super) sandbox: Mutex<Option<SandboxFinding>>,
-    refusals: ProviderRefusalLog,
+    pub(super) call_count: AtomicU64,
+    pub(super) sandbox: Mutex<Option<SandboxStatus>>,
+    refusal_log: ProviderRefusalLog,
 }
 
 impl ManagedProvider {
@@ -169,9 +169,9 @@ impl ManagedProvider {
             created_at: Instant::now(),
             stack: ProviderStack::new(layers::stack(provider.clone())),
             clock,
-            calls: AtomicU64::new(0),
+            call_count: AtomicU64::new(0),
             sandbox: Mutex::default(),
-            refusals: ProviderRefusalLog::new(),
+            refusal_log: ProviderRefusalLog::new(),
             adapter: provider,
         }
     }
@@ -199,12 +199,12 @@ impl ManagedProvider {
     pub(super) async fn send(&self, permits: Permits, request: SendRequest, skipped: Vec<Skip>) -> Attempt {
         let started_at = self.clock.now();
         let start = Instant::now();
-        self.calls.fetch_add(1, Ordering::Relaxed);
+        self.call_count.fetch_add(1, Ordering::Relaxed);
         let message = request.message.clone();
         let call = Call { permits, request, skipped: skipped.clone() };
         let Ok(outcome): Result<Outcome, _> = self.stack.clone().oneshot(call).await;
         telemetry::record_attempt(self.name(), &outcome, start.elapsed());
-        self.refusals.record(self.name(), &message, &outcome);
+        self.refusal_log.record(self.name(), &message, &outcome);
         Attempt {
             provider: Some(self.name().clone()),
             started_at,
@@ -224,7 +224,7 @@ impl ManagedProvider {
 /// Whether the latest conclusive check has shown that the account is a sandbox: a restricted account that discards
 /// emails, or sends only to approved recipients.
 #[derive(Clone, Copy)]
-pub(super) struct SandboxFinding {
-    pub(super) at: OffsetDateTime,
+pub(super) struct SandboxStatus {
+    pub(super) checked_at: OffsetDateTime,
     pub(super) is_sandbox: bool,
 }

@@ -25,18 +25,18 @@ impl Prefetch {
     }
 
     /// Sets the limit. If several chains use the provider, the lowest one applies.
-    pub(super) fn allow(&mut self, limit: usize) {
+    pub(super) fn limit_to(&mut self, limit: usize) {
         self.limit = Some(self.limit.map_or(limit, |earlier| earlier.min(limit)));
     }
 
     pub(super) fn count_call(&mut self) {
-        self.advance();
+        self.advance_window();
         self.calls += 1;
     }
 
     /// How many messages to claim beyond twice the concurrency. The total is at most four times the concurrency.
-    pub(super) fn extra(&mut self, concurrency: usize) -> usize {
-        self.advance();
+    pub(super) fn extra_messages(&mut self, concurrency: usize) -> usize {
+        self.advance_window();
         // One message for each concurrent call, plus as many as the provider recently took in one window.
         let wanted = concurrency + self.calls.max(self.calls_before);
         let total = wanted.min(4 * concurrency).min(self.limit.unwrap_or(0));
@@ -44,7 +44,7 @@ impl Prefetch {
     }
 
     /// Starts the next window if the current one is over.
-    fn advance(&mut self) {
+    fn advance_window(&mut self) {
         let age = self.window_started_at.elapsed();
         if age >= WINDOW {
             self.calls_before = if age < 2 * WINDOW { self.calls } else { 0 };
@@ -64,11 +64,11 @@ mod tests {
     async fn extra_messages_follow_recent_calls_within_the_limits() {
         for (limit, calls, extra) in [(100, 10, 0), (100, 15, 5), (100, 500, 20), (25, 500, 5), (0, 500, 0)] {
             let mut prefetch = Prefetch::new();
-            prefetch.allow(limit);
-            prefetch.allow(1000);
+            prefetch.limit_to(limit);
+            prefetch.limit_to(1000);
             (0..calls).for_each(|_| prefetch.count_call());
             for expected in [extra, extra, 0] {
-                assert_eq!(prefetch.extra(10), expected, "limit {limit}, {calls} calls");
+                assert_eq!(prefetch.extra_messages(10), expected, "limit {limit}, {calls} calls");
                 advance(WINDOW).await;
             }
         }

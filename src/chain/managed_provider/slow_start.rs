@@ -10,7 +10,7 @@ const FINAL_CONCURRENCY: u32 = 32;
 pub(super) struct SlowStart {
     /// Identifies this slow start, so that calls from an earlier one do not count.
     id: u64,
-    allowed: u32,
+    allowed_concurrency: u32,
     in_flight: u32,
     /// Whether a successful check of a misconfigured account began this slow start, rather than a cooldown.
     pub(super) follows_account_check: bool,
@@ -18,16 +18,16 @@ pub(super) struct SlowStart {
 
 impl SlowStart {
     pub(super) fn new(id: u64, follows_account_check: bool) -> Self {
-        Self { id, allowed: 1, in_flight: 0, follows_account_check }
+        Self { id, allowed_concurrency: 1, in_flight: 0, follows_account_check }
     }
 
     /// How many more calls may start.
     pub(super) fn capacity(&self) -> u32 {
-        self.allowed.saturating_sub(self.in_flight)
+        self.allowed_concurrency.saturating_sub(self.in_flight)
     }
 
     pub(super) fn is_complete(&self) -> bool {
-        self.allowed >= FINAL_CONCURRENCY
+        self.allowed_concurrency >= FINAL_CONCURRENCY
     }
 
     /// Counts a call as started, and returns the ID to pass to [`SlowStart::finish_call`].
@@ -43,7 +43,7 @@ impl SlowStart {
         }
         self.in_flight = self.in_flight.saturating_sub(1);
         if succeeded {
-            self.allowed = self.allowed.saturating_mul(2);
+            self.allowed_concurrency = self.allowed_concurrency.saturating_mul(2);
         }
     }
 }

@@ -17,12 +17,12 @@ const MISCONFIGURED_THRESHOLD: usize = 3;
 /// The maximum length of each list in [`UnclearRefusals`].
 const MAX_REMEMBERED: usize = 1000;
 
-/// The messages that a provider refused without a clear reason.
+/// The messages that a provider refused without saying whether the cause is our account or the message.
 #[derive(Debug, Default)]
 pub(super) struct UnclearRefusals {
     /// The messages that were refused since the provider last accepted one. The cause is not known yet.
     undecided: VecDeque<MessageId>,
-    /// The refused emails that count toward [`MISCONFIGURED_THRESHOLD`], one for each [`fingerprint`].
+    /// The refused emails that count toward [`MISCONFIGURED_THRESHOLD`], one for each [`similarity_hash`].
     streak: VecDeque<RefusedEmail>,
     /// Messages that the provider refused before it accepted others, so the cause lies in these messages.
     message_specific: VecDeque<MessageId>,
@@ -30,7 +30,7 @@ pub(super) struct UnclearRefusals {
 
 #[derive(Debug)]
 struct RefusedEmail {
-    fingerprint: u64,
+    similarity_hash: u64,
     /// Whether it was refused again since our account was last found misconfigured.
     was_refused_again: bool,
 }
@@ -63,7 +63,7 @@ impl UnclearRefusals {
         // A sandbox account refuses only some recipients, and still sends to others. So its refusal does not show that
         // the account is misconfigured.
         let is_about_recipient = outcome.cause == Some(HealthCause::ACCOUNT_IN_SANDBOX);
-        if !is_about_recipient && self.is_about_account(fingerprint(&message.email, &outcome)) {
+        if !is_about_recipient && self.is_about_account(similarity_hash(&message.email, &outcome)) {
             return Outcome { signal: ProviderSignal::Misconfigured, ..outcome };
         }
         outcome
@@ -76,8 +76,8 @@ impl UnclearRefusals {
     }
 
     /// Adds a refused email. Returns whether the refusals in a row are about our account.
-    fn is_about_account(&mut self, fingerprint: u64) -> bool {
-        match self.streak.iter_mut().find(|refused| refused.fingerprint == fingerprint) {
+    fn is_about_account(&mut self, similarity_hash: u64) -> bool {
+        match self.streak.iter_mut().find(|refused| refused.similarity_hash == similarity_hash) {
             // After a cooldown, the emails that caused the cooldown are tried first. Their first retry does not count,
             // so that other emails are tried before the next cooldown.
             Some(refused) if !refused.was_refused_again => {
@@ -85,7 +85,7 @@ impl UnclearRefusals {
                 return false;
             }
             Some(_) => {}
-            None => self.streak.push_back(RefusedEmail { fingerprint, was_refused_again: false }),
+            None => self.streak.push_back(RefusedEmail { similarity_hash, was_refused_again: false }),
         }
 
         if self.streak.len() < MISCONFIGURED_THRESHOLD {
@@ -107,7 +107,7 @@ impl UnclearRefusals {
 ///
 /// Refusals that name different recipients count as different emails, since a relay that refuses everything names each
 /// of them.
-fn fingerprint(email: &Email, outcome: &Outcome) -> u64 {
+fn similarity_hash(email: &Email, outcome: &Outcome) -> u64 {
     let mut recipients: Vec<String> = email.recipients().map(|(_, mailbox)| mailbox.address.key()).collect();
     recipients.sort_unstable();
     let refusal = outcome.verdicts.iter().find(|(_, verdict)| verdict.class == OutcomeClass::Misconfigured);

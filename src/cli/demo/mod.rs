@@ -130,10 +130,10 @@ impl Demo {
         let client = EmailServiceClient::new(channel.clone());
         let operator = OperatorServiceClient::new(channel);
         let mut script = Script { system, client, operator, start, report: DemoReport::default() };
-        self.outage(&mut script).await?;
+        self.run_outage(&mut script).await?;
         script.send_until_primary_has_delivered().await?;
-        script.block().await?;
-        script.stall().await?;
+        script.run_domain_block().await?;
+        script.run_stall().await?;
         let mut report = script.report;
         report.unsent = count_unsent(script.client, &report).await?;
         report.read_inbox(&system.inbox, start);
@@ -142,7 +142,7 @@ impl Demo {
     }
 
     /// Sends at a steady rate. Meanwhile the first provider fails in two ways and recovers.
-    async fn outage(&self, script: &mut Script<'_>) -> Result<(), CommandError> {
+    async fn run_outage(&self, script: &mut Script<'_>) -> Result<(), CommandError> {
         let mut sends = JoinSet::new();
         let mut pace = tokio::time::interval(Duration::from_secs(1) / self.rate);
         for index in 0..self.emails {
@@ -203,7 +203,7 @@ impl Script<'_> {
     }
 
     /// One domain blocks the first provider. The emails that bounce are sent again by `policy.resend_blocked`.
-    async fn block(&mut self) -> Result<(), CommandError> {
+    async fn run_domain_block(&mut self) -> Result<(), CommandError> {
         // On a busy machine, events can be so late that the provider is demoted already. Wait until that ends.
         self.send_until(USUAL_DOMAINS, <[Demotion]>::is_empty).await?;
         let fault = DeliveryFault::Blocked(AddressPattern::new(&format!("*@{BLOCKING_DOMAIN}")));
@@ -216,7 +216,7 @@ impl Script<'_> {
     }
 
     /// Makes the first provider accept emails without delivering them until it is demoted, then lets it recover.
-    async fn stall(&mut self) -> Result<(), CommandError> {
+    async fn run_stall(&mut self) -> Result<(), CommandError> {
         let text = "primary goes silent: it accepts emails and delivers none";
         self.switch_to(Fault::Delivery(DeliveryFault::Stall), text)?;
         self.send_until_demoted(USUAL_DOMAINS, is_silent).await?;

@@ -19,6 +19,7 @@ pub(super) type Note = (Duration, String);
 pub(super) struct DemoReport {
     /// The accepted emails, keyed by recipient because a resent copy arrives with a different message ID.
     pub(super) accepted: HashMap<String, AcceptedEmail>,
+    /// How many messages did not reach SUCCESS_SENT in time.
     pub(super) unsent: usize,
     pub(super) notes: Vec<Note>,
     /// Whether something that the demo waited for did not happen.
@@ -39,7 +40,7 @@ struct Arrival {
     recipient: String,
     provider: String,
     at: Duration,
-    times: u32,
+    times_received: u32,
 }
 
 impl DemoReport {
@@ -53,7 +54,7 @@ impl DemoReport {
                 recipient: mail.recipients.join(", "),
                 provider: mail.provider.to_string(),
                 at: (mail.received_at - started_at).try_into().unwrap_or_default(),
-                times: mail.duplicates + 1,
+                times_received: mail.duplicates + 1,
             })
             .collect();
         if let Some(at) = self.arrivals_through(BACKUP).map(|arrival| arrival.at).min() {
@@ -64,7 +65,7 @@ impl DemoReport {
     /// Whether every email is SUCCESS_SENT and arrived exactly once, both working providers were used, and the provider
     /// with the wrong password was reported.
     pub(super) fn has_passed(&self) -> bool {
-        let has_delivered_all = self.unsent == 0 && self.misdelivered() == 0;
+        let has_delivered_all = self.unsent == 0 && self.misdelivered_count() == 0;
         let has_used_both = self.was_used(BACKUP) && self.was_used(PRIMARY);
         has_delivered_all && !self.has_given_up && self.warning.is_some() && has_used_both
     }
@@ -74,10 +75,10 @@ impl DemoReport {
     }
 
     /// Counts the emails that did not arrive exactly once, plus the unexpected recipients.
-    fn misdelivered(&self) -> usize {
+    fn misdelivered_count(&self) -> usize {
         let mut times: HashMap<&str, u32> = HashMap::new();
         for arrival in &self.arrivals {
-            *times.entry(&arrival.recipient).or_default() += arrival.times;
+            *times.entry(&arrival.recipient).or_default() += arrival.times_received;
         }
         let unexpected = times.keys().filter(|recipient| !self.accepted.contains_key(**recipient)).count();
         unexpected + self.accepted.keys().filter(|recipient| times.get(recipient.as_str()) != Some(&1)).count()
@@ -122,7 +123,7 @@ impl fmt::Display for DemoReport {
         }
         let total = self.accepted.len();
         writeln!(f, "\nAll {total} emails are SUCCESS_SENT: {}", yes_or_no(self.unsent))?;
-        writeln!(f, "Each is in exactly one inbox, exactly once: {}", yes_or_no(self.misdelivered()))
+        writeln!(f, "Each is in exactly one inbox, exactly once: {}", yes_or_no(self.misdelivered_count()))
     }
 }
 

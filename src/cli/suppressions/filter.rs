@@ -9,7 +9,7 @@ use crate::{
     cli::{
         CommandError,
         filter::not_blank,
-        input_files::{read_file, timestamp},
+        input_files::{parse_timestamp, read_file},
     },
     config::is_client_name,
     delivery::SuppressionReason,
@@ -65,9 +65,9 @@ pub(super) enum ReasonArg {
 
 impl EntryFilter {
     pub(super) fn read(&self) -> Result<v1::SuppressionFilter, CommandError> {
-        let [created_after, created_before] = period([("--since", &self.since), ("--before", &self.before)])?;
+        let [created_after, created_before] = parse_period([("--since", &self.since), ("--before", &self.before)])?;
         let [added_after, added_before] =
-            period([("--added-since", &self.added_since), ("--added-before", &self.added_before)])?;
+            parse_period([("--added-since", &self.added_since), ("--added-before", &self.added_before)])?;
         let imported = self.imported_from.as_deref().map(read_file).transpose()?;
         Ok(v1::SuppressionFilter {
             address: String::new(),
@@ -83,7 +83,7 @@ impl EntryFilter {
     }
 
     /// The error for an `--imported-from` or `--import-id` that matches no entry.
-    pub(super) fn unknown_import(&self) -> CommandError {
+    pub(super) fn unknown_import_error(&self) -> CommandError {
         CommandError::NotFound(match &self.imported_from {
             Some(file) => format!(
                 "{}: no entry is from a file with this content: it was changed after the import, or its entries are gone\n  \
@@ -109,8 +109,8 @@ impl ReasonArg {
 }
 
 /// Reads the two options of a period, which must not end before it begins.
-fn period(options: [(&str, &Option<String>); 2]) -> Result<[Option<Timestamp>; 2], CommandError> {
-    let [begin, end] = options.map(|(name, text)| text.as_deref().map(|text| timestamp(name, text)).transpose());
+fn parse_period(options: [(&str, &Option<String>); 2]) -> Result<[Option<Timestamp>; 2], CommandError> {
+    let [begin, end] = options.map(|(name, text)| text.as_deref().map(|text| parse_timestamp(name, text)).transpose());
     match [begin?, end?] {
         [Some(begin), Some(end)] if (begin.seconds, begin.nanos) > (end.seconds, end.nanos) => {
             Err(CommandError::Usage(format!("{} is later than {}", options[0].0, options[1].0)))

@@ -85,9 +85,9 @@ impl ImportFile {
             for csv in entries.parts.into_files() {
                 let (csv, import_id) = (csv.into(), import_id.clone());
                 let request = service.request(v1::ImportSuppressionsRequest { csv, import_id, ..Default::default() });
-                output::progress(&format!("{added} of {found} added"));
+                output::show_progress(&format!("{added} of {found} added"));
                 let answer = client.import_suppressions(request).await;
-                output::progress("");
+                output::clear_progress();
                 added += answer?.into_inner().added;
             }
         }

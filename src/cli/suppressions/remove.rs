@@ -118,7 +118,7 @@ impl Remove {
 
         let mut client = service.connect_as_operator().await?;
         if !filter.import_id.is_empty() && !is_imported(filter.import_id.clone(), service, &mut client).await? {
-            return Err(self.filter.unknown_import());
+            return Err(self.filter.unknown_import_error());
         }
         let base = RemoveSuppressionsRequest { filter: Some(filter), dry_run: self.dry_run, ..Default::default() };
         let mut requests = match &self.file {
@@ -196,6 +196,7 @@ fn requests_for(base: &RemoveSuppressionsRequest, entries: Vec<NamedEntry>) -> V
     for (client, addresses) in by_client {
         let mut request = base.clone();
         let filter = request.filter.get_or_insert_default();
+        // An empty client means the entry for all clients. `None` means every entry of the address.
         match client {
             Some(client) if !filter.client.is_empty() && filter.client != client => continue,
             Some(client) if client.is_empty() => request.only_for_all_clients = true,

@@ -11,7 +11,7 @@ use std::{env, path::Path};
 use secrecy::SecretString;
 use url::{Host, ParseError, form_urlencoded};
 
-use parameters::{Parameters, TARGET, Variables, decode};
+use parameters::{Parameters, TARGET_SESSION_ATTRS, Variables, decode};
 pub(crate) use protection::{ClientIdentity, DatabaseTls, PemSource, SslMode, Verification};
 
 /// A parsed database URL.
@@ -63,14 +63,14 @@ impl DatabaseUrl {
         let common = [("user", decode(user)?), ("password", decode(password)?), ("dbname", database)];
         let parameters = Parameters::parse(query, variables)?;
 
-        let lists = PER_SERVER.iter().filter_map(|name| Some(parameters.get(name)?.value.as_str()));
+        let lists = PER_SERVER_PARAMETERS.iter().filter_map(|name| Some(parameters.get(name)?.value.as_str()));
         let count = lists.chain([hosts]).map(|list| list.split(',').count()).max().unwrap_or(1);
         let mut servers = Vec::with_capacity(count);
         for index in 0..count {
             let address = Address::at_index(index, hosts, &parameters, variables)?;
             servers.push(address.url(&common, &parameters));
         }
-        let target = parameters.get(TARGET).map(|target| Target::parse(&target.value)).transpose()?;
+        let target = parameters.get(TARGET_SESSION_ATTRS).map(|target| Target::parse(&target.value)).transpose()?;
         let target = target.unwrap_or(if count > 1 { Target::ReadWrite } else { Target::Any });
 
         let mut warnings = parameters.warnings();
@@ -89,9 +89,9 @@ impl DatabaseUrl {
 }
 
 /// The parameters that list a value for each server.
-const PER_SERVER: [&str; 3] = ["host", "hostaddr", "port"];
+const PER_SERVER_PARAMETERS: [&str; 3] = ["host", "hostaddr", "port"];
 
-/// The address of one server: its values of [`PER_SERVER`]. An empty value stands for the default.
+/// The address of one server: its values of [`PER_SERVER_PARAMETERS`]. An empty value stands for the default.
 struct Address([String; 3]);
 
 impl Address {
@@ -117,9 +117,10 @@ impl Address {
     /// Builds a URL with every value in the query string, since sqlx accepts any value there.
     fn url(&self, common: &[(&str, String)], parameters: &Parameters) -> SecretString {
         let common = common.iter().map(|(name, value)| (*name, value));
-        let resolved = common.chain(PER_SERVER.into_iter().zip(&self.0)).filter(|(_, value)| !value.is_empty());
+        let resolved =
+            common.chain(PER_SERVER_PARAMETERS.into_iter().zip(&self.0)).filter(|(_, value)| !value.is_empty());
         let passed_on = parameters.driver_parameters().map(|parameter| (parameter.name.as_str(), &parameter.value));
-        let all = resolved.chain(passed_on.filter(|(name, _)| !PER_SERVER.contains(name)));
+        let all = resolved.chain(passed_on.filter(|(name, _)| !PER_SERVER_PARAMETERS.contains(name)));
         format!("postgres:///?{}", form_urlencoded::Serializer::new(String::new()).extend_pairs(all).finish()).into()
     }
 }
@@ -163,8 +164,10 @@ impl Target {
             "any" | "prefer-standby" => Ok(Self::Any),
             "read-write" => Ok(Self::ReadWrite),
             "primary" => Ok(Self::Primary),
-            "read-only" | "standby" => Err(format!("{TARGET}={word} asks for a server that takes no writes")),
-            _ => Err(format!("{TARGET} is read-write, primary or any")),
+            "read-only" | "standby" => {
+                Err(format!("{TARGET_SESSION_ATTRS}={word} asks for a server that takes no writes"))
+            }
+            _ => Err(format!("{TARGET_SESSION_ATTRS} is read-write, primary or any")),
         }
     }
 }

@@ -5,23 +5,23 @@ use std::net::IpAddr;
 
 use percent_encoding::percent_decode_str;
 
-use crate::config::reader::nearest;
+use crate::config::reader::most_similar;
 
 /// Gives the value of an environment variable.
 pub(super) type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
 
-pub(super) const TARGET: &str = "target_session_attrs";
+pub(super) const TARGET_SESSION_ATTRS: &str = "target_session_attrs";
 
 /// The parameters that are passed to sqlx unchanged, in addition to `options[…]`.
-const PASSED_ON: [&str; 7] =
+const DRIVER_PARAMETERS: [&str; 7] =
     ["application_name", "dbname", "options", "password", "port", "statement-cache-capacity", "user"];
 
 /// The parameters that Postrider interprets itself, each with the variable that gives its default, if any. The order
 /// matters: a later variable overrides an earlier one.
-const INTERPRETED: [(&str, &str); 19] = [
+const OWN_PARAMETERS: [(&str, &str); 19] = [
     ("host", ""),
     ("hostaddr", "PGHOSTADDR"),
-    (TARGET, ""),
+    (TARGET_SESSION_ATTRS, ""),
     ("service", "PGSERVICE"),
     ("ssl", ""),
     ("requiressl", "PGREQUIRESSL"),
@@ -41,7 +41,7 @@ const INTERPRETED: [(&str, &str); 19] = [
 ];
 
 /// Alternative parameter names that sqlx accepts, each with the name in libpq.
-const ALIASES: [(&str, &str); 5] = [
+const ALTERNATIVE_NAMES: [(&str, &str); 5] = [
     ("ssl-mode", "sslmode"),
     ("ssl-ca", "sslrootcert"),
     ("ssl-root-cert", "sslrootcert"),
@@ -55,7 +55,7 @@ pub(super) struct Parameters(Vec<Parameter>);
 pub(super) struct Parameter {
     /// Its name in libpq.
     pub name: String,
-    /// The name that the user wrote, for error messages. It may be an alias or an environment variable.
+    /// The name that the user wrote, for error messages. It may be an alternative name or a variable.
     pub given_as: String,
     pub value: String,
 }
@@ -64,7 +64,7 @@ impl Parameters {
     /// Reads the part of a URL after the `?`.
     pub(crate) fn parse(query: &str, variables: Variables<'_>) -> Result<Self, String> {
         let mut parameters = Self(Vec::new());
-        for (name, variable) in INTERPRETED.into_iter().filter(|(_, variable)| !variable.is_empty()) {
+        for (name, variable) in OWN_PARAMETERS.into_iter().filter(|(_, variable)| !variable.is_empty()) {
             if let Some(value) = variables(variable).filter(|value| !value.is_empty()) {
                 parameters.add(name, variable, value);
             }
@@ -72,7 +72,8 @@ impl Parameters {
         for pair in query.split('&').filter(|pair| !pair.is_empty()) {
             let (given_as, value) = pair.split_once('=').unwrap_or((pair, ""));
             let given_as = decode(given_as)?;
-            let name = ALIASES.iter().find(|(alias, _)| *alias == given_as).map_or(&*given_as, |(_, name)| name);
+            let name =
+                ALTERNATIVE_NAMES.iter().find(|(other, _)| *other == given_as).map_or(&*given_as, |(_, name)| name);
             // A `+` stays a plus sign, as in libpq. Only in `options` is it a space: URL builders write
             // `-c+name=value`.
             let value = if name.starts_with("options") { decode(&value.replace('+', " ")) } else { decode(value) };
@@ -87,6 +88,7 @@ impl Parameters {
         Ok(parameters)
     }
 
+    /// Adds a parameter. `ssl=true` and `requiressl=1` become `sslmode=require`, unless `sslmode` already verifies.
     fn add(&mut self, name: &str, given_as: &str, value: String) {
         let asks_for_tls = matches!((name, value.as_str()), ("ssl", "true") | ("requiressl", "1"));
         let given_as = given_as.to_owned();
@@ -117,20 +119,20 @@ impl Parameters {
     }
 
     pub(crate) fn driver_parameters(&self) -> impl Iterator<Item = &Parameter> {
-        self.0.iter().filter(|parameter| parameter.is_passed_on())
+        self.0.iter().filter(|parameter| parameter.is_for_driver())
     }
 
     /// Returns a warning for each unknown parameter.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let known: Vec<&str> = PASSED_ON.into_iter().chain(INTERPRETED.map(|(name, _)| name)).collect();
+        let known: Vec<&str> = DRIVER_PARAMETERS.into_iter().chain(OWN_PARAMETERS.map(|(name, _)| name)).collect();
         let mut warnings = Vec::new();
         for parameter in &self.0 {
-            if parameter.is_passed_on() || known.contains(&parameter.name.as_str()) {
+            if parameter.is_for_driver() || known.contains(&parameter.name.as_str()) {
                 continue;
             }
             // If the value contains an `@`, the name may really be a part of the password, so do not show it.
             let name = if parameter.value.contains('@') { "…" } else { parameter.name.as_str() };
-            let suggestion = nearest(name, known.iter().copied());
+            let suggestion = most_similar(name, known.iter().copied());
             let hint = suggestion.map(|suggestion| format!(", did you mean {suggestion}?")).unwrap_or_default();
             warnings.push(format!("the parameter \"{name}\" is unknown and has no effect{hint}"));
         }
@@ -139,29 +141,33 @@ impl Parameters {
 }
 
 impl Parameter {
-    fn is_passed_on(&self) -> bool {
-        PASSED_ON.contains(&self.name.as_str()) || self.name.starts_with("options[")
+    fn is_for_driver(&self) -> bool {
+        DRIVER_PARAMETERS.contains(&self.name.as_str()) || self.name.starts_with("options[")
     }
 
     /// Checks a value that is a number or one of a few words.
     fn check(&self) -> Result<(), String> {
         let value = self.value.as_str();
-        // `words` is a text such as "a, b or c". It lists the valid values, and also goes into the error message.
-        let one_of = |words: &'static str| {
-            let mut valid = words.split([',', ' ']).filter(|choice| !matches!(*choice, "" | "or"));
-            (valid.any(|choice| choice.eq_ignore_ascii_case(value)), words)
+        // The valid values are `others` and `last`. The error lists them as "a, b or c".
+        let one_of = |others: &[&str], last: &str| {
+            let is_valid =
+                last.eq_ignore_ascii_case(value) || others.iter().any(|word| word.eq_ignore_ascii_case(value));
+            (is_valid, format!("{} or {last}", others.join(", ")))
         };
         let (is_valid, expected) = match self.name.as_str() {
-            "port" => (value.split(',').all(|port| port.parse::<u16>().is_ok()), "a number up to 65535"),
-            "hostaddr" => (value.split(',').all(|address| address.parse::<IpAddr>().is_ok()), "an IP address"),
-            "statement-cache-capacity" => (value.parse::<usize>().is_ok(), "a whole number"),
-            "sslmode" => one_of("disable, allow, prefer, require, verify-ca or verify-full"),
-            "ssl" => (value == "false", "true or false"),
-            "requiressl" => (value == "0", "1 or 0"),
-            "channel_binding" | "gssencmode" => one_of("disable, prefer or require"),
-            "sslcertmode" => one_of("disable, allow or require"),
-            "sslnegotiation" => one_of("postgres or direct"),
-            "ssl_min_protocol_version" if !value.is_empty() => one_of("TLSv1, TLSv1.1, TLSv1.2 or TLSv1.3"),
+            "port" => (value.split(',').all(|port| port.parse::<u16>().is_ok()), "a number up to 65535".to_owned()),
+            "hostaddr" => {
+                (value.split(',').all(|address| address.parse::<IpAddr>().is_ok()), "an IP address".to_owned())
+            }
+            "statement-cache-capacity" => (value.parse::<usize>().is_ok(), "a whole number".to_owned()),
+            "sslmode" => one_of(&["disable", "allow", "prefer", "require", "verify-ca"], "verify-full"),
+            // `Parameters::add` never stores ssl=true or requiressl=1 under these names, so only false and 0 are valid.
+            "ssl" => (value == "false", "true or false".to_owned()),
+            "requiressl" => (value == "0", "1 or 0".to_owned()),
+            "channel_binding" | "gssencmode" => one_of(&["disable", "prefer"], "require"),
+            "sslcertmode" => one_of(&["disable", "allow"], "require"),
+            "sslnegotiation" => one_of(&["postgres"], "direct"),
+            "ssl_min_protocol_version" if !value.is_empty() => one_of(&["TLSv1", "TLSv1.1", "TLSv1.2"], "TLSv1.3"),
             _ => return Ok(()),
         };
         if is_valid { Ok(()) } else { Err(format!("{} is {expected}", self.given_as)) }

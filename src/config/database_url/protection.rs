@@ -134,12 +134,12 @@ impl PemSource {
         self.read("a certificate revocation list")
     }
 
-    fn read<T: PemObject>(&self, what: &str) -> Result<Vec<T>, String> {
+    fn read<T: PemObject>(&self, description: &str) -> Result<Vec<T>, String> {
         let pem = self.file().map_or_else(|| Ok(self.value.clone().into_bytes()), read_pem);
         let pem =
             pem.map_err(|error| format!("{}: the file cannot be read: {error}{}", self.name, self.directory_hint()))?;
         let items = T::pem_slice_iter(&pem).collect::<Result<Vec<T>, _>>().ok().filter(|items| !items.is_empty());
-        items.ok_or_else(|| format!("{}: expected a file with {what} in PEM", self.name))
+        items.ok_or_else(|| format!("{}: expected a file with {description} in PEM", self.name))
     }
 
     /// Names the directory that a relative path starts from, for an error message. The path itself is left out, since

@@ -127,7 +127,7 @@ impl Provider {
     }
 
     /// Whether failed logins can lock the account or get our IP address blocked, as is common at SMTP relays.
-    pub(crate) fn counts_failed_logins(&self) -> bool {
+    pub(crate) fn may_ban_for_failed_logins(&self) -> bool {
         matches!(self.kind, ProviderKind::Smtp(_))
     }
 

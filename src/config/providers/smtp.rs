@@ -6,7 +6,7 @@ use secrecy::SecretString;
 
 use super::{OAuth, Proxy, oauth};
 use crate::config::{
-    addresses::{address, is_loopback},
+    addresses::{is_loopback, parse_ip},
     credentials::{check_file, check_identity, read_ca_certificates, read_private_key},
     reader::{DAY, EnumValue, HOUR, MINUTE, SECOND, SettingsProblems, is_domain, millis, section},
 };
@@ -150,7 +150,7 @@ pub(super) fn check(path: &str, smtp: &SmtpProvider, problems: &mut SettingsProb
     let path_of = |key: &str| format!("{path}.{key}");
     let error_text = "expected a host name or an IP address, without a port";
     problems.require(
-        address(&smtp.host).is_some() || is_domain(&smtp.host),
+        parse_ip(&smtp.host).is_some() || is_domain(&smtp.host),
         &[&path_of("host")],
         &smtp.host,
         error_text,

@@ -35,7 +35,7 @@ impl<'a> SettingsReader<'a> {
         let section = defaults.visit(&mut reader);
         for (key, node) in &reader.table {
             let path = reader.path_of(key);
-            let hint = match nearest(key, reader.requested_keys.iter().map(String::as_str)) {
+            let hint = match most_similar(key, reader.requested_keys.iter().map(String::as_str)) {
                 Some(suggestion) => format!("unknown setting, did you mean {}?", reader.path_of(suggestion)),
                 None => "unknown setting".to_owned(),
             };

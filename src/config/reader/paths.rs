@@ -26,7 +26,7 @@ fn locate_below(setting: &str, value: &mut RawValue, folder: Option<&Path>, prob
             match locate(Path::new(file), folder) {
                 Location::Absolute => {}
                 Location::BesideSettings(found) => *file = found,
-                Location::Tried(paths) => problems.set_tried(setting, paths),
+                Location::Tried(paths) => problems.set_tried_paths(setting, paths),
             }
         }
         _ => {}

@@ -9,7 +9,7 @@ use std::{
 use super::value::{Value, ValueOrigin};
 use crate::plural::counted;
 
-pub(crate) const DOMAIN_PATTERN: &str =
+pub(crate) const EXPECTED_DOMAIN_PATTERN: &str =
     "expected a domain such as \"example.com\", or \"*.example.com\" for all its subdomains; in ASCII (xn--…)";
 
 /// Checks the name of a provider or a chain, which is used in logs, metrics and environment variables. `all` holds
@@ -91,6 +91,7 @@ struct SettingsProblem {
     /// The first part of the path; empty for a problem of the whole file.
     table: String,
     path: String,
+    /// The text that is shown to the user.
     line: String,
 }
 
@@ -101,7 +102,7 @@ impl SettingsProblems {
     }
 
     /// Remembers where the file of a setting was looked for, for later problem messages.
-    pub(crate) fn set_tried(&mut self, path: &str, files: Vec<PathBuf>) {
+    pub(crate) fn set_tried_paths(&mut self, path: &str, files: Vec<PathBuf>) {
         self.tried.insert(path.to_owned(), files);
     }
 
@@ -202,7 +203,7 @@ impl SettingsProblems {
 }
 
 /// The known name that is most similar, if one is similar enough.
-pub(crate) fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+pub(crate) fn most_similar<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     known
         .into_iter()
         .map(|candidate| (strsim::damerau_levenshtein(name, candidate), candidate))
@@ -223,10 +224,10 @@ mod tests {
     #[test]
     fn the_nearest_name_is_found_if_it_is_similar() {
         let known = ["lease", "lease_renewal", "poll_shortest", "pause"];
-        assert_eq!(nearest("leese", known), Some("lease"));
-        assert_eq!(nearest("poll_shortset", known), Some("poll_shortest"));
-        assert_eq!(nearest("leaserenewal", known), Some("lease_renewal"));
-        assert_eq!(nearest("colour", known), None);
+        assert_eq!(most_similar("leese", known), Some("lease"));
+        assert_eq!(most_similar("poll_shortset", known), Some("poll_shortest"));
+        assert_eq!(most_similar("leaserenewal", known), Some("lease_renewal"));
+        assert_eq!(most_similar("colour", known), None);
     }
 
     #[test]

@@ -72,7 +72,7 @@ impl RawValue {
             RawValue::Bool(value) => value.to_string(),
             RawValue::List(items) => format!("[{}]", items.iter().map(RawValue::show).collect::<Vec<_>>().join(", ")),
             RawValue::Table(_) => "a table".to_owned(),
-            RawValue::Other(error_text) => error_text.clone(),
+            RawValue::Other(description) => description.clone(),
         }
     }
 }
@@ -81,13 +81,13 @@ impl RawValue {
 fn quote(text: &str) -> String {
     let text = redact(text);
     match text.char_indices().nth(80) {
-        Some((end, _)) => literal(format!("{}…", &text[..end])),
-        None => literal(text),
+        Some((end, _)) => toml_string(format!("{}…", &text[..end])),
+        None => toml_string(text),
     }
 }
 
 /// Formats the text as a TOML string. JSON's escapes are all valid in TOML.
-fn literal(text: String) -> String {
+fn toml_string(text: String) -> String {
     serde_json::Value::from(text).to_string()
 }
 
@@ -198,15 +198,15 @@ impl Value for String {
     fn show(&self) -> String {
         // The text is not shortened, since the output of `check-config` can be saved as a settings file. Only URLs are
         // redacted, since no other text should hold a secret.
-        if self.contains("://") { self.show_redacted() } else { literal(self.clone()) }
+        if self.contains("://") { self.show_redacted() } else { toml_string(self.clone()) }
     }
 
     fn unredacted(&self) -> String {
-        literal(self.clone())
+        toml_string(self.clone())
     }
 
     fn show_redacted(&self) -> String {
-        literal(redact(self))
+        toml_string(redact(self))
     }
 }
 
@@ -220,7 +220,7 @@ impl Value for PathBuf {
     }
 
     fn show(&self) -> String {
-        literal(self.display().to_string())
+        toml_string(self.display().to_string())
     }
 
     fn file(&self) -> Option<&Path> {

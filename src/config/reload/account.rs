@@ -5,7 +5,7 @@ use crate::config::Provider;
 
 /// The settings that identify an account. Their hash is stored. The only secret among them is the API key, which the
 /// provider generates at random, so it cannot be guessed from the hash.
-const IDENTITY: [&str; 14] = [
+const IDENTITY_SETTINGS: [&str; 14] = [
     "kind",
     "url",
     "host",
@@ -23,7 +23,7 @@ const IDENTITY: [&str; 14] = [
 ];
 
 /// The secrets that a person may have chosen. A stored hash of them would allow offline guessing.
-const PASSWORDS: [&str; 4] = ["password", "token", "oauth.client_secret", "oauth.refresh_token"];
+const PASSWORD_SETTINGS: [&str; 4] = ["password", "token", "oauth.client_secret", "oauth.refresh_token"];
 
 /// Hashes of the account and the credentials of a provider. Limits and timeouts are not part of them.
 #[derive(Clone, PartialEq, Eq)]
@@ -38,7 +38,10 @@ impl AccountFingerprint {
     /// The fingerprint of the account that these settings use.
     pub(crate) fn from_provider(provider: &Provider) -> Self {
         let settings = Fingerprint::from_section(provider.clone());
-        Self { identity: settings.combined_hash(&IDENTITY), passwords: settings.combined_hash(&PASSWORDS) }
+        Self {
+            identity: settings.combined_hash(&IDENTITY_SETTINGS),
+            passwords: settings.combined_hash(&PASSWORD_SETTINGS),
+        }
     }
 }
 

@@ -71,7 +71,7 @@ impl Changes {
     }
 
     /// Whether anything differs in this table, such as `providers.backup`.
-    pub(crate) fn affect(&self, table: &str) -> bool {
+    pub(crate) fn affect_table(&self, table: &str) -> bool {
         self.paths().any(|path| is_within(path, table) || is_within(table, path))
     }
 

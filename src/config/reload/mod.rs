@@ -157,7 +157,7 @@ impl SettingsSource {
             return Ok(reloaded);
         }
         let (edits, mut problems) = (self.edits(), SettingsProblems::default());
-        for path in changed.iter().filter(|path| edits.affect(table_of(path))) {
+        for path in changed.iter().filter(|path| edits.affect_table(table_of(path))) {
             let table = table_of(path);
             let line =
                 format!("{path}: has changed, and so has {table} in the settings file; send SIGHUP to apply both");

@@ -40,8 +40,10 @@ struct Run<'a> {
 /// Returns the clients for which `policy.resend_blocked` is on.
 pub(crate) fn resending_clients(settings: &Settings) -> ResendingClients<'_> {
     let is_default = settings.policy.resend_blocked;
-    let exceptions =
-        settings.clients.iter().filter(|(_, client)| client.policy.over(&settings.policy).resend_blocked != is_default);
+    let exceptions = settings
+        .clients
+        .iter()
+        .filter(|(_, client)| client.policy.applied_to(&settings.policy).resend_blocked != is_default);
     ResendingClients { is_default, exceptions: exceptions.map(|(name, _)| name.as_str()).collect() }
 }
 

@@ -20,7 +20,7 @@ const CLAIM_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub(super) struct TrialPacing {
     /// The number of emails in the demotion's scope since this process last sent a trial.
-    emails: u32,
+    emails_since_trial: u32,
     claimed_at: Option<Instant>,
 }
 
@@ -40,8 +40,8 @@ impl HealthTracker {
     pub(in crate::chain) fn count_demoted_email(&self, scope: &DemotionScope) -> u32 {
         let mut state = self.shared.state.lock();
         let pacing = state.trial_pacing.entry(scope.clone()).or_default();
-        pacing.emails = pacing.emails.saturating_add(1);
-        pacing.emails
+        pacing.emails_since_trial = pacing.emails_since_trial.saturating_add(1);
+        pacing.emails_since_trial
     }
 
     /// Returns whether the caller may claim the trial. If so, no other caller may for [`CLAIM_INTERVAL`].
@@ -59,7 +59,7 @@ impl HealthTracker {
     /// Records that an email of this process has become the trial.
     pub(in crate::chain) fn record_trial(&self, scope: &DemotionScope) {
         if let Some(pacing) = self.shared.state.lock().trial_pacing.get_mut(scope) {
-            pacing.emails = 0;
+            pacing.emails_since_trial = 0;
         }
     }
 }

@@ -23,7 +23,7 @@ use crate::{
     },
 };
 
-/// When to check again for a provider that an operator turned off.
+/// How soon to look again at the mode of a provider that an operator turned off.
 const MODE_RECHECK_DELAY: Duration = Duration::from_secs(30);
 
 /// An outage ends at the first success that comes at least this long after the last failover. Used only for logging.
@@ -33,6 +33,7 @@ pub(super) struct TrackerState {
     pub(super) breaker: CircuitBreaker,
     pub(super) cooldowns: Cooldowns,
     pub(super) deferrals: Deferrals,
+    /// The refusals that may be about our account or about the message.
     pub(super) unclear_refusals: UnclearRefusals,
     pub(super) mode: ProviderMode,
     pub(super) demotions: Vec<Demotion>,
@@ -41,7 +42,7 @@ pub(super) struct TrackerState {
     pub(super) causes: BTreeMap<UnavailableReason, HealthCause>,
     /// Whether the account was marked as misconfigured before this process read its settings, and no call or check has
     /// confirmed that since.
-    pub(super) is_unconfirmed: bool,
+    pub(super) is_misconfiguration_inherited: bool,
     pub(super) logged: LoggedHealth,
     /// When a message was last sent through another provider in the current outage.
     pub(super) last_failover_at: Option<Instant>,
@@ -71,7 +72,7 @@ impl TrackerState {
             demotions: Vec::new(),
             trial_pacing: BTreeMap::new(),
             causes: BTreeMap::new(),
-            is_unconfirmed: false,
+            is_misconfiguration_inherited: false,
             logged: LoggedHealth::HEALTHY,
             last_failover_at: None,
             unshared: HealthChange::default(),
@@ -95,8 +96,8 @@ impl TrackerState {
         self.collected_token = self.change_token();
     }
 
-    /// Whether a misconfigured account is still unconfirmed once the remote health is merged.
-    pub(super) fn is_unconfirmed_after(&self, remote: &ProviderHealth<Instant>) -> bool {
+    /// The value of `is_misconfiguration_inherited` once the remote health is merged.
+    pub(super) fn is_misconfiguration_inherited_after(&self, remote: &ProviderHealth<Instant>) -> bool {
         let is_first_merge = self.version == 0;
         if is_first_merge {
             return remote.misconfigured_until.is_some() && !self.cooldowns.is_misconfigured();
@@ -105,7 +106,7 @@ impl TrackerState {
         let local_cause = self.causes.get(&UnavailableReason::Misconfigured);
         let remote_cause = remote.causes.get(&UnavailableReason::Misconfigured);
         let has_same_cause = remote_cause.is_none() || remote_cause == local_cause;
-        self.is_unconfirmed && self.cooldowns.is_misconfigured() && has_same_cause
+        self.is_misconfiguration_inherited && self.cooldowns.is_misconfigured() && has_same_cause
     }
 
     pub(super) fn admits(&self, call: CallContext<'_>, now: Instant) -> Result<(), Unavailable> {
@@ -137,7 +138,7 @@ impl TrackerState {
 
     pub(super) fn set_cause(&mut self, reason: UnavailableReason, cause: Option<HealthCause>) {
         if reason == UnavailableReason::Misconfigured {
-            self.is_unconfirmed = false;
+            self.is_misconfiguration_inherited = false;
         }
         match cause {
             Some(cause) => self.causes.insert(reason, cause),
@@ -191,7 +192,7 @@ impl TrackerState {
         let is_closed = self.breaker.circuit_state(now) == CircuitState::Closed;
         LoggedHealth {
             account_cause: if is_misconfigured { self.cause(&UnavailableReason::Misconfigured) } else { None },
-            is_unconfirmed: self.is_unconfirmed && is_misconfigured,
+            is_unconfirmed: self.is_misconfiguration_inherited && is_misconfigured,
             circuit_cause: if is_closed { None } else { self.cause(&UnavailableReason::CircuitOpen) },
             circuit: self.breaker.circuit_state(now),
             unavailable: reasons.max_by_key(|reason| reason.until),
