@@ -64,7 +64,7 @@ pub(super) fn client_id(headers: &HeaderMap) -> Result<ClientId, Status> {
 /// Reads the client, the correlation ID and the trace context of a call.
 pub(super) fn caller(headers: &HeaderMap) -> Result<Caller, Status> {
     let client = client_id(headers)?;
-    let trace = telemetry::accept_context(headers);
+    let trace = telemetry::context_for_new_message(headers);
     Ok(Caller { client, correlation_id: correlation_id(headers, &trace), trace })
 }
 

@@ -130,7 +130,7 @@ impl Maintenance {
 
     /// Counts messages for metrics. Each process with the role `maintain` reports the counts of the whole outbox.
     async fn count(&self) {
-        while telemetry::has_readers() {
+        while telemetry::has_metric_readers() {
             if let Some(counts) = self.log_failure("count messages", self.outbox.counts()).await
                 && let Some(ages) = self.log_failure("find the oldest due messages", self.outbox.oldest_due()).await
                 && let Some(paused) = self.log_failure("count paused lanes", self.outbox.lanes_paused()).await
@@ -143,7 +143,7 @@ impl Maintenance {
 
     /// Counts, for metrics, the sent messages whose delivery event is overdue.
     async fn count_unreported(&self) {
-        while telemetry::has_readers() {
+        while telemetry::has_metric_readers() {
             let settings = self.settings.get();
             let reporting = settings.providers.iter().filter(|(_, provider)| provider.reports_deliveries());
             let check = ReportCheck {
@@ -236,7 +236,7 @@ impl Maintenance {
             if let Some(RetentionBacklog { overdue, oldest }) =
                 self.log_failure("count messages past their retention", retention.backlog()).await
             {
-                self.gauges.set_kept(overdue, oldest);
+                self.gauges.set_retention_backlog(overdue, oldest);
             }
             let since_1970 = self.outbox.clock().now() - OffsetDateTime::UNIX_EPOCH;
             self.gauges.set_cleaned_up(since_1970.try_into().unwrap_or_default());
@@ -253,7 +253,7 @@ impl Maintenance {
     async fn sweep(&self, retention: &mut RetentionJob) {
         let sweep = retention.sweep().inspect_err(|error| self.sweeps.record_failed(error));
         let Some(objects) = self.log_failure("sweep the content store", sweep).await else { return };
-        match retention.copy_warning() {
+        match retention.clone_warning() {
             Some(warning) => self.sweeps.record_missed(warning.to_owned()),
             None => self.sweeps.record_swept(),
         }
@@ -275,9 +275,9 @@ impl Maintenance {
     async fn purge(&self) {
         let mut content = ContentPurge::new(self.outbox.clone(), self.retention.batch);
         loop {
-            self.log_failure("remove the bodies of sensitive emails", content.drop_sensitive()).await;
+            self.log_failure("remove the bodies of sensitive emails", content.remove_sensitive_bodies()).await;
             if self.retention.content_after_success != SentContent::Keep {
-                self.log_failure("remove the content of sent messages", content.drop_sent()).await;
+                self.log_failure("remove the content of sent messages", content.remove_sent_content()).await;
             }
             tokio::time::sleep(self.retention.interval).await;
         }

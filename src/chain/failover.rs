@@ -104,7 +104,7 @@ impl FailoverRound {
             self.wait_for_busy_providers().await;
         }
 
-        telemetry::end_dispatch(&self.round);
+        telemetry::end_round(&self.round);
         self.round.ready_at = self.ready_at();
         self.find_block_reason();
         self.round

@@ -70,7 +70,7 @@ impl ManagedProviders {
             Some(before) => Arc::new(before.replace_with(adapter, settings)),
             None => {
                 telemetry::record_provider_added(adapter.name());
-                telemetry::start_circuit_changes(adapter.name(), CircuitState::ALL.map(CircuitState::label));
+                telemetry::init_circuit_change_counters(adapter.name(), CircuitState::ALL.map(CircuitState::label));
                 let added = ManagedProvider::new(adapter, settings, self.context.clone());
                 added.health.set_initial_mode(mode);
                 Arc::new(added)

@@ -179,8 +179,8 @@ impl Sessions {
     }
 
     /// Records the form as submitted. Returns `false` if it was submitted before, or if the session has ended.
-    pub(crate) async fn record_submission(&self, session: &Session, form_key: &str) -> Result<bool, StoreError> {
-        self.store.record_submission(&session.hash(), &sha256::hash(form_key)).await
+    pub(crate) async fn record_submitted_form(&self, session: &Session, form_key: &str) -> Result<bool, StoreError> {
+        self.store.record_submitted_form(&session.hash(), &sha256::hash(form_key)).await
     }
 
     /// Ends the session for all processes.

@@ -166,7 +166,7 @@ impl ContentStore {
     /// Counts an email whose content was not uploaded. Returns the error if the email is to be refused.
     pub(crate) fn record_not_uploaded(&self, error: RequestError) -> Result<(), RequestError> {
         let is_refused = self.settings.when_unavailable == WhenUnavailable::Refuse;
-        telemetry::count_content_missed(if is_refused { "refused" } else { "kept_in_database" });
+        telemetry::count_content_failure(if is_refused { "refused" } else { "kept_in_database" });
         self.failures.record_failed_upload(&error, self.clock.now());
         if is_refused { Err(error) } else { Ok(()) }
     }

@@ -433,7 +433,7 @@ impl ClaimLoop<'_> {
         if let Some(unblock_at) = self.content_wait.next_at() {
             next = next.min(unblock_at);
         }
-        if let Some(check_at) = self.dispatcher.outbox.check_unconfirmed_at() {
+        if let Some(check_at) = self.dispatcher.outbox.next_unconfirmed_lookup() {
             next = next.min(check_at);
         }
         if let Some(due_at) = self.lane_index.lock().next_due(self.now()) {

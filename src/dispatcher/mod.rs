@@ -84,7 +84,7 @@ impl Dispatcher {
     /// attempts in progress up to the drain limit, and writes all results back. Messages for which no provider was
     /// called yet are released; an attempt still in progress at the drain limit has an unknown outcome.
     pub async fn run(self, express: ExpressReceiver, stop: CancellationToken) {
-        telemetry::observe_suppression();
+        telemetry::init_suppression_counters();
         let outage = DatabaseOutage::default();
         let leases = Leases::new(self.outbox.clone(), outage.clone(), self.settings.lease);
         let renewal = leases.clone().spawn_renewal(self.settings.lease_renewal);

@@ -150,7 +150,7 @@ impl Sender {
 
     /// Sends one message, in a span that lasts until its result is written.
     pub(super) async fn send(&self, job: SendJob, message: Arc<Message>, suppressed: Option<SuppressedRecipients>) {
-        let span = telemetry::dispatch_span(&message, &job.claimed.chain);
+        let span = telemetry::round_span(&message, &job.claimed.chain);
         // Boxed, since the future is large and a task is moved several times before it runs.
         Box::pin(self.offer(job, message, suppressed)).instrument(span).await;
     }
@@ -317,7 +317,7 @@ impl Sender {
                 Postponement { fault: ContentFault::Other, delay }
             }
             StoreError::ContentMissing(_) => {
-                telemetry::count_content_missed("postponed");
+                telemetry::count_content_failure("postponed");
                 tracing::warn!(%message_id, %error, "the content of a message was not found; it is postponed");
                 let has_store = self.outbox.content_store().is_some();
                 let fault = if has_store { ContentFault::Missing } else { ContentFault::Other };
@@ -325,7 +325,7 @@ impl Sender {
             }
             // Only at debug level: the store logs its own failures, without a line for each message.
             StoreError::ContentStoreUnavailable(failure) => {
-                telemetry::count_content_missed("postponed");
+                telemetry::count_content_failure("postponed");
                 tracing::debug!(%message_id, %error, "the content of a message was not read; it is postponed");
                 Postponement::after_read(failure.failing_for, delay)
             }

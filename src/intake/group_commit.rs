@@ -89,7 +89,7 @@ impl Shared {
             let started_at = self.outbox.clock().now();
             match self.store_with_retries(&members).await {
                 Ok(stored_rows) => {
-                    telemetry::count_flush(stored_rows.len());
+                    telemetry::count_group_commit(stored_rows.len());
                     groups.extend(self.answer_group(members, &stored_rows, started_at).await);
                 }
                 Err(CommitError { error, .. }) if error.is_refusal() && members.len() > 1 => {

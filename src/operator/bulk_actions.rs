@@ -239,7 +239,7 @@ impl Operator {
         while let size @ 1.. = batch_size(limit, total.messages)
             && let Some(ids) = self.next_batch(&mut selected, size).await?
         {
-            let canceled = if dry_run { outbox.count_cancelable(&ids).await } else { outbox.cancel_many(&ids).await };
+            let canceled = if dry_run { outbox.preview_cancel(&ids).await } else { outbox.cancel_many(&ids).await };
             for status in canceled? {
                 total.messages += 1;
                 total.may_have_been_sent += u64::from(status != delivery::Status::Canceled);

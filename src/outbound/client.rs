@@ -86,7 +86,7 @@ impl Client {
         let sent = self.http.request(method, url).headers(headers).body(Body::wrap(body)).send();
         match timeout_at(deadline, sent).await {
             Ok(Ok(response)) => {
-                telemetry::record_stage("http.response", response.status().as_u16());
+                telemetry::record_provider_reply("http.response", response.status().as_u16());
                 Ok(ApiResponse::read(response, deadline).await)
             }
             Ok(Err(error)) => Err(RequestFailure::read(&error)),

@@ -38,7 +38,7 @@ pub struct Acceptor {
 impl Acceptor {
     /// Accepts the requests of the source with that name on behalf of `client`.
     pub fn new(intake: Intake, source: &str, client: ClientId) -> Self {
-        telemetry::observe_intake_refusals(source, &RefusalCode::ALL.map(RefusalCode::as_str));
+        telemetry::init_source_refusal_counters(source, &RefusalCode::ALL.map(RefusalCode::as_str));
         Self { intake, source: source.to_owned(), client }
     }
 
@@ -55,7 +55,7 @@ impl Acceptor {
             if id_ms >= LATEST_ID_MS {
                 tracing::error!(source = self.source, message_id = %id, "request skipped: its id is out of range");
                 let reason = RefusalCode::INVALID.as_str();
-                telemetry::count_intake_refusal(&self.source, reason);
+                telemetry::count_source_refusal(&self.source, reason);
                 self.intake.refusals().record(
                     Some(&self.client),
                     None,
@@ -82,7 +82,7 @@ impl Acceptor {
         let report = |id: MessageId, code: RefusalCode| {
             let code = code.as_str();
             tracing::warn!(source = self.source, message_id = %id, code, "an SQL request was refused");
-            telemetry::count_intake_refusal(&self.source, code);
+            telemetry::count_source_refusal(&self.source, code);
         };
         Box::pin(self.intake.accept_assigned(&self.client, chunk, json_request::email_request, report)).await
     }

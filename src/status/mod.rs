@@ -104,7 +104,7 @@ impl StatusLookup {
 
     /// Explains why a message was not found. `owner` says whose messages were searched: "this client" or "any client".
     pub(crate) fn not_found(&self, id: MessageId, owner: &'static str) -> NotFound {
-        if self.outbox.retention_passed(id, &self.retention) {
+        if self.outbox.is_past_retention(id, &self.retention) {
             NotFound::RetentionPassed { id, kept: self.retention.finished }
         } else {
             NotFound::Unknown { id, owner }

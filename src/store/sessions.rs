@@ -79,7 +79,7 @@ impl SessionStore {
     ///
     /// This does not use `Runner::with_retries`: if the connection broke after the commit, a retry would return
     /// `false`.
-    pub(crate) async fn record_submission(&self, cookie_hash: &[u8], form_hash: &[u8]) -> Result<bool, StoreError> {
+    pub(crate) async fn record_submitted_form(&self, cookie_hash: &[u8], form_hash: &[u8]) -> Result<bool, StoreError> {
         let statement = sqlx::query!(
             "update console_session
             set submitted_forms = (array_prepend($2::bytea, submitted_forms))[:$3]

@@ -398,7 +398,7 @@ impl Session {
         let client = transaction.client.clone();
         self.identity.confirm(&client, &self.server.clients.get())?;
         let ReceivedEmail { request, memory } = transaction.finish()?;
-        let trace = telemetry::accept_context(&HeaderMap::new());
+        let trace = telemetry::context_for_new_message(&HeaderMap::new());
         let caller = Caller { client, correlation_id: telemetry::trace_id(&trace).map(str::to_owned), trace };
         let limit = self.server.call_timeout;
         let answer =

@@ -21,7 +21,7 @@ use uuid::Uuid;
 use super::{collector, export_settings::ExportSettings, metrics};
 
 /// Whether metrics are exported or kept for scraping.
-static HAS_READERS: AtomicBool = AtomicBool::new(false);
+static HAS_METRIC_READERS: AtomicBool = AtomicBool::new(false);
 
 /// Distinguishes this process from the others of the service, whose series would otherwise overwrite each other.
 static INSTANCE_ID: LazyLock<Uuid> = LazyLock::new(|| uuid::Builder::from_random_bytes(rand::random()).into_uuid());
@@ -145,14 +145,14 @@ fn meter_provider(exporter: Option<MetricExporter>, reader: Option<PrometheusExp
     }
     let meters = meters.build();
     global::set_meter_provider(meters.clone());
-    HAS_READERS.store(true, Ordering::Relaxed);
+    HAS_METRIC_READERS.store(true, Ordering::Relaxed);
     metrics::observe_process();
     Some(meters)
 }
 
 /// Whether metrics are exported or kept for scraping. If not, callers skip the SQL statements that only feed metrics.
-pub(crate) fn has_readers() -> bool {
-    HAS_READERS.load(Ordering::Relaxed)
+pub(crate) fn has_metric_readers() -> bool {
+    HAS_METRIC_READERS.load(Ordering::Relaxed)
 }
 
 /// Ends the export of metrics. The shutdown has no timeout of its own, so it runs in a thread that is abandoned after

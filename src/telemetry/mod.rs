@@ -50,32 +50,32 @@ use self::{
     log::{LogFormatter, RateLimitFilter, SpanFields, exported, without_retries},
 };
 use crate::config::{self, LogFormat};
-pub(crate) use export::{TelemetryGuard, has_readers};
+pub(crate) use export::{TelemetryGuard, has_metric_readers};
 pub(crate) use metrics::{
     CallTimer, PoolUsage, ProviderGauges, TEXT_FORMAT, UnreportedMessages, count_circuit_change, count_claim,
-    count_delivery_events, count_event_requests, count_flush, count_late_outcome, count_lease_lost, count_sent,
+    count_delivery_events, count_event_requests, count_group_commit, count_late_outcome, count_lease_lost, count_sent,
     count_settle, observe_connections, observe_database, observe_providers, observe_send_slots, record_attempt,
     record_statement,
 };
 pub(crate) use metrics::{CheckGauges, observe_checks};
 pub use metrics::{OutboxGauges, count_failover, metrics_text};
 pub(crate) use metrics::{
-    SourceGauges, count_intake_refusal, count_unsigned_requests, observe_intake_refusals, observe_sources,
+    SourceGauges, count_source_refusal, count_unsigned_requests, init_source_refusal_counters, observe_sources,
 };
 pub(crate) use metrics::{WebhookBacklog, WebhookGauges, count_webhook_attempts};
 pub(crate) use metrics::{count_accepted, count_bounce, count_duplicate, count_refusal};
-pub(crate) use metrics::{count_content_missed, observe_content_store, record_content_request};
+pub(crate) use metrics::{count_content_failure, observe_content_store, record_content_request};
 pub(crate) use metrics::{
-    count_reload, observe_reloads, record_provider_added, record_provider_removed, start_circuit_changes,
+    count_reload, init_circuit_change_counters, observe_reloads, record_provider_added, record_provider_removed,
 };
 pub(crate) use metrics::{count_submission_reply, observe_submission_sessions};
-pub(crate) use metrics::{count_suppressed_message, count_suppressed_recipient, observe_suppression};
+pub(crate) use metrics::{count_suppressed_message, count_suppressed_recipient, init_suppression_counters};
 pub(crate) use printable::printable;
 pub use traces::{
-    accept_context, attempt_span, dispatch_span, end_attempt, end_dispatch, record_skips, server_span, trace_id,
+    attempt_span, context_for_new_message, end_attempt, end_round, record_skips, round_span, server_span, trace_id,
     traceparent,
 };
-pub(crate) use traces::{record_stage, submission_span};
+pub(crate) use traces::{record_provider_reply, submission_span};
 
 /// Logs each panic as one line with its location, and with a backtrace if `RUST_BACKTRACE` asks for it. The text of the
 /// panic is left out: it may quote the content of a message.

@@ -44,7 +44,7 @@ fn is_propagated() -> bool {
 /// Returns the trace context to store with a message. If spans are exported, it is the context of the call's span,
 /// which continues the caller's trace. Otherwise it is the caller's context if that is valid, or else a generated one,
 /// so that every message can be found by a trace ID. Call it once per call, within the call's span.
-pub fn accept_context(headers: &HeaderMap) -> TraceContext {
+pub fn context_for_new_message(headers: &HeaderMap) -> TraceContext {
     let call = Span::current();
     let context = match span_context(&call).or_else(|| caller_context(headers)) {
         Some(context) => to_stored_context(&context),
@@ -182,7 +182,7 @@ pub(crate) fn submission_span(client: &ClientId) -> Span {
 /// The span of one round, in which a message is offered to the providers of this chain. It is a child of the span that
 /// accepted the message, and also links to it. That span's context is stored with the message, so rounds belong to the
 /// caller's trace even days later and after a restart.
-pub fn dispatch_span(message: &Message, chain: &str) -> Span {
+pub fn round_span(message: &Message, chain: &str) -> Span {
     let span = tracing::info_span!(
         parent: None,
         "dispatch",
@@ -240,7 +240,7 @@ pub fn record_skips(span: &Span, skipped: &[Skip]) {
 }
 
 /// Adds an event to the current attempt: the provider answered at this stage with this code.
-pub(crate) fn record_stage(stage: &'static str, code: u16) {
+pub(crate) fn record_provider_reply(stage: &'static str, code: u16) {
     if is_exported() {
         Span::current().add_event(stage, vec![KeyValue::new("code", i64::from(code))]);
     }
@@ -257,7 +257,7 @@ pub fn end_attempt(span: &Span, outcome: &Outcome) {
 
 /// Records how the current round ended. Only the class of the last attempt counts, so that a successful failover is not
 /// an error. If no provider could be used, records why each provider was skipped.
-pub fn end_dispatch(round: &Round) {
+pub fn end_round(round: &Round) {
     let span = Span::current();
     let Some(last_attempt) = round.attempts.last() else { return record_skips(&span, &round.skipped) };
     if let Some(verdict) = last_attempt.outcome.overall_verdict() {
@@ -332,14 +332,14 @@ mod tests {
     #[test]
     fn a_callers_context_is_kept_as_it_came() {
         let context =
-            accept_context(&headers(&[("traceparent", PARENT), ("tracestate", "a=1"), ("tracestate", "b=2")]));
+            context_for_new_message(&headers(&[("traceparent", PARENT), ("tracestate", "a=1"), ("tracestate", "b=2")]));
         assert_eq!(context, TraceContext { traceparent: PARENT.into(), tracestate: "a=1,b=2".into() });
         assert_eq!(trace_id(&context), Some("0af7651916cd43dd8448eb211c80319c"));
     }
 
     #[test]
     fn unknown_fields_of_later_versions_are_ignored() {
-        let context = accept_context(&headers(&[("traceparent", &format!("cc{}-more", &PARENT[2..]))]));
+        let context = context_for_new_message(&headers(&[("traceparent", &format!("cc{}-more", &PARENT[2..]))]));
         assert_eq!(context.traceparent, PARENT);
     }
 
@@ -357,7 +357,7 @@ mod tests {
             "00-+af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
             "00-f7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
         ] {
-            let context = accept_context(&headers(&[("traceparent", parent), ("tracestate", "a=1")]));
+            let context = context_for_new_message(&headers(&[("traceparent", parent), ("tracestate", "a=1")]));
             let id = trace_id(&context).unwrap_or_else(|| panic!("{parent:?} gave {context:?}"));
             assert_ne!(id, "0af7651916cd43dd8448eb211c80319c", "{parent:?}");
             assert_eq!(context.tracestate, "", "{parent:?}");
@@ -366,21 +366,21 @@ mod tests {
 
     #[test]
     fn two_traceparent_headers_are_ignored() {
-        let context = accept_context(&headers(&[("traceparent", PARENT), ("traceparent", PARENT)]));
+        let context = context_for_new_message(&headers(&[("traceparent", PARENT), ("traceparent", PARENT)]));
         assert_ne!(trace_id(&context), Some("0af7651916cd43dd8448eb211c80319c"));
     }
 
     #[test]
     fn a_tracestate_that_is_not_valid_or_too_long_is_left_out() {
         for state in ["no equals sign".to_owned(), format!("a={}", "x".repeat(600))] {
-            let context = accept_context(&headers(&[("traceparent", PARENT), ("tracestate", &state)]));
+            let context = context_for_new_message(&headers(&[("traceparent", PARENT), ("tracestate", &state)]));
             assert_eq!(context, TraceContext { traceparent: PARENT.into(), tracestate: String::new() });
         }
     }
 
     #[test]
     fn a_call_without_a_context_gets_a_trace_of_its_own() {
-        let (a, b) = (accept_context(&HeaderMap::new()), accept_context(&HeaderMap::new()));
+        let (a, b) = (context_for_new_message(&HeaderMap::new()), context_for_new_message(&HeaderMap::new()));
         assert!(trace_id(&a).is_some());
         assert_ne!(trace_id(&a), trace_id(&b));
         assert_eq!(trace_id(&TraceContext::default()), None);

@@ -199,7 +199,7 @@ impl Webhooks {
             gauges.set(Vec::new());
             return Ok(());
         }
-        if telemetry::has_readers() {
+        if telemetry::has_metric_readers() {
             gauges.set(self.queue.webhook_backlogs(&workers.clients()).await?);
         }
         let webhooks = self.queue.remove_orphaned_webhooks().await?;

@@ -322,7 +322,7 @@ async fn erasure_and_the_removal_of_content_take_the_subject_from_lists_and_sear
     let erase = EraseMessagesRequest { address: "ada@x.example".into(), ..Default::default() };
     operator(&service).await.erase_messages(erase).await.unwrap();
     assert_finds(&service, &[("diagnosis", &[bob]), ("patient", &[bob]), ("ada@x.example", &[]), (ada, &[ada])]).await;
-    ContentPurge::new(service.database.outbox.clone(), 10).drop_sent().await.unwrap();
+    ContentPurge::new(service.database.outbox.clone(), 10).remove_sent_content().await.unwrap();
     assert_finds(&service, &[("diagnosis", &[]), ("patient", &[]), ("bob@x.example", &[bob])]).await;
     let listed = page(&service, ListMessagesRequest::default()).await.messages;
     assert_eq!(listed.iter().map(|message| message.subject.as_str()).collect::<Vec<_>>(), ["", ""]);

@@ -117,7 +117,7 @@ async fn sent_content_is_dropped(bed: &TestBed, app: &TestApp) {
     for id in &ids {
         bed.received(app, id).await;
     }
-    assert_eq!(ContentPurge::new(bed.database.outbox.clone(), 10).drop_sent().await.unwrap(), 2);
+    assert_eq!(ContentPurge::new(bed.database.outbox.clone(), 10).remove_sent_content().await.unwrap(), 2);
     assert_eq!(bed.database.count("message where content <> '' or size_bytes > 0").await, 0);
     for (id, is_submitted) in ids.iter().zip([false, true]) {
         let shown = show(app, id).await.unwrap();

@@ -590,11 +590,11 @@ async fn messages_whose_claim_was_never_answered_are_released_immediately() {
     // The connection knows the statement by now, and sends it without another question.
     Draft { wait: HOUR, ..Draft::default() }.accept(&outbox, 1).await;
     assert!(claim(&outbox, 10).await.is_empty());
-    assert_eq!(outbox.check_unconfirmed_at(), None);
+    assert_eq!(outbox.next_unconfirmed_lookup(), None);
     let ids = Draft::default().accept(&outbox, 3).await;
     claim_without_answer(&db, &relay, &outbox, "pending").await;
 
-    assert!(outbox.check_unconfirmed_at().is_some());
+    assert!(outbox.next_unconfirmed_lookup().is_some());
     assert_eq!(db.outbox.release_unconfirmed().await.unwrap(), 0, "another process knows nothing of them");
     assert_eq!(outbox.release_unconfirmed().await.unwrap(), 3);
     let after = db.outbox.status(&ids, None).await.unwrap();
@@ -603,7 +603,7 @@ async fn messages_whose_claim_was_never_answered_are_released_immediately() {
     assert_eq!(claimed.len(), 3);
 
     // The claim is looked up again after a delay, since its statement could still have been running.
-    tokio::time::sleep_until(outbox.check_unconfirmed_at().unwrap()).await;
+    tokio::time::sleep_until(outbox.next_unconfirmed_lookup().unwrap()).await;
     assert_eq!(outbox.release_unconfirmed().await.unwrap(), 0, "what was claimed since then is left alone");
     assert_eq!(db.count("pending where status = 'IN_PROCESS'").await, 3);
 }

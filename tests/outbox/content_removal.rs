@@ -22,7 +22,7 @@ async fn only_sent_messages_lose_their_content_and_keep_their_record() {
         let settlements: Vec<_> =
             claimed.iter().map(|one| settlement(one, 1, vec![attempt("primary", &[OutcomeClass::Accepted])])).collect();
         db.outbox.settle(&settlements).await.unwrap();
-        assert_eq!(spent.drop_sent().await.unwrap(), 7);
+        assert_eq!(spent.remove_sent_content().await.unwrap(), 7);
     }
     let refused = Draft::default().accept(&db.outbox, 1).await;
     let claimed = claim(&db.outbox, 1).await;
@@ -31,8 +31,12 @@ async fn only_sent_messages_lose_their_content_and_keep_their_record() {
     let canceled = Draft::default().accept(&db.outbox, 1).await;
     db.outbox.cancel(&canceled, None).await.unwrap();
     let waits = Draft::default().accept(&db.outbox, 1).await;
-    assert_eq!(spent.drop_sent().await.unwrap(), 0);
-    assert_eq!(ContentPurge::new(db.outbox.clone(), 3).drop_sent().await.unwrap(), 0, "another begins from the first");
+    assert_eq!(spent.remove_sent_content().await.unwrap(), 0);
+    assert_eq!(
+        ContentPurge::new(db.outbox.clone(), 3).remove_sent_content().await.unwrap(),
+        0,
+        "another begins from the first"
+    );
 
     let contents = db.outbox.contents(&sent).await.unwrap();
     assert!(contents.iter().all(|(_, content)| matches!(content, Err(StoreError::Erased))));
@@ -64,7 +68,7 @@ async fn processes_share_the_finished_sensitive_emails_and_leave_all_others() {
     let (sensitive, ordinary) = accept_both(&db, 450).await;
     db.outbox.cancel(&[&sensitive[1..], &ordinary].concat(), None).await.unwrap();
     let purge = ContentPurge::new(db.outbox.clone(), 10);
-    let (one, other) = tokio::join!(purge.drop_sensitive(), purge.drop_sensitive());
+    let (one, other) = tokio::join!(purge.remove_sensitive_bodies(), purge.remove_sensitive_bodies());
     assert_eq!(one.unwrap() + other.unwrap(), 449);
     assert_eq!((db.count(WITH_BODY).await, db.count("sensitive_message").await), (451, 1));
     assert_eq!(db.count("message where size_bytes <> length(content)").await, 0);
@@ -89,6 +93,6 @@ async fn removing_a_body_brings_back_nothing_that_was_removed_meanwhile() {
         removal.commit().await.unwrap();
     };
     let purge = ContentPurge::new(db.outbox.clone(), 10);
-    assert_eq!(tokio::join!(purge.drop_sensitive(), commit).0.unwrap(), 1);
+    assert_eq!(tokio::join!(purge.remove_sensitive_bodies(), commit).0.unwrap(), 1);
     assert_eq!((db.count("message where content = ''").await, db.count("sensitive_message").await), (1, 0));
 }

@@ -181,7 +181,7 @@ async fn messages_that_lose_their_content_are_found_by_an_index() {
     let before = rows_read(&db).await;
     let settings = config::Database { max_connections: 1, ..db.settings.clone() };
     let outbox = Store::connect(&settings, &db.url).await.unwrap().outbox;
-    assert_eq!(ContentPurge::new(outbox.clone(), 1_000).drop_sent().await.unwrap(), 20_000);
+    assert_eq!(ContentPurge::new(outbox.clone(), 1_000).remove_sent_content().await.unwrap(), 20_000);
     let address = EmailAddress::parse("secret-0@example.org").unwrap();
     let (mut erased, mut from) = (0, None);
     loop {

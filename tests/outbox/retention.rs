@@ -244,8 +244,8 @@ async fn cleaning_up_a_partition_corrects_its_tally() {
 async fn an_id_older_than_the_retention_time_is_recognized() {
     let db = Database::new().await;
     let id = |age| MessageId::new_at(db.outbox.clock().now() - age);
-    assert!(db.outbox.retention_passed(id(7 * DAY + HOUR), &retention()));
-    assert!(!db.outbox.retention_passed(id(7 * DAY - HOUR), &retention()));
+    assert!(db.outbox.is_past_retention(id(7 * DAY + HOUR), &retention()));
+    assert!(!db.outbox.is_past_retention(id(7 * DAY - HOUR), &retention()));
 }
 
 #[tokio::test]

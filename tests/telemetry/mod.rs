@@ -182,7 +182,7 @@ async fn skipped_providers_are_in_the_trace_of_the_attempt_and_of_a_round_withou
         ];
         telemetry::record_skips(&telemetry::attempt_span(&accepted, &ProviderName::new("relay")), &skipped);
         let round = Round { skipped: skipped[..1].to_vec(), ..Round::default() };
-        telemetry::dispatch_span(&accepted, "default").in_scope(|| telemetry::end_dispatch(&round));
+        telemetry::round_span(&accepted, "default").in_scope(|| telemetry::end_round(&round));
         return guard.shutdown().await;
     }
     let (address, received) = collector::start().await;

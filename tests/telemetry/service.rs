@@ -90,7 +90,7 @@ pub fn accept(headers: &HeaderMap) -> Arc<Message> {
     let call = telemetry::server_span("grpc", METHOD, headers);
     call.in_scope(|| {
         tracing::info_span!(target: "h2::client", "a library's span").in_scope(|| {});
-        message(telemetry::accept_context(headers))
+        message(telemetry::context_for_new_message(headers))
     })
 }
 

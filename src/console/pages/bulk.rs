@@ -94,7 +94,7 @@ pub(crate) async fn run(context: &PageContext, action: BulkAction) -> Result<Pag
             return Ok(page.with_status(StatusCode::CONFLICT).into());
         }
     }
-    if !sessions.record_submission(&context.session, &form_key).await? {
+    if !sessions.record_submitted_form(&context.session, &form_key).await? {
         return Ok(plan.already_submitted().into());
     }
 

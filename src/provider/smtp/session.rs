@@ -152,7 +152,7 @@ impl ClientSession {
     pub(super) async fn read_reply(&mut self, stage: Stage, timeouts: &StageTimeouts) -> Result<Reply, SmtpFailure> {
         match timeout_at(timeouts.until(stage), self.stream.reply()).await {
             Ok(Ok(reply)) => {
-                telemetry::record_stage(stage.trace_name(), reply.code);
+                telemetry::record_provider_reply(stage.trace_name(), reply.code);
                 self.pending_replies = self.pending_replies.saturating_sub(1);
                 // 421 means that the server is closing the connection.
                 self.is_unusable |= reply.code == 421;

@@ -93,7 +93,7 @@ impl Outbox {
 
     /// Deletes, in batches, the aliases of that day's removed messages. `oldest` is the oldest day that has partitions.
     /// For that day the call also covers all earlier days, because an older version may have dropped their partitions.
-    pub(super) async fn trim_aliases(&self, day: Day, oldest: Option<Day>, batch: u32) -> Result<(), StoreError> {
+    pub(super) async fn remove_aliases(&self, day: Day, oldest: Option<Day>, batch: u32) -> Result<(), StoreError> {
         let (from, to) = day.ids();
         let from = if oldest == Some(day) { Uuid::nil() } else { from };
         let statement = || {

@@ -80,7 +80,7 @@ pub struct PartitionStatus {
 impl Outbox {
     /// Checks which days have their partitions. This is cheap, so any process may call it.
     pub async fn partition_status(&self) -> Result<PartitionStatus, StoreError> {
-        let tables = self.day_tables().await?;
+        let tables = self.list_partitions().await?;
         let exists = |day| Partition::are_attached(&tables, day);
         let now = self.database.clock.now();
         let ahead = (1..).take_while(|&n| exists(Day::from_time(now).plus(n))).count();
@@ -97,7 +97,7 @@ impl Outbox {
     /// would wait for every open transaction that has read the outbox, and everybody else would wait behind it.
     pub async fn create_partitions(&self, days_ahead: u32) -> Result<usize, StoreError> {
         let today = Day::from_time(self.database.clock.now());
-        let tables = self.day_tables().await?;
+        let tables = self.list_partitions().await?;
         let days = (-1..=i64::from(days_ahead)).map(|n| today.plus(n));
         let mut created = 0;
         for day in days.filter(|&day| !Partition::are_attached(&tables, day)) {
@@ -114,7 +114,7 @@ impl Outbox {
         if days.is_empty() {
             return Ok(());
         }
-        let tables = self.day_tables().await?;
+        let tables = self.list_partitions().await?;
         for day in days.into_iter().filter(|&day| !Partition::are_attached(&tables, day)) {
             self.create_partitions_of(day.date()).await?;
         }
@@ -136,7 +136,7 @@ impl Outbox {
 
     /// Lists all partitions, the oldest day first, and within a day `message` before `event`. They are detached in this
     /// order, so that two half-detached days do not wait for each other.
-    pub(super) async fn day_tables(&self) -> Result<Vec<Partition>, StoreError> {
+    pub(super) async fn list_partitions(&self) -> Result<Vec<Partition>, StoreError> {
         let rows = sqlx::query!(
             r#"
             select

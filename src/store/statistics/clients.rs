@@ -79,7 +79,7 @@ impl ClientCounts {
 
 impl ClientActivity {
     /// Whether this is a real client, and not `(unknown)` or `(other)`. Only then can a filter find its messages.
-    pub(crate) fn is_real_client(&self) -> bool {
+    pub(crate) fn is_single_client(&self) -> bool {
         !self.client.starts_with('(')
     }
 }

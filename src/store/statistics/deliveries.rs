@@ -94,7 +94,7 @@ impl StatisticsStore {
             .fetch_all(&self.database.general_pool)
         };
         let rows = self.database.general_pool.with_retries("statistics", statement).await?;
-        let start = first_day_of_week(now).start();
+        let start = first_of_last_seven_days(now).start();
         let first = minute_of(start);
         let last = minute_of(now) / STEP * STEP;
         let counted_from = rows.first().map_or(last, |row| row.minute).clamp(first, last);
@@ -116,6 +116,6 @@ impl StatisticsStore {
 }
 
 /// The first of the 7 days that end with today (UTC).
-pub(in crate::store) fn first_day_of_week(now: OffsetDateTime) -> Day {
+pub(in crate::store) fn first_of_last_seven_days(now: OffsetDateTime) -> Day {
     Day::from_time(now).plus(1 - DAYS)
 }

@@ -43,6 +43,6 @@ pub(crate) fn record_content_request(operation: &'static str, duration: Duration
 }
 
 /// Counts a message whose content could not be written or read. `action` says what Postrider did instead.
-pub(crate) fn count_content_missed(action: &'static str) {
+pub(crate) fn count_content_failure(action: &'static str) {
     MISSED.add(1, &[KeyValue::new("action", action)]);
 }

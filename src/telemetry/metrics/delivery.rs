@@ -92,7 +92,7 @@ static MESSAGES: LazyLock<Histogram<f64>> = LazyLock::new(|| {
 });
 
 /// Counts the messages that one commit accepted.
-pub(crate) fn count_flush(messages: usize) {
+pub(crate) fn count_group_commit(messages: usize) {
     FLUSHES.record(messages as u64, &[]);
 }
 
@@ -167,7 +167,7 @@ pub(crate) fn record_attempt(provider: &ProviderName, outcome: &Outcome, duratio
 }
 
 /// Starts the counters for these circuit states at zero, so that the first change shows as an increase.
-pub(crate) fn start_circuit_changes(provider: &ProviderName, states: impl IntoIterator<Item = &'static str>) {
+pub(crate) fn init_circuit_change_counters(provider: &ProviderName, states: impl IntoIterator<Item = &'static str>) {
     for state in states {
         CIRCUIT_CHANGES.add(0, &[provider_label(provider), KeyValue::new("state", state)]);
     }

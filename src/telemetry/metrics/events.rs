@@ -44,7 +44,7 @@ static FAILED_MESSAGES: LazyLock<Counter<u64>> = LazyLock::new(|| {
 });
 
 /// Starts the counters at zero, so that the first rejections show as an increase.
-pub(crate) fn observe_suppression() {
+pub(crate) fn init_suppression_counters() {
     FAILED_MESSAGES.add(0, &[]);
     for reason in SuppressionReason::ALL {
         REJECTIONS.add(0, &[KeyValue::new("reason", reason.as_str())]);

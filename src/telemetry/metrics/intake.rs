@@ -88,14 +88,14 @@ static SOURCE_REFUSALS: LazyLock<Counter<u64>> = LazyLock::new(|| {
 });
 
 /// Starts the counters of a source at zero, so that its first refusals show as an increase.
-pub(crate) fn observe_intake_refusals(source: &str, reasons: &[&'static str]) {
+pub(crate) fn init_source_refusal_counters(source: &str, reasons: &[&'static str]) {
     for reason in reasons {
         SOURCE_REFUSALS.add(0, &source_labels(source, reason));
     }
 }
 
 /// Counts a refused request of a source.
-pub(crate) fn count_intake_refusal(source: &str, reason: &'static str) {
+pub(crate) fn count_source_refusal(source: &str, reason: &'static str) {
     SOURCE_REFUSALS.add(1, &source_labels(source, reason));
 }
 

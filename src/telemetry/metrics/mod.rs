@@ -35,19 +35,20 @@ use prometheus::{Registry, TextEncoder};
 use rustix::param::{clock_ticks_per_second, page_size};
 
 pub(crate) use checks::{CheckGauges, observe_checks};
-pub(crate) use content_store::{count_content_missed, observe_content_store, record_content_request};
+pub(crate) use content_store::{count_content_failure, observe_content_store, record_content_request};
 pub use delivery::count_failover;
 pub(crate) use delivery::{
-    CallTimer, ProviderGauges, count_circuit_change, count_claim, count_flush, count_late_outcome, count_lease_lost,
-    count_sent, count_settle, observe_providers, observe_send_slots, record_attempt, start_circuit_changes,
+    CallTimer, ProviderGauges, count_circuit_change, count_claim, count_group_commit, count_late_outcome,
+    count_lease_lost, count_sent, count_settle, init_circuit_change_counters, observe_providers, observe_send_slots,
+    record_attempt,
 };
 pub(crate) use events::{
     count_bounce, count_delivery_events, count_event_requests, count_suppressed_message, count_suppressed_recipient,
-    observe_suppression,
+    init_suppression_counters,
 };
 pub(crate) use intake::{
-    SourceGauges, count_accepted, count_duplicate, count_intake_refusal, count_refusal, count_submission_reply,
-    count_unsigned_requests, observe_intake_refusals, observe_sources, observe_submission_sessions,
+    SourceGauges, count_accepted, count_duplicate, count_refusal, count_source_refusal, count_submission_reply,
+    count_unsigned_requests, init_source_refusal_counters, observe_sources, observe_submission_sessions,
 };
 pub use outbox::OutboxGauges;
 pub(crate) use outbox::{PoolUsage, UnreportedMessages, observe_connections, observe_database, record_statement};

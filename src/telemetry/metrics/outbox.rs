@@ -159,7 +159,7 @@ impl OutboxGauges {
     }
 
     /// Sets how many finished messages are overdue for removal, and the age of the oldest day.
-    pub(crate) fn set_kept(&self, overdue: u64, oldest: Duration) {
+    pub(crate) fn set_retention_backlog(&self, overdue: u64, oldest: Duration) {
         self.write(|values| {
             values.overdue = Some(overdue);
             values.oldest = Some(oldest.as_secs());

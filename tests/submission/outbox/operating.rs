@@ -139,7 +139,7 @@ async fn retention_removes_the_original_of_a_sent_email_and_keeps_that_of_a_fail
     system.submit(&email(0), Status::SuccessSent).await;
     system.relay.set_fault("reject:*".parse().unwrap()).unwrap();
     let failed = system.submit(&email(1), Status::FailedNotRetryable).await.message_id;
-    assert_eq!(ContentPurge::new(database.outbox.clone(), 10).drop_sent().await.unwrap(), 1);
+    assert_eq!(ContentPurge::new(database.outbox.clone(), 10).remove_sent_content().await.unwrap(), 1);
     assert_eq!(database.count("message where content = ''").await, 1);
 
     let retention = Retention { unresolved: Duration::from_hours(400 * 24), ..Retention::default() };

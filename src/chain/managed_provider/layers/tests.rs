@@ -83,7 +83,7 @@ async fn each_attempts_span_lists_the_providers_skipped_before_it() {
 
     let nobody = TestChain::new([narrow("a")]);
     let offer = offer(2);
-    let round = telemetry::dispatch_span(&offer.message, "default");
+    let round = telemetry::round_span(&offer.message, "default");
     nobody.send(offer).instrument(round).await;
     assert_eq!(spans.events("dispatch"), [skipped], "no provider was tried");
 }

@@ -66,7 +66,7 @@ impl UnconfirmedClaims {
 
 impl Outbox {
     /// When to call [`Outbox::release_unconfirmed`] next; `None` if there is no unconfirmed claim.
-    pub fn check_unconfirmed_at(&self) -> Option<Instant> {
+    pub fn next_unconfirmed_lookup(&self) -> Option<Instant> {
         self.unconfirmed.0.lock().iter().map(|claim| claim.check_at).min()
     }
 

@@ -12,7 +12,7 @@ use crate::{
     message::MessageId,
     store::{
         Database, LaneId, Outbox, StoreError, day::Day, error::unreadable, outbox::dispatch::history::read_provider,
-        statistics::first_day_of_week,
+        statistics::first_of_last_seven_days,
     },
 };
 
@@ -297,7 +297,7 @@ impl BacklogCache {
     async fn count(&self) -> Result<Backlog, StoreError> {
         let Database { slow_query_pool, clock, .. } = &*self.outbox.database;
         let yesterday = Day::from_time(clock.now()).plus(-1).first_id();
-        let week = first_day_of_week(clock.now()).first_id();
+        let week = first_of_last_seven_days(clock.now()).first_id();
         let statement = || {
             sqlx::query_file_as!(BacklogRow, "src/store/outbox/manage/backlog.sql", yesterday, week)
                 .fetch_all(slow_query_pool)

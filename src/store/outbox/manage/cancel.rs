@@ -80,7 +80,7 @@ impl Outbox {
 
     /// Returns the same result as [`cancel_many`](Self::cancel_many), without canceling anything. Runs one SQL
     /// statement.
-    pub(crate) async fn count_cancelable(&self, ids: &[MessageId]) -> Result<Vec<Status>, StoreError> {
+    pub(crate) async fn preview_cancel(&self, ids: &[MessageId]) -> Result<Vec<Status>, StoreError> {
         let found = self.cancel_unfinished(ids, None, DryRun::Yes).await?;
         Ok(found.into_iter().filter(|found| found.is_canceled).map(|found| found.status).collect())
     }

@@ -154,7 +154,7 @@ impl Outbox {
 
     /// Returns the newest day that has ids below `id`.
     async fn day_below(&self, id: Uuid) -> Result<Option<Day>, StoreError> {
-        let tables = self.day_tables().await?;
+        let tables = self.list_partitions().await?;
         let attached =
             tables.iter().filter(|table| table.parent == "message" && table.state == PartitionState::Attached);
         let day_of_messages = attached.map(|table| table.day).filter(|day| day.first_id() < id).max();

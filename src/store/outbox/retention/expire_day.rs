@@ -140,17 +140,17 @@ pub(in crate::store) enum ExpiryResult {
 }
 
 impl Outbox {
-    /// Removes the messages of a day that were finished before `kept_since`. Postpones the day if the messages that
+    /// Removes the messages of a day that were finished before `cutoff_day`. Postpones the day if the messages that
     /// must be kept are both more than half of its messages and more than `batch`. Runs one transaction, which blocks
     /// other sessions only for a limited time.
     pub(in crate::store) async fn expire_day(
         &self,
         day: Day,
-        kept_since: Day,
+        cutoff_day: Day,
         batch: u32,
     ) -> sqlx::Result<ExpiryResult> {
         let mut tx = self.database.slow_query_pool.begin(SETTINGS).await?;
-        match expire_day(&mut tx, day, kept_since, batch).await {
+        match expire_day(&mut tx, day, cutoff_day, batch).await {
             Ok(result) => tx.commit().await.map(|()| result),
             // Lock not available, or a deadlock.
             Err(error) if has_code(&error, &["55P03", "40P01"]) => Ok(ExpiryResult::LockTimedOut),
@@ -166,7 +166,7 @@ impl Outbox {
     }
 }
 
-async fn expire_day(tx: &mut Tx, day: Day, kept_since: Day, batch: u32) -> sqlx::Result<ExpiryResult> {
+async fn expire_day(tx: &mut Tx, day: Day, cutoff_day: Day, batch: u32) -> sqlx::Result<ExpiryResult> {
     let has_lock =
         sqlx::query_scalar!(r#"select pg_try_advisory_xact_lock($1) as "has_lock!""#, transaction::EMPTY_DAY)
             .fetch_one(&mut *tx)
@@ -174,16 +174,16 @@ async fn expire_day(tx: &mut Tx, day: Day, kept_since: Day, batch: u32) -> sqlx:
     if !has_lock {
         return Ok(ExpiryResult::Busy);
     }
-    if !has_any_past_retention(tx, day, kept_since).await? {
+    if !has_any_past_retention(tx, day, cutoff_day).await? {
         return Ok(ExpiryResult::Nothing);
     }
-    let (all, staying) = count_staying(tx, day, kept_since).await?;
+    let (all, staying) = count_staying(tx, day, cutoff_day).await?;
     if staying > i64::from(batch) && staying > all / 2 {
         return Ok(ExpiryResult::Postponed { staying, all });
     }
     sqlx::query!("select pg_advisory_xact_lock($1)", content_lock_key(day)).execute(&mut *tx).await?;
-    run_template(tx, day, kept_since, include_str!("copy.sql")).await?;
-    match empty_partitions(tx, day, kept_since).await {
+    run_template(tx, day, cutoff_day, include_str!("copy.sql")).await?;
+    match empty_partitions(tx, day, cutoff_day).await {
         Ok(dropped) => Ok(ExpiryResult::Dropped(dropped)),
         // The statement timed out: more rows had to be put back than expected.
         Err(error) if has_code(&error, &["57014"]) => Ok(ExpiryResult::Postponed { staying, all }),
@@ -192,30 +192,30 @@ async fn expire_day(tx: &mut Tx, day: Day, kept_since: Day, batch: u32) -> sqlx:
 }
 
 /// Locks the day's partitions exclusively and empties them. Returns how many messages were removed.
-async fn empty_partitions(tx: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<u64> {
+async fn empty_partitions(tx: &mut Tx, day: Day, cutoff_day: Day) -> sqlx::Result<u64> {
     let [(messages, _), (events, _)] = TABLES;
     let (messages, events) = (day.table(messages), day.table(events));
     let lock = format!("lock table only {messages}, only {events} in access exclusive mode; {STEP_TIMEOUT}");
     sqlx::raw_sql(AssertSqlSafe(lock)).execute(&mut *tx).await?;
-    let rows = run_template(tx, day, kept_since, include_str!("expire_day.sql")).await?;
+    let rows = run_template(tx, day, cutoff_day, include_str!("expire_day.sql")).await?;
     let dropped: i64 = rows.last().ok_or(sqlx::Error::RowNotFound)?.try_get("dropped")?;
     Ok(u64::try_from(dropped).unwrap_or(0))
 }
 
-/// Whether a message of the day was finished before `kept_since`.
-async fn has_any_past_retention(tx: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<bool> {
+/// Whether a message of the day was finished before `cutoff_day`.
+async fn has_any_past_retention(tx: &mut Tx, day: Day, cutoff_day: Day) -> sqlx::Result<bool> {
     let sql = format!("select exists (select from {} where finished_at < $1)", day.table("event"));
-    sqlx::query_scalar(AssertSqlSafe(sql)).bind(kept_since.start()).persistent(false).fetch_one(tx).await
+    sqlx::query_scalar(AssertSqlSafe(sql)).bind(cutoff_day.start()).persistent(false).fetch_one(tx).await
 }
 
 /// Returns how many messages the day has, and how many of them must be kept. Counting the recently finished messages
 /// stops once their number exceeds the day's total, which already shows that most must be kept.
-async fn count_staying(tx: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<(i64, i64)> {
+async fn count_staying(tx: &mut Tx, day: Day, cutoff_day: Day) -> sqlx::Result<(i64, i64)> {
     let (all, pending) = tally_of(&mut *tx, day).await?;
     let sql =
         format!("select count(*) from (select from {} where finished_at >= $1 limit $2) as recent", day.table("event"));
     let recent: i64 = sqlx::query_scalar(AssertSqlSafe(sql))
-        .bind(kept_since.start())
+        .bind(cutoff_day.start())
         .bind(all.max(0) + 1)
         .persistent(false)
         .fetch_one(tx)
@@ -244,7 +244,7 @@ async fn tally_of<'c>(database: impl Executor<'c, Database = Postgres>, day: Day
 }
 
 /// Replaces the placeholders that `copy.sql` describes, and runs the statements.
-async fn run_template(tx: &mut Tx, day: Day, kept_since: Day, statements: &str) -> sqlx::Result<Vec<PgRow>> {
+async fn run_template(tx: &mut Tx, day: Day, cutoff_day: Day, statements: &str) -> sqlx::Result<Vec<PgRow>> {
     let (first, next) = day.ids();
     let sql = statements
         .replace("MESSAGES", &day.table("message"))
@@ -252,6 +252,6 @@ async fn run_template(tx: &mut Tx, day: Day, kept_since: Day, statements: &str) 
         .replace("FIRST", &first.to_string())
         .replace("NEXT", &next.to_string())
         .replace("DAY", &day.date().to_string())
-        .replace("KEPT_SINCE", &format!("{} 00:00+00", kept_since.date()));
+        .replace("KEPT_SINCE", &format!("{} 00:00+00", cutoff_day.date()));
     sqlx::raw_sql(AssertSqlSafe(sql)).fetch_all(tx).await
 }

@@ -30,7 +30,7 @@ const LOG_TARGET: &str = "postrider::outbox::retention";
 pub struct RetentionJob {
     outbox: Outbox,
     settings: config::Retention,
-    /// The days whose expired data was completely removed, each with the cutoff day (`kept_since`) that was used.
+    /// The days whose expired data was completely removed, each with the cutoff day (`cutoff_day`) that was used.
     processed: BTreeMap<Day, Day>,
     /// Like `processed`, for the days whose unneeded objects were deleted from the content store.
     swept: BTreeMap<Day, Day>,
@@ -39,7 +39,7 @@ pub struct RetentionJob {
     /// The days that were skipped because other sessions were using their partitions. Each is logged once.
     locked: BTreeSet<Day>,
     /// The warning that this database is a copy or has one (see `ownership.rs`). It is logged once.
-    copy_warning: Option<&'static str>,
+    clone_warning: Option<&'static str>,
     /// The oldest day that had a partition at the last run.
     oldest: Option<Day>,
     /// The time that the last run used as the current time.
@@ -71,7 +71,7 @@ pub struct RetentionResult {
 impl Outbox {
     /// Whether retention may already have removed a message with this id, assuming that the message finished
     /// immediately. If such an id is not found, that does not prove that the message never existed.
-    pub fn retention_passed(&self, id: MessageId, retention: &config::Retention) -> bool {
+    pub fn is_past_retention(&self, id: MessageId, retention: &config::Retention) -> bool {
         id.time() + retention.finished < self.database.clock.now()
     }
 }
@@ -86,7 +86,7 @@ impl RetentionJob {
             swept: BTreeMap::new(),
             postponed: BTreeSet::new(),
             locked: BTreeSet::new(),
-            copy_warning: None,
+            clone_warning: None,
             oldest: None,
             ran_at: None,
         }
@@ -106,11 +106,11 @@ impl RetentionJob {
     pub async fn run_at(&mut self, now: OffsetDateTime) -> Result<RetentionResult, StoreError> {
         self.ran_at = Some(now);
         let mut removed = RetentionResult { unresolved: self.remove_unresolved().await?, ..RetentionResult::default() };
-        let kept_since = Day::from_time(now - self.settings.finished);
+        let cutoff_day = Day::from_time(now - self.settings.finished);
         let mut days: BTreeMap<Day, Vec<Partition>> = BTreeMap::new();
-        let tables = self.outbox.day_tables().await?;
+        let tables = self.outbox.list_partitions().await?;
         self.oldest = tables.iter().map(|table| table.day).min();
-        for table in tables.into_iter().filter(|table| table.day < kept_since) {
+        for table in tables.into_iter().filter(|table| table.day < cutoff_day) {
             days.entry(table.day).or_default().push(table);
         }
         for set in [&mut self.postponed, &mut self.locked] {
@@ -118,11 +118,11 @@ impl RetentionJob {
         }
         // More messages pass retention only at midnight, so a processed day is skipped until then. But if failed
         // messages were removed, a day may have become empty, so all days are processed again.
-        self.processed.retain(|_, applied| *applied == kept_since && removed.unresolved == 0);
+        self.processed.retain(|_, applied| *applied == cutoff_day && removed.unresolved == 0);
 
         days.retain(|day, _| !self.processed.contains_key(day));
         for (day, tables) in days {
-            removed.finished += self.process_day(day, kept_since, &tables).await?;
+            removed.finished += self.process_day(day, cutoff_day, &tables).await?;
         }
         Ok(RetentionResult { days_postponed: self.postponed.len(), days_locked: self.locked.len(), ..removed })
     }
@@ -140,7 +140,7 @@ impl RetentionJob {
     }
 
     async fn remove_unresolved(&self) -> Result<u64, StoreError> {
-        let removed = self.outbox.purge_failed(self.settings.unresolved, self.settings.batch).await?;
+        let removed = self.outbox.remove_failed(self.settings.unresolved, self.settings.batch).await?;
         self.outbox.statistics.record_status_changes(removed as usize);
         if removed > 0 {
             tracing::warn!(
@@ -152,9 +152,9 @@ impl RetentionJob {
     }
 
     /// Removes a day's data that is past retention, and returns the number of removed messages.
-    async fn process_day(&mut self, day: Day, kept_since: Day, tables: &[Partition]) -> Result<u64, StoreError> {
+    async fn process_day(&mut self, day: Day, cutoff_day: Day, tables: &[Partition]) -> Result<u64, StoreError> {
         let result = if Partition::are_attached(tables, day) {
-            self.outbox.expire_day(day, kept_since, self.settings.batch).await?
+            self.outbox.expire_day(day, cutoff_day, self.settings.batch).await?
         } else {
             ExpiryResult::Nothing
         };
@@ -165,11 +165,11 @@ impl RetentionJob {
             ExpiryResult::Busy | ExpiryResult::LockTimedOut | ExpiryResult::Postponed { .. } => return Ok(0),
         };
         // This also runs if another process emptied the day, because that process may not have removed the keys.
-        self.outbox.trim_keys(day, self.settings.batch).await?;
-        self.outbox.trim_aliases(day, self.oldest, self.settings.batch).await?;
-        self.outbox.trim_copy_links(day, self.oldest, self.settings.batch).await?;
+        self.outbox.remove_keys(day, self.settings.batch).await?;
+        self.outbox.remove_aliases(day, self.oldest, self.settings.batch).await?;
+        self.outbox.remove_copy_links(day, self.oldest, self.settings.batch).await?;
         if !self.outbox.drop_if_empty(day, tables).await? {
-            self.processed.insert(day, kept_since);
+            self.processed.insert(day, cutoff_day);
         }
         Ok(dropped)
     }

@@ -37,7 +37,7 @@ impl RetentionJob {
             || sqlx::query_file!("src/store/outbox/retention/owns_folder.sql", interval(wait)).fetch_one(database);
         let folder = database.with_retries("remove", statement).await?;
         if !folder.is_owner {
-            self.warn_of_copy(
+            self.warn_of_clone(
                 "this database is a copy, so nothing is deleted from the content store; if it replaces the original, \
                  set outbox_identity.owner to null",
             );
@@ -49,23 +49,23 @@ impl RetentionJob {
             foreign.into_iter().partition(|mark| !folder.was_unowned && mark.age < MARK_LIFETIME);
         store.delete_marks(&obsolete).await?;
         if !recent.is_empty() {
-            self.warn_of_copy(
+            self.warn_of_clone(
                 "another database uses the same folder, so nothing is deleted from the content store; once only this \
                  one is left, set outbox_identity.owner to null",
             );
             return Ok(false);
         }
-        self.copy_warning = None;
+        self.clone_warning = None;
         Ok(folder.was_unowned || folder.has_waited)
     }
 
     /// The warning of the last sweep, if it deleted nothing because this database is a copy or a copy of it is running.
-    pub(crate) fn copy_warning(&self) -> Option<&'static str> {
-        self.copy_warning
+    pub(crate) fn clone_warning(&self) -> Option<&'static str> {
+        self.clone_warning
     }
 
-    fn warn_of_copy(&mut self, warning: &'static str) {
-        if self.copy_warning.replace(warning).is_none() {
+    fn warn_of_clone(&mut self, warning: &'static str) {
+        if self.clone_warning.replace(warning).is_none() {
             tracing::warn!(target: LOG_TARGET, "{warning}");
         }
     }

@@ -18,7 +18,7 @@ const MAX_OLDEST_FAILED: i64 = 10_000;
 
 impl Outbox {
     /// Removes, in batches, the messages that failed more than `max_age` ago. Returns how many it removed.
-    pub(in crate::store) async fn purge_failed(&self, max_age: Duration, batch: u32) -> Result<u64, StoreError> {
+    pub(in crate::store) async fn remove_failed(&self, max_age: Duration, batch: u32) -> Result<u64, StoreError> {
         let days = sqlx::query_scalar!(
             r#"
             select distinct day_of(id) as "day!"
@@ -59,7 +59,7 @@ impl Outbox {
     }
 
     /// Removes a day's idempotency keys whose messages no longer exist, in batches. Each key is read once.
-    pub(in crate::store) async fn trim_keys(&self, day: Day, batch: u32) -> Result<(), StoreError> {
+    pub(in crate::store) async fn remove_keys(&self, day: Day, batch: u32) -> Result<(), StoreError> {
         let (mut from, to) = day.ids();
         loop {
             let statement = || {
@@ -134,19 +134,19 @@ impl ContentPurge {
     }
 
     /// Removes the bodies of finished sensitive emails, in batches. Returns the number of emails.
-    pub async fn drop_sensitive(&self) -> Result<u64, StoreError> {
+    pub async fn remove_sensitive_bodies(&self) -> Result<u64, StoreError> {
         self.outbox.remove_sensitive_bodies().await
     }
 
     /// Removes the content of all sent messages, in batches, and returns their number. The first run reads every
     /// finished message that is stored.
-    pub async fn drop_sent(&mut self) -> Result<u64, StoreError> {
+    pub async fn remove_sent_content(&mut self) -> Result<u64, StoreError> {
         let mut dropped = 0;
         let mut last = (self.examined_until - OVERLAP, Uuid::nil());
         loop {
             let finished = self.finished_after(last).await?;
             let sent: Vec<Uuid> = finished.iter().filter(|row| row.is_sent).map(|row| row.id).collect();
-            dropped += self.outbox.drop_contents(&sent).await?;
+            dropped += self.outbox.remove_contents(&sent).await?;
             if let Some(row) = finished.last() {
                 last = (row.finished_at, row.id);
                 self.examined_until = row.finished_at;
@@ -188,7 +188,7 @@ impl ContentPurge {
 
 impl Outbox {
     /// Removes the content of these messages in one transaction, and returns how many still had content.
-    async fn drop_contents(&self, ids: &[Uuid]) -> Result<u64, StoreError> {
+    async fn remove_contents(&self, ids: &[Uuid]) -> Result<u64, StoreError> {
         if ids.is_empty() {
             return Ok(0);
         }

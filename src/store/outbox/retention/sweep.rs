@@ -23,14 +23,14 @@ impl RetentionJob {
             return Ok(0);
         }
         let Some(now) = self.ran_at else { return Ok(0) };
-        let kept_since = Day::from_time(now - self.settings.finished);
-        self.swept.retain(|_, applied| *applied == kept_since);
+        let cutoff_day = Day::from_time(now - self.settings.finished);
+        self.swept.retain(|_, applied| *applied == cutoff_day);
         let days = store.days().await?.into_iter().map(Day::from);
-        let mut days: Vec<Day> = days.filter(|day| *day < kept_since && !self.swept.contains_key(day)).collect();
+        let mut days: Vec<Day> = days.filter(|day| *day < cutoff_day && !self.swept.contains_key(day)).collect();
         if !days.is_empty() {
             // Sweep only days that were processed or have no partitions. The other days are still full, or their
             // partitions are being detached, which hides their rows.
-            let tables = self.outbox.day_tables().await?;
+            let tables = self.outbox.list_partitions().await?;
             days.retain(|day| self.processed.contains_key(day) || tables.iter().all(|table| table.day != *day));
         }
         let (mut deleted, mut failure) = (0, None);
@@ -42,7 +42,7 @@ impl RetentionJob {
             match sweep.await {
                 Ok(objects) => {
                     deleted += objects;
-                    self.swept.insert(day, kept_since);
+                    self.swept.insert(day, cutoff_day);
                 }
                 // An error for one day must not stop the sweep of the other days.
                 Err(error) => failure = failure.or(Some(error)),
