@@ -28,7 +28,7 @@ use super::{
 };
 use crate::{
     config::{self, AwsRole},
-    outbound::{ApiResponse, ClientOptions, Request, SettingsError, parse_url, proxy::require_https, url_below},
+    outbound::{ApiResponse, ClientOptions, Request, SettingsError, append_path, parse_url, proxy::require_https},
 };
 
 /// The instance metadata service.
@@ -111,10 +111,10 @@ impl RoleKeys {
     /// Requests a token, the name of the role, and its keys
     /// (<https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/instance-metadata-security-credentials.html>).
     async fn fetch_from_instance(&self, base: &Url) -> Result<IssuedCredential<Credentials>, CredentialError> {
-        let role_url = |name| url_below(base, &["latest", "meta-data", "iam", "security-credentials", name]);
+        let role_url = |name| append_path(base, &["latest", "meta-data", "iam", "security-credentials", name]);
         let lifetime = HeaderName::from_static("x-aws-ec2-metadata-token-ttl-seconds");
         let headers = HeaderMap::from_iter([(lifetime, HeaderValue::from_static(METADATA_TOKEN_TTL_SECONDS))]);
-        let request = Request::get(url_below(base, &["latest", "api", "token"]), headers);
+        let request = Request::get(append_path(base, &["latest", "api", "token"]), headers);
         let token = self.first_line(&self.server.send(Request { method: Method::PUT, ..request }).await?)?;
         let token = HeaderMap::from_iter([(
             HeaderName::from_static("x-aws-ec2-metadata-token"),

@@ -370,7 +370,7 @@ impl ClaimLoop<'_> {
     /// Corrects the clock by the database's time `at`, returned by a statement that was sent at `sent_at`. With a
     /// clock that is ahead, messages would seem due too early and be claimed in vain.
     fn correct_clock(&mut self, sent_at: OffsetDateTime, at: OffsetDateTime) {
-        let ahead = self.dispatcher.outbox.clock().correct_by(at, sent_at..=self.now());
+        let ahead = self.dispatcher.outbox.clock().correct_from_query(at, sent_at..=self.now());
         if ahead.unsigned_abs() > CLOCK_TOLERANCE {
             let ahead_ms = i64::try_from(ahead.whole_milliseconds()).unwrap_or_default();
             tracing::warn!(ahead_ms, "the local clock differed from the database's and was corrected");

@@ -9,7 +9,7 @@ use std::iter;
 use super::{headers::Decoder, on_one_line};
 use crate::{
     message::{AddressError, EmailAddress},
-    policy::{MAX_DISPLAY_NAME, non_empty},
+    policy::{MAX_DISPLAY_NAME_CHARS, non_empty},
 };
 
 /// The maximum number of bytes of a display name that are decoded.
@@ -86,7 +86,7 @@ impl Entry {
         let phrase = self.phrase.trim_ascii();
         let raw = if self.is_bracketed() && !phrase.is_empty() { phrase } else { self.comment.as_slice() };
         let decoded = on_one_line(&decoder.text(raw.get(..MAX_NAME_BYTES).unwrap_or(raw)));
-        non_empty(decoded.trim().chars().take(MAX_DISPLAY_NAME).collect())
+        non_empty(decoded.trim().chars().take(MAX_DISPLAY_NAME_CHARS).collect())
     }
 
     /// Reads the first entry and advances `list` past it. The bytes in `allowed_in_name` do not end a display name.

@@ -6,7 +6,7 @@ use mail_parser::{DateTime, MimeHeaders as _};
 
 use super::{
     content::{self, DecodedContent},
-    fields::{Field, HeaderSection, OtherLine},
+    fields::{Field, HeaderSection, NonHeaderLine},
     headers::Decoder,
     mime_email::{MAX_SUBJECT_BYTES, REPAIR_HEADER, reply_to, subject},
     on_one_line,
@@ -14,10 +14,10 @@ use super::{
 };
 use crate::{
     message::{
-        ConversionError, Converted, Email, EmailHeader, HeaderKind, MAX_TOKEN, Origin, Original, Repair, Repairs,
+        ConversionError, Converted, Email, EmailHeader, HeaderKind, MAX_TOKEN_BYTES, Origin, Original, Repair, Repairs,
         unfold,
     },
-    policy::{self, MAX_HEADER_BYTES, MAX_HEADERS, MAX_SUBJECT},
+    policy::{self, MAX_HEADER_BYTES, MAX_HEADERS, MAX_SUBJECT_CHARS},
 };
 
 /// A header with more bytes than this is left out without being decoded. It would exceed the limits of `SendEmail` even
@@ -65,13 +65,13 @@ fn read(
 }
 
 fn as_fields(email: &Email, original: &Original, parts: &[Part], decoder: &Decoder<'_>) -> Option<Email> {
-    let section = HeaderSection::read(&original.mime, OtherLine::BeginsBody)?;
+    let section = HeaderSection::read(&original.mime, NonHeaderLine::BeginsBody)?;
     let mut repairs = Repairs::new();
     let DecodedContent { text, html, attachments } = content::read(parts, &mut repairs)?;
     let headers = headers(&section, decoder, &mut repairs);
     // The subject and the mailboxes were already read at intake. Find out which repairs that needed.
     let is_subject_cut = section.first("Subject").is_some_and(|value| value.len() > MAX_SUBJECT_BYTES)
-        || subject(&section, decoder).chars().count() > MAX_SUBJECT;
+        || subject(&section, decoder).chars().count() > MAX_SUBJECT_CHARS;
     let mailboxes = email.recipients().map(|(_, mailbox)| mailbox).chain(&email.reply_to).chain([&email.from]);
     let names = mailboxes.filter_map(|mailbox| mailbox.name.as_ref());
     let texts = names.chain([&email.subject]).chain(headers.iter().map(|header| &header.value));
@@ -163,10 +163,10 @@ fn origin(section: &HeaderSection<'_>, original: &Original, decoder: &Decoder<'_
 /// The decoded value of a header, if it is short and in printable ASCII.
 fn printable_value(section: &HeaderSection<'_>, name: &str, decoder: &Decoder<'_>) -> Option<String> {
     // The factor leaves room for encoded words. The exact limit is checked after decoding.
-    let raw = section.first(name).filter(|raw| raw.len() <= 4 * MAX_TOKEN)?;
+    let raw = section.first(name).filter(|raw| raw.len() <= 4 * MAX_TOKEN_BYTES)?;
     let value = decoder.text(raw);
     let is_printable = value.bytes().all(|byte| matches!(byte, b' '..=b'~'));
-    (value.len() <= MAX_TOKEN && is_printable).then_some(value)
+    (value.len() <= MAX_TOKEN_BYTES && is_printable).then_some(value)
 }
 
 /// The ID in a Message-ID header, in angle brackets. An ID without brackets is accepted if it has an `@`.

@@ -3,7 +3,7 @@
 //! The body stays as it is, so S/MIME and PGP signatures stay valid.
 
 use super::{
-    fields::{Field, HeaderSection, OtherLine},
+    fields::{Field, HeaderSection, NonHeaderLine},
     mime_email::format_mailbox,
 };
 use crate::{message::Mailbox, policy::own_headers};
@@ -20,7 +20,7 @@ const RECIPIENT_HEADERS: [&str; 7] =
 /// invalidates. If `to` is given, it replaces all recipients in the headers. Returns `None` if the email has too many
 /// headers to be read.
 pub(crate) fn copy_of_original(mime: &[u8], to: Option<&Mailbox>) -> Option<Vec<u8>> {
-    let section = HeaderSection::read(mime, OtherLine::BeginsBody)?;
+    let section = HeaderSection::read(mime, NonHeaderLine::BeginsBody)?;
     let mut changed: Vec<&str> = REGENERATED_HEADERS.to_vec();
     if to.is_some() {
         changed.extend(RECIPIENT_HEADERS);

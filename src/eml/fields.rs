@@ -31,7 +31,7 @@ impl Field<'_> {
 
 /// How to treat a line in the header section that is not a header.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum OtherLine {
+pub(super) enum NonHeaderLine {
     BeginsBody,
     IsSkipped,
 }
@@ -45,11 +45,11 @@ pub(super) struct HeaderSection<'a> {
 
 impl<'a> HeaderSection<'a> {
     /// Reads text whose lines end in CRLF. Returns `None` if it has too many headers.
-    pub(super) fn read(text: &'a [u8], other_line: OtherLine) -> Option<Self> {
+    pub(super) fn read(text: &'a [u8], non_header_line: NonHeaderLine) -> Option<Self> {
         let (mut fields, mut rest) = (Vec::new(), text);
         while !rest.is_empty() && !rest.starts_with(b"\r\n") {
             let name = name(rest);
-            if name.is_none() && other_line == OtherLine::BeginsBody {
+            if name.is_none() && non_header_line == NonHeaderLine::BeginsBody {
                 break;
             }
             let (bytes, after) = header_section::split_first_field(rest);

@@ -3,7 +3,7 @@
 
 use memchr::memmem;
 
-use super::fields::{self, HeaderSection, OtherLine};
+use super::fields::{self, HeaderSection, NonHeaderLine};
 use crate::{
     message::Repair,
     policy::{Violation, own_headers},
@@ -31,7 +31,7 @@ pub(super) fn read_header_section(data: &[u8]) -> Result<HeaderSection<'_>, Viol
 }
 
 fn read_section(text: &[u8]) -> Result<HeaderSection<'_>, Violation> {
-    HeaderSection::read(text, OtherLine::BeginsBody)
+    HeaderSection::read(text, NonHeaderLine::BeginsBody)
         .ok_or_else(|| Violation { field: "email".to_owned(), description: fields::TOO_MANY.to_owned() })
 }
 

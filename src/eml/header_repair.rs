@@ -5,9 +5,9 @@ use std::collections::HashSet;
 
 use super::{
     addresses::entries,
-    fields::{Field, HeaderSection, OtherLine},
+    fields::{Field, HeaderSection, NonHeaderLine},
     headers::Decoder,
-    mime_email::{MAX_LINE, requirement},
+    mime_email::{MAX_LINE_BYTES, requirement},
     on_one_line,
     structure::Reader,
 };
@@ -30,7 +30,7 @@ pub(crate) fn repair_headers(
     allows_duplicates: impl Fn(&str) -> bool,
 ) -> Option<(Original, Repairs)> {
     let original = email.original()?;
-    let section = HeaderSection::read(&original.mime, OtherLine::BeginsBody)?;
+    let section = HeaderSection::read(&original.mime, NonHeaderLine::BeginsBody)?;
     let is_supported = original.requirement <= supported;
     if !is_supported && requirement(section.rest, 0) > supported {
         return None;
@@ -152,8 +152,8 @@ fn is_blank(byte: u8) -> bool {
 fn folded(header: &[u8]) -> Vec<u8> {
     let mut folded = Vec::with_capacity(header.len());
     for mut line in header.split_inclusive(|byte| *byte == b'\n') {
-        while line.len() > MAX_LINE + "\r\n".len()
-            && let Some(end) = (1..=MAX_LINE).rfind(|at| is_blank(line[*at]) && !is_blank(line[at - 1]))
+        while line.len() > MAX_LINE_BYTES + "\r\n".len()
+            && let Some(end) = (1..=MAX_LINE_BYTES).rfind(|at| is_blank(line[*at]) && !is_blank(line[at - 1]))
         {
             folded.extend([&line[..end], b"\r\n"].concat());
             line = &line[end..];

@@ -29,13 +29,13 @@ use crate::{
         Requirement, header_section, mime, parser::Unreadable, quoted,
     },
     policy::{
-        EmailRequest, MAX_OTHER_ADDRESSES, MAX_REPLY_TO, MAX_SUBJECT, MimeDraft, MimeRequest, Policy, Violation,
+        EmailRequest, MAX_OTHER_ADDRESSES, MAX_REPLY_TO, MAX_SUBJECT_CHARS, MimeDraft, MimeRequest, Policy, Violation,
         Violations, is_provider_instruction, non_empty, own_headers,
     },
 };
 
 /// The longest line without its CRLF (RFC 5322, section 2.1.1).
-pub(super) const MAX_LINE: usize = 998;
+pub(super) const MAX_LINE_BYTES: usize = 998;
 
 /// The maximum number of bytes of a subject that are decoded: enough for the longest allowed subject in encoded words.
 pub(super) const MAX_SUBJECT_BYTES: usize = 20 * 1024;
@@ -99,7 +99,7 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
         header_end::has_sensitive_mark(&section.rest[..section.rest.len().min(header_end::MAX_CUT_OFF_BYTES)]);
     let has_only_addresses = read_recipients(&section, &request.recipients, &decoder, &mut email);
     email.reply_to = reply_to(&section, &decoder).take(MAX_REPLY_TO).collect();
-    email.subject = subject(&section, &decoder).chars().take(MAX_SUBJECT).collect();
+    email.subject = subject(&section, &decoder).chars().take(MAX_SUBJECT_CHARS).collect();
 
     let mut mime = build_original(&section, &email.from, is_from_kept, id, now);
     if let Some(repair) = section_repair {
@@ -419,7 +419,7 @@ pub(super) fn requirement(mime: &[u8], header_bytes: usize) -> Requirement {
 /// Whether a line exceeds the limit. It jumps to the last line end within the limit each time, so most bytes are not
 /// read.
 fn has_long_line(mut text: &[u8]) -> bool {
-    while let Some(longest) = text.get(..MAX_LINE + 2) {
+    while let Some(longest) = text.get(..MAX_LINE_BYTES + 2) {
         let Some(end) = memchr::memrchr(b'\n', longest) else { return true };
         text = &text[end + 1..];
     }

@@ -6,7 +6,7 @@ use std::ops::Range;
 use bytes::Bytes;
 
 use super::{
-    fields::{HeaderSection, OtherLine, with_crlf},
+    fields::{HeaderSection, NonHeaderLine, with_crlf},
     headers::Decoder,
     structure::{Part, Reader},
 };
@@ -72,7 +72,7 @@ impl PartFilter<'_> {
 /// email, whose headers say which email has failed.
 fn placeholder_for(part: &Part) -> Vec<u8> {
     let fields =
-        HeaderSection::read(&part.text, OtherLine::IsSkipped).map(|section| section.fields).unwrap_or_default();
+        HeaderSection::read(&part.text, NonHeaderLine::IsSkipped).map(|section| section.fields).unwrap_or_default();
     let kept = fields.iter().filter(|field| !field.name.to_ascii_lowercase().starts_with("content-"));
     kept.flat_map(|field| field.bytes).copied().chain(PLACEHOLDER.bytes()).collect()
 }

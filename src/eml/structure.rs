@@ -16,7 +16,7 @@ use memchr::memmem;
 use super::{
     attachments::ALTERNATIVE_FORMATS,
     content_headers::{ContentHeaders, NO_BOUNDARY, contains},
-    fields::{self, HeaderSection, OtherLine, with_crlf},
+    fields::{self, HeaderSection, NonHeaderLine, with_crlf},
     headers::Decoder,
     parts::escape_equals_signs,
 };
@@ -240,8 +240,9 @@ impl<'a> Reader<'a> {
             return Err(format!("is nested more than {MAX_DEPTH} deep"));
         }
         // A forwarded email may begin with the `From ` line of an mbox file, or have a header that was folded wrongly.
-        let other_line = if position.parent.is_empty() { OtherLine::IsSkipped } else { OtherLine::BeginsBody };
-        let section = HeaderSection::read(text, other_line).ok_or(fields::TOO_MANY)?;
+        let non_header_line =
+            if position.parent.is_empty() { NonHeaderLine::IsSkipped } else { NonHeaderLine::BeginsBody };
+        let section = HeaderSection::read(text, non_header_line).ok_or(fields::TOO_MANY)?;
         self.header_bytes += text.len() - section.rest.len();
         if self.header_bytes > fields::MAX_BYTES {
             return Err(fields::TOO_MANY.to_owned());

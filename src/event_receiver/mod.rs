@@ -28,7 +28,7 @@ pub(crate) async fn serve_events(listener: TcpListener, endpoints: EventEndpoint
     let limits = HttpLimits {
         connections: endpoints.max_connections,
         buffer_bytes: BUFFER_BYTES,
-        last_request: endpoints.timeout,
+        last_request_timeout: endpoints.timeout,
     };
     serve_http(listener, EventPort(endpoints), limits, stop).await;
 }

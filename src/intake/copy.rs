@@ -53,7 +53,7 @@ pub(crate) enum ProviderExclusion {
 
 /// Derives the idempotency key of a copy from the first message and `key`. Two requests with the same key are
 /// duplicates if they name the same recipient. An empty `key` gives a random key each time.
-pub(crate) fn copy_key(first: MessageId, key: &str, to: Option<&EmailAddress>) -> IdempotencyKey {
+pub(crate) fn copy_idempotency_key(first: MessageId, key: &str, to: Option<&EmailAddress>) -> IdempotencyKey {
     let key = if key.is_empty() { rand::random::<u128>().to_string() } else { key.to_owned() };
     let hash = hash_copy_key(first, &key);
     // The first byte is the version of the hash's format.
@@ -63,7 +63,7 @@ pub(crate) fn copy_key(first: MessageId, key: &str, to: Option<&EmailAddress>) -
 
 impl Intake {
     /// Builds and validates a copy, and returns it without an idempotency key. It stores nothing.
-    pub(crate) async fn check_copy(&self, first: Message, options: CopyOptions) -> Result<NewMessage, Error> {
+    pub(crate) async fn build_copy(&self, first: Message, options: CopyOptions) -> Result<NewMessage, Error> {
         let caller = Caller { client: first.client.clone(), correlation_id: None, trace: TraceContext::default() };
         let parser = self.parser_for_known_client(caller)?;
         let size_bytes = usize::try_from(first.email.content_bytes()).unwrap_or(usize::MAX);
@@ -71,8 +71,8 @@ impl Intake {
         parsed.into_iter().next().ok_or(Error::Panicked)?.map_err(Error::Invalid)
     }
 
-    /// Stores checked copies of different messages in one commit, each under a key from [`copy_key`]. Returns one
-    /// result per copy, in the same order.
+    /// Stores validated copies of different messages in one commit, each under a key from [`copy_idempotency_key`].
+    /// Returns one result per copy, in the same order.
     pub(crate) async fn accept_copies(&self, copies: Vec<NewCopy>) -> Vec<Result<CopyResult, Error>> {
         let quotas = self.rules.get().quotas.clone();
         // These errors are placeholders: each one is overwritten below.

@@ -44,7 +44,7 @@ pub(crate) use assigned::RefusalCode;
 pub(crate) use call_results::CallResults;
 use commit_queue::IdOrigin;
 pub use commit_queue::{CommitQueue, Receipt};
-pub(crate) use copy::{CopyOptions, CopyRecipients, ProviderExclusion, copy_key};
+pub(crate) use copy::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key};
 use fingerprint::{fingerprint, redacted};
 pub(crate) use mime::DERIVED_KEY_PREFIX;
 pub(crate) use protocol::Protocol;
@@ -57,7 +57,7 @@ pub use rules::IntakeRules;
 pub(crate) use crate::store::with_call_limit;
 
 /// Larger requests are hashed and checked on a blocking thread, so that they do not delay other calls.
-pub(crate) const LARGE_BYTES: usize = 256 * 1024;
+pub(crate) const LARGE_REQUEST_BYTES: usize = 256 * 1024;
 
 /// Accepts emails. Clones share their state.
 #[derive(Clone)]
@@ -465,7 +465,7 @@ fn parse_requests<T: Send + 'static>(
     size_bytes: usize,
 ) -> impl Future<Output = Result<Vec<T>, Error>> {
     // An `async fn` would hold a second copy of the iterator, which can contain a whole request.
-    blocking::run_if(size_bytes > LARGE_BYTES, move || parsed.collect::<Vec<T>>()).map_err(|_| Error::Panicked)
+    blocking::run_if(size_bytes > LARGE_REQUEST_BYTES, move || parsed.collect::<Vec<T>>()).map_err(|_| Error::Panicked)
 }
 
 /// Separates messages to accept from the other requests. Of several requests with the same idempotency key, only the

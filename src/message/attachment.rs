@@ -144,11 +144,12 @@ impl fmt::Display for MediaType {
 }
 
 /// The longest content id in bytes.
-pub(crate) const MAX_CONTENT_ID: usize = 128;
+pub(crate) const MAX_CONTENT_ID_BYTES: usize = 128;
 
 /// Whether attachments may have this content id.
 pub(crate) fn is_content_id(id: &str) -> bool {
-    id.len() <= MAX_CONTENT_ID && id.chars().all(|c| c.is_ascii_alphanumeric() || "!#$%&'()*+-/=?^_`{|}~.@".contains(c))
+    id.len() <= MAX_CONTENT_ID_BYTES
+        && id.chars().all(|c| c.is_ascii_alphanumeric() || "!#$%&'()*+-/=?^_`{|}~.@".contains(c))
 }
 
 /// A parameter of a media type: its name in lowercase, and its value.

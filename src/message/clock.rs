@@ -32,7 +32,7 @@ impl Clock {
     /// Corrects the clock from one query of the database's time, `at`. `between` holds this clock's readings from
     /// before and after the query. If `at` lies outside that range, the clock is moved by the distance to the nearer
     /// end. Returns by how much the clock was ahead (positive) or behind (negative).
-    pub(crate) fn correct_by(&self, at: OffsetDateTime, between: RangeInclusive<OffsetDateTime>) -> Duration {
+    pub(crate) fn correct_from_query(&self, at: OffsetDateTime, between: RangeInclusive<OffsetDateTime>) -> Duration {
         let ahead = (*between.start() - at).max(Duration::ZERO);
         let behind = (*between.end() - at).min(Duration::ZERO);
         let skew = ahead + behind;
@@ -51,7 +51,7 @@ mod tests {
         for (from_ms, to_ms, wrong_ms) in [(-2, 3, 0), (5, 8, 5), (-9, -4, -4), (0, 0, 0)] {
             let (clock, at) = (Clock::default(), OffsetDateTime::now_utc());
             let time = |ms| at + Duration::milliseconds(ms);
-            assert_eq!(clock.correct_by(at, time(from_ms)..=time(to_ms)), Duration::milliseconds(wrong_ms));
+            assert_eq!(clock.correct_from_query(at, time(from_ms)..=time(to_ms)), Duration::milliseconds(wrong_ms));
             let offset = Duration::microseconds(clock.offset_us.load(Ordering::Relaxed));
             assert_eq!(offset, Duration::milliseconds(-wrong_ms));
         }

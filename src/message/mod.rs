@@ -28,13 +28,13 @@ pub(crate) use address::{AddressError, address_key, may_hold_address};
 pub use address::{EmailAddress, Mailbox};
 pub use attachment::Attachment;
 pub(crate) use attachment::{EMAIL_TYPE, MediaType};
-pub(crate) use attachment::{MAX_CONTENT_ID, is_content_id, safe_filename, split_extension};
+pub(crate) use attachment::{MAX_CONTENT_ID_BYTES, is_content_id, safe_filename, split_extension};
 pub(crate) use clock::Clock;
 pub use id::MessageId;
 pub(crate) use origin::{ConversionError, Converted};
 pub use origin::{Origin, Original, Requirement};
 pub(crate) use repair::{Repair, Repairs};
-pub(crate) use structured::{HeaderKind, MAX_TOKEN, unfold};
+pub(crate) use structured::{HeaderKind, MAX_TOKEN_BYTES, unfold};
 
 /// A message as it was accepted. It never changes.
 #[derive(Clone)]

@@ -8,7 +8,7 @@ use url::Url;
 
 /// The longest id or URL in a structured header, in bytes: with the header's name it fits into a line of 998
 /// characters.
-pub(crate) const MAX_TOKEN: usize = 960;
+pub(crate) const MAX_TOKEN_BYTES: usize = 960;
 
 /// The syntax of a header's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

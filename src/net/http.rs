@@ -38,7 +38,7 @@ pub(crate) struct HttpLimits {
     /// The read buffer of a connection, which must hold the headers of a request.
     pub(crate) buffer_bytes: usize,
     /// How long the last request may take once its connection is too old, or the port is closed.
-    pub(crate) last_request: Duration,
+    pub(crate) last_request_timeout: Duration,
 }
 
 /// Answers requests until `stop` is canceled. Then closes the port, and returns when the open requests are answered.
@@ -89,7 +89,7 @@ impl<H: HttpHandler> HttpPort<H> {
             _ = timeout(MAX_CONNECTION_AGE, self.stop.cancelled()) => {}
         }
         connection.as_mut().graceful_shutdown();
-        timeout(self.limits.last_request, connection).await.ok();
+        timeout(self.limits.last_request_timeout, connection).await.ok();
     }
 }
 
@@ -115,7 +115,7 @@ mod tests {
     async fn a_silent_connection_is_closed() {
         let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let mut silent = TcpStream::connect(socket.local_addr().unwrap()).await.unwrap();
-        let limits = HttpLimits { connections: 1, buffer_bytes: 8192, last_request: Duration::ZERO };
+        let limits = HttpLimits { connections: 1, buffer_bytes: 8192, last_request_timeout: Duration::ZERO };
         tokio::spawn(serve_http(socket, EmptyAnswers, limits, CancellationToken::new()));
         let start = Instant::now();
         assert_eq!(silent.read(&mut [0]).await.unwrap(), 0);

@@ -57,7 +57,7 @@ impl MemoryBudget {
             return Ok(None);
         }
         let memory = self.reserve();
-        memory.take(bytes.min(self.limit() / 2))?;
+        memory.grow_by(bytes.min(self.limit() / 2))?;
         Ok(Some(AnswerMemory::new(memory, None)))
     }
 
@@ -69,12 +69,12 @@ impl MemoryBudget {
         // The semaphore is never closed.
         let permit = self.0.content.clone().acquire_many_owned(permits(bytes)).await.ok();
         let memory = self.reserve();
-        memory.take(bytes)?;
+        memory.grow_by(bytes)?;
         Ok(AnswerMemory::new(memory, permit))
     }
 
     /// The most that one request may reserve: the budget without the part for small requests.
-    pub(crate) fn max_for_one(&self) -> usize {
+    pub(crate) fn max_per_request(&self) -> usize {
         self.limit() - self.limit() / SMALL_RESERVE_DIVISOR
     }
 
@@ -93,15 +93,15 @@ impl ReservedMemory {
     }
 
     /// Adds `bytes` to the reservation.
-    pub(crate) fn take(&self, bytes: usize) -> Result<(), MemoryFull> {
+    pub(crate) fn grow_by(&self, bytes: usize) -> Result<(), MemoryFull> {
         let is_small = self.bytes() + bytes <= SMALL_BYTES;
-        let limit = if is_small { self.budget.limit() } else { self.budget.max_for_one() };
+        let limit = if is_small { self.budget.limit() } else { self.budget.max_per_request() };
         if self.reserved.try_grow_within(bytes, limit) { Ok(()) } else { Err(MemoryFull) }
     }
 
     /// Grows the reservation to a total of `bytes`. It never shrinks.
     pub(crate) fn grow_to(&self, bytes: usize) -> Result<(), MemoryFull> {
-        self.take(bytes.saturating_sub(self.bytes()))
+        self.grow_by(bytes.saturating_sub(self.bytes()))
     }
 }
 
@@ -133,11 +133,11 @@ mod tests {
         let oversized = budget.reserve_content(usize::MAX).await.expect("it goes alone");
         assert!(budget.reserve_content(1).now_or_never().is_none());
         let request = budget.reserve();
-        request.take(30 * SMALL_BYTES).expect("there is room");
+        request.grow_by(30 * SMALL_BYTES).expect("there is room");
         budget.reserve_answer(SMALL_BYTES + 1).expect_err("the rest is for small ones");
         assert!(budget.reserve_answer(SMALL_BYTES).expect("it is small").is_none());
         drop(oversized);
-        request.take(30 * SMALL_BYTES).expect("there is room again");
+        request.grow_by(30 * SMALL_BYTES).expect("there is room again");
         budget.reserve_content(11 * SMALL_BYTES).await.expect_err("a request has the memory");
         budget.reserve_content(10 * SMALL_BYTES).await.expect("there is room");
     }
@@ -146,13 +146,13 @@ mod tests {
     fn large_requests_leave_room_for_small_ones() {
         let budget = MemoryBudget::new(8 * SMALL_BYTES);
         let (large, other, small) = (budget.reserve(), budget.reserve(), budget.reserve());
-        large.take(6 * SMALL_BYTES).expect("there is room");
-        other.take(SMALL_BYTES).expect("there is room");
-        other.take(1).expect_err("the rest is for small ones");
-        small.take(SMALL_BYTES).expect("there is room for it");
-        small.take(1).expect_err("all is taken");
+        large.grow_by(6 * SMALL_BYTES).expect("there is room");
+        other.grow_by(SMALL_BYTES).expect("there is room");
+        other.grow_by(1).expect_err("the rest is for small ones");
+        small.grow_by(SMALL_BYTES).expect("there is room for it");
+        small.grow_by(1).expect_err("all is taken");
         drop(large);
-        other.take(SMALL_BYTES).expect("there is room again");
+        other.grow_by(SMALL_BYTES).expect("there is room again");
         drop((other, small));
         assert_eq!(budget.0.total.reserved(), 0);
     }

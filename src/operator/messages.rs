@@ -8,7 +8,7 @@ use crate::{
     config::is_client_name,
     delivery::ProviderName,
     eml,
-    intake::{DERIVED_KEY_PREFIX, LARGE_BYTES},
+    intake::{DERIVED_KEY_PREFIX, LARGE_REQUEST_BYTES},
     message::{ClientId, EmailAddress, Message, MessageId, mime::MimeCache},
     net::AnswerMemory,
     policy::{Violations, non_empty},
@@ -146,7 +146,7 @@ impl FilterText {
 }
 
 async fn render(mut message: Message, memory: AnswerMemory) -> Result<MessageContent, Error> {
-    let is_large = message.email.content_bytes() > LARGE_BYTES as u64;
+    let is_large = message.email.content_bytes() > LARGE_REQUEST_BYTES as u64;
     let render = move || {
         let mime = MimeCache::default().get_or_render(&message).unwrap_or_default();
         if message.email.original().is_some() {

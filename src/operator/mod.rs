@@ -59,7 +59,7 @@ pub(crate) use suppressions::{AddressRemoval, EntryRemoval, ImportRequest, Remov
 const DEFAULT_PAGE_SIZE: usize = 50;
 
 /// The maximum page size. Even with the largest entries, a page stays below the 4 MB that gRPC clients accept.
-pub(crate) const PAGE_LIMIT: usize = 1_000;
+pub(crate) const MAX_PAGE_SIZE: usize = 1_000;
 
 /// Carries out the requests of operators. Cheap to clone.
 #[derive(Clone)]
@@ -148,5 +148,5 @@ impl<T> ListPage<T> {
 }
 
 fn page_limit(page_size: Option<usize>) -> usize {
-    page_size.unwrap_or(DEFAULT_PAGE_SIZE).min(PAGE_LIMIT)
+    page_size.unwrap_or(DEFAULT_PAGE_SIZE).min(MAX_PAGE_SIZE)
 }

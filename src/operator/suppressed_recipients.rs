@@ -1,6 +1,6 @@
 //! Finds and removes the suppression entries that would block a retry or a copy.
 
-use super::{AddressRemoval, EntryRemoval, Error, Operator, PAGE_LIMIT, suppressions::RemovedAddress};
+use super::{AddressRemoval, EntryRemoval, Error, MAX_PAGE_SIZE, Operator, suppressions::RemovedAddress};
 use crate::{
     delivery::{RecipientState, SuppressionEntry},
     message::{ClientId, EmailAddress},
@@ -63,12 +63,12 @@ impl Operator {
     ) -> Result<Vec<SuppressionEntry>, Error> {
         let addresses = Some(addresses.iter().map(EmailAddress::key).collect());
         let filter = SuppressionFilter { addresses, client: Some(client.clone()), ..SuppressionFilter::default() };
-        Ok(self.store.suppressions.list(&filter, &SuppressionCursor::default(), PAGE_LIMIT).await?)
+        Ok(self.store.suppressions.list(&filter, &SuppressionCursor::default(), MAX_PAGE_SIZE).await?)
     }
 
     /// Lets a client send to an address again, by removing the client's own entry and the entry for all clients. If
     /// other clients have entries, those entries stay, and the address also stays on the providers' lists.
-    pub(crate) async fn remove_suppression_for(
+    pub(crate) async fn unsuppress_for_client(
         &self,
         actor: &Actor,
         client: &ClientId,
@@ -76,19 +76,20 @@ impl Operator {
         local_only: bool,
     ) -> Result<RemovedAddress, Error> {
         let address_filter = SuppressionFilter { address: Some(address.clone()), ..Default::default() };
-        let entries = self.store.suppressions.list(&address_filter, &SuppressionCursor::default(), PAGE_LIMIT).await?;
+        let entries =
+            self.store.suppressions.list(&address_filter, &SuppressionCursor::default(), MAX_PAGE_SIZE).await?;
         let (applicable, others): (Vec<_>, Vec<_>) =
             entries.into_iter().partition(|entry| entry.client.as_ref().is_none_or(|owner| owner == client));
         if others.is_empty() {
             let request = AddressRemoval { address: address.clone(), client: None, local_only, sender_domain: None };
-            return self.remove_suppression(actor, request).await;
+            return self.unsuppress_address(actor, request).await;
         }
         let mut count = 0;
         for SuppressionEntry { client, .. } in applicable {
             let only_for_all_clients = client.is_none();
             let filter = SuppressionFilter { client, ..address_filter.clone() };
             let request = EntryRemoval { filter, only_for_all_clients, dry_run: false };
-            let (removed, _) = self.remove_suppressions(actor, request, "").await?;
+            let (removed, _) = self.remove_matching_entries(actor, request, "").await?;
             count += removed;
         }
         Ok(RemovedAddress { count, has_other_entries: true, providers: Vec::new() })

@@ -4,7 +4,7 @@ use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use bytes::Bytes;
 
 use super::{
-    Error, ListPage, Operator, PAGE_LIMIT,
+    Error, ListPage, MAX_PAGE_SIZE, Operator,
     audit::{counts, target},
     input, page_limit,
 };
@@ -90,7 +90,7 @@ impl Operator {
         filter: &SuppressionFilter,
         token: &str,
     ) -> Result<(Vec<u8>, Option<String>), Error> {
-        let page = self.list_suppressions(filter, token, Some(PAGE_LIMIT)).await?;
+        let page = self.list_suppressions(filter, token, Some(MAX_PAGE_SIZE)).await?;
         if token.is_empty() {
             self.record_export(actor, target::suppressions(filter)).await;
         }
@@ -127,7 +127,7 @@ impl Operator {
 
     /// Removes an address from Postrider's suppression list. If it has no entry left, also removes it from the
     /// providers' own lists.
-    pub(crate) async fn remove_suppression(
+    pub(crate) async fn unsuppress_address(
         &self,
         actor: &Actor,
         request: AddressRemoval,
@@ -156,7 +156,7 @@ impl Operator {
     }
 
     /// Removes a page of the entries that match. Returns how many were removed, and the page.
-    pub(crate) async fn remove_suppressions(
+    pub(crate) async fn remove_matching_entries(
         &self,
         actor: &Actor,
         request: EntryRemoval,
@@ -178,7 +178,7 @@ impl Operator {
             None => None,
         };
 
-        let page = self.list_suppressions(&filter, token, Some(PAGE_LIMIT)).await?;
+        let page = self.list_suppressions(&filter, token, Some(MAX_PAGE_SIZE)).await?;
         if dry_run {
             return Ok((page.entries.len() as u64, page));
         }
@@ -231,7 +231,7 @@ impl Operator {
     /// Adds the entries in batches. Returns how many of them were not on the list before.
     async fn add_all(&self, entries: &[SuppressionEntry], import_id: &str) -> Result<u64, Error> {
         let mut added = 0;
-        for part in entries.chunks(PAGE_LIMIT) {
+        for part in entries.chunks(MAX_PAGE_SIZE) {
             added += self.store.suppressions.import_entries(part, import_id).await?;
         }
         Ok(added)

@@ -103,14 +103,14 @@ pub(crate) struct BodyStarted(Arc<AtomicBool>);
 /// How much of a request body the HTTP connection has read for sending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BodyProgress {
-    Nothing,
+    NotStarted,
     /// Part or all of the body. How much reached the server is unknown.
-    Something,
+    Started,
 }
 
 impl BodyStarted {
     pub(crate) fn progress(&self) -> BodyProgress {
-        if self.0.load(Ordering::Acquire) { BodyProgress::Something } else { BodyProgress::Nothing }
+        if self.0.load(Ordering::Acquire) { BodyProgress::Started } else { BodyProgress::NotStarted }
     }
 }
 

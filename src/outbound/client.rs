@@ -89,7 +89,7 @@ impl Client {
                 telemetry::record_provider_reply("http.response", response.status().as_u16());
                 Ok(ApiResponse::read(response, deadline).await)
             }
-            Ok(Err(error)) => Err(RequestFailure::read(&error)),
+            Ok(Err(error)) => Err(RequestFailure::from_reqwest(&error)),
             Err(_) => Err(RequestFailure::Timeout),
         }
     }
@@ -137,7 +137,7 @@ pub(crate) enum RequestFailure {
 }
 
 impl RequestFailure {
-    pub(crate) fn read(error: &reqwest::Error) -> Self {
+    pub(crate) fn from_reqwest(error: &reqwest::Error) -> Self {
         if let Some(error) = error_chain(error).find_map(<dyn Error>::downcast_ref) {
             return Self::Proxy(proxy_failure(error));
         }
@@ -163,7 +163,7 @@ impl RequestFailure {
 
     /// Returns the health signal and its cause, for a failed request that carried no message.
     pub(crate) fn signal(self) -> (ProviderSignal, Option<HealthCause>) {
-        let outcome = self.outcome(&[], BodyProgress::Nothing);
+        let outcome = self.outcome(&[], BodyProgress::NotStarted);
         (outcome.signal, outcome.cause)
     }
 
@@ -183,12 +183,12 @@ impl RequestFailure {
             }
             Self::Broken { code, detail, cause } => (code, detail, failing, cause),
             Self::Timeout => timed_out,
-            Self::Deadline if progress == BodyProgress::Something => timed_out,
+            Self::Deadline if progress == BodyProgress::Started => timed_out,
             Self::Deadline => ("deadline", "the deadline has passed".to_owned(), ProviderSignal::Neutral, None),
         };
         let (class, scope) = match progress {
-            BodyProgress::Nothing => (OutcomeClass::Unavailable, OutcomeScope::Provider),
-            BodyProgress::Something => (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection),
+            BodyProgress::NotStarted => (OutcomeClass::Unavailable, OutcomeScope::Provider),
+            BodyProgress::Started => (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection),
         };
         Outcome::uniform(recipients, &Verdict::new(class, scope, code, &detail), signal).with_cause(cause)
     }
@@ -232,7 +232,7 @@ mod tests {
 
     #[test]
     fn the_outcome_is_unknown_once_the_body_has_started() {
-        use BodyProgress::{Nothing, Something};
+        use BodyProgress::{NotStarted, Started};
         let broken = RequestFailure::Broken { code: "connection_lost", detail: "reset".to_owned(), cause: None };
         let expired = HealthCause::CERTIFICATE_EXPIRED;
         let untrusted = RequestFailure::BadCertificate { detail: "expired".to_owned(), cause: expired };
@@ -241,13 +241,13 @@ mod tests {
         let unknown = (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection);
         let misconfigured = (OutcomeClass::Misconfigured, OutcomeScope::Provider);
         let table = [
-            (broken.clone(), Nothing, not_sent, "connection_lost", failing),
-            (broken, Something, unknown, "connection_lost", failing),
-            (RequestFailure::Timeout, Nothing, not_sent, "timeout", failing),
-            (RequestFailure::Timeout, Something, unknown, "timeout", failing),
-            (RequestFailure::Deadline, Nothing, not_sent, "deadline", ProviderSignal::Neutral),
-            (RequestFailure::Deadline, Something, unknown, "timeout", failing),
-            (untrusted, Nothing, misconfigured, "certificate", ProviderSignal::Misconfigured),
+            (broken.clone(), NotStarted, not_sent, "connection_lost", failing),
+            (broken, Started, unknown, "connection_lost", failing),
+            (RequestFailure::Timeout, NotStarted, not_sent, "timeout", failing),
+            (RequestFailure::Timeout, Started, unknown, "timeout", failing),
+            (RequestFailure::Deadline, NotStarted, not_sent, "deadline", ProviderSignal::Neutral),
+            (RequestFailure::Deadline, Started, unknown, "timeout", failing),
+            (untrusted, NotStarted, misconfigured, "certificate", ProviderSignal::Misconfigured),
         ];
         for (failure, progress, expected, code, signal) in table {
             let outcome = failure.clone().outcome(&[RecipientIndex(0), RecipientIndex(3)], progress);

@@ -13,7 +13,7 @@ pub(crate) mod tls;
 pub(crate) use self::settings::SettingsError;
 pub(crate) use self::{
     client::{Client, ClientOptions, RequestFailure, http_client_builder},
-    request::{Request, url_below},
+    request::{Request, append_path},
     response::ApiResponse,
     settings::{api_key, authorization_header, parse_url, secret_header},
 };

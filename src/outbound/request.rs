@@ -38,7 +38,7 @@ impl Request {
 }
 
 /// Appends segments to the path of a URL; each is escaped.
-pub(crate) fn url_below(base: &Url, path: &[&str]) -> Url {
+pub(crate) fn append_path(base: &Url, path: &[&str]) -> Url {
     let mut url = base.clone();
     if let Ok(mut segments) = url.path_segments_mut() {
         segments.pop_if_empty().extend(path);
@@ -64,7 +64,7 @@ mod tests {
             ),
         ] {
             let base = parse_url(base).expect("a URL");
-            assert_eq!(url_below(&base, path).as_str(), expected);
+            assert_eq!(append_path(&base, path).as_str(), expected);
         }
     }
 }

@@ -75,7 +75,7 @@ impl ApiResponse {
 
     /// The delay that a provider-specific header asks for. The value is either seconds to wait, or a Unix timestamp in
     /// seconds or milliseconds. No delay lasts for years, so the size of the number shows which of the three it is.
-    pub(crate) fn delay_in(&self, name: &str) -> Option<Duration> {
+    pub(crate) fn delay_from_header(&self, name: &str) -> Option<Duration> {
         let number: u64 = self.header(name)?.parse().ok()?;
         let now = self.sent_at().duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs();
         let now = Duration::from_secs(now);
@@ -183,9 +183,9 @@ mod tests {
         for (text, retry_after) in table {
             let mut response = ApiResponse::example(429, &[("x-reset", text)], "");
             response.received_at += Duration::from_secs(1_796_126_400);
-            assert_eq!(response.delay_in("x-reset"), retry_after.map(Duration::from_secs), "{text}");
+            assert_eq!(response.delay_from_header("x-reset"), retry_after.map(Duration::from_secs), "{text}");
         }
-        assert_eq!(ApiResponse::example(429, &[], "").delay_in("x-reset"), None);
+        assert_eq!(ApiResponse::example(429, &[], "").delay_from_header("x-reset"), None);
     }
 
     #[test]

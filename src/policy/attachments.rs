@@ -10,7 +10,7 @@ use super::{
     non_empty,
     request::{DraftAttachment, DraftPart, PartRole, Violations, check_bytes},
 };
-use crate::message::{Attachment, EMAIL_TYPE, MAX_CONTENT_ID, MediaType, is_content_id};
+use crate::message::{Attachment, EMAIL_TYPE, MAX_CONTENT_ID_BYTES, MediaType, is_content_id};
 
 /// The longest file name in bytes, as in most file systems.
 const MAX_FILENAME: usize = 255;
@@ -222,6 +222,6 @@ fn without_brackets(id: &str) -> &str {
 fn check_content_id(field: &str, id: &str, violations: &mut Violations) {
     if !is_content_id(id) {
         let alphabet = "ASCII letters, digits, parentheses and the punctuation of an address, without angle brackets";
-        violations.add(field, format!("must be at most {MAX_CONTENT_ID} {alphabet}"));
+        violations.add(field, format!("must be at most {MAX_CONTENT_ID_BYTES} {alphabet}"));
     }
 }

@@ -7,13 +7,13 @@ use std::{
 };
 
 use super::request::{DraftHeader, Violations, check_line, is_control};
-use crate::message::{EmailHeader, HeaderKind, MAX_TOKEN, unfold};
+use crate::message::{EmailHeader, HeaderKind, MAX_TOKEN_BYTES, unfold};
 
 /// The longest subject in characters.
-pub(crate) const MAX_SUBJECT: usize = 998;
+pub(crate) const MAX_SUBJECT_CHARS: usize = 998;
 
 pub(super) fn check_subject(subject: &str, violations: &mut Violations) {
-    check_line("email.subject", subject, MAX_SUBJECT, violations);
+    check_line("email.subject", subject, MAX_SUBJECT_CHARS, violations);
 }
 
 pub(super) fn check_bodies(text: Option<&str>, html: Option<&str>, violations: &mut Violations) {
@@ -32,7 +32,7 @@ const MAX_VALUE: usize = 2_000;
 
 /// The maximum size of all names and values, in bytes: mail servers refuse messages with more than about 100 KB of
 /// headers.
-pub(crate) const MAX_TOTAL_BYTES: usize = 32 * 1024;
+pub(crate) const MAX_HEADER_BYTES: usize = 32 * 1024;
 
 /// Headers that Postrider writes, that describe how a message was transported, or that change its recipients.
 const RESERVED: [&str; 24] = [
@@ -105,8 +105,8 @@ pub(super) fn parse(drafts: Vec<DraftHeader>, violations: &mut Violations) -> Ve
         return Vec::new();
     }
     let total: usize = drafts.iter().map(|header| header.name.len() + header.value.len()).sum();
-    if total > MAX_TOTAL_BYTES {
-        violations.add("email.headers", format!("has {total} bytes in all; the limit is {MAX_TOTAL_BYTES}"));
+    if total > MAX_HEADER_BYTES {
+        violations.add("email.headers", format!("has {total} bytes in all; the limit is {MAX_HEADER_BYTES}"));
     }
     let headers = drafts.into_iter().enumerate().map(|(index, DraftHeader { name, value })| {
         check_name(&format!("email.headers[{index}].name"), &name, violations);
@@ -119,10 +119,10 @@ pub(super) fn parse(drafts: Vec<DraftHeader>, violations: &mut Violations) -> Ve
 /// Validates a header value, and returns it trimmed. Values of structured headers are normalized.
 fn parse_value(field: &str, name: &str, value: &str, violations: &mut Violations) -> String {
     let kind = HeaderKind::for_name(name);
-    let max_chars = if kind == HeaderKind::Text { MAX_VALUE } else { MAX_TOTAL_BYTES };
+    let max_chars = if kind == HeaderKind::Text { MAX_VALUE } else { MAX_HEADER_BYTES };
     // A character has at most four bytes, so a value this long exceeds the limit in any case. Return early, because
     // each step below would copy it.
-    if value.len() > 4 * MAX_TOTAL_BYTES {
+    if value.len() > 4 * MAX_HEADER_BYTES {
         check_line(field, value, max_chars, violations);
         return String::new();
     }
@@ -137,8 +137,8 @@ fn parse_value(field: &str, name: &str, value: &str, violations: &mut Violations
         Cow::Borrowed(value)
     });
     let longest = normalized.split(' ').map(str::len).max().unwrap_or_default();
-    if kind != HeaderKind::Text && longest > MAX_TOKEN {
-        violations.add(field, format!("has an id or a URL of {longest} bytes; the limit is {MAX_TOKEN}"));
+    if kind != HeaderKind::Text && longest > MAX_TOKEN_BYTES {
+        violations.add(field, format!("has an id or a URL of {longest} bytes; the limit is {MAX_TOKEN_BYTES}"));
     }
     normalized.into_owned()
 }

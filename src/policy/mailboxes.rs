@@ -9,7 +9,7 @@ use super::{
 use crate::message::{EmailAddress, Mailbox, address_key};
 
 /// The longest display name in characters.
-pub(crate) const MAX_DISPLAY_NAME: usize = 256;
+pub(crate) const MAX_DISPLAY_NAME_CHARS: usize = 256;
 
 /// The maximum number of reply-to addresses.
 pub(crate) const MAX_REPLY_TO: usize = 25;
@@ -92,7 +92,7 @@ fn parse(field: &str, draft: DraftMailbox, violations: &mut Violations) -> Optio
     if let Err(error) = address {
         violations.add(format!("{field}.address"), error.to_string());
     }
-    check_line(&format!("{field}.name"), &draft.name, MAX_DISPLAY_NAME, violations);
+    check_line(&format!("{field}.name"), &draft.name, MAX_DISPLAY_NAME_CHARS, violations);
     Some(Mailbox { address: address.ok()?, name: non_empty(draft.name) })
 }
 

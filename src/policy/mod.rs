@@ -27,10 +27,9 @@ pub(crate) use self::request::{
 use self::{attachments::AttachmentRules, mailboxes::RecipientAllowlist, media_type::AllowedTypes};
 pub(crate) use self::{
     content::{
-        MAX_HEADERS, MAX_SUBJECT, MAX_TOTAL_BYTES as MAX_HEADER_BYTES, accepted_header, is_custom_header,
-        is_provider_instruction,
+        MAX_HEADER_BYTES, MAX_HEADERS, MAX_SUBJECT_CHARS, accepted_header, is_custom_header, is_provider_instruction,
     },
-    mailboxes::{DomainPatterns, MAX_DISPLAY_NAME, MAX_REPLY_TO},
+    mailboxes::{DomainPatterns, MAX_DISPLAY_NAME_CHARS, MAX_REPLY_TO},
     mime_email::{detect_content_type, own_headers},
 };
 use crate::{

@@ -25,7 +25,7 @@ const RECIPIENT_BYTES: usize = 64;
 
 /// Returns the size of the largest email that fits into the memory budget.
 pub(super) fn max_email_bytes(memory: &MemoryBudget) -> usize {
-    memory.max_for_one() / COPIES_IN_MEMORY
+    memory.max_per_request() / COPIES_IN_MEMORY
 }
 
 /// A mail transaction in progress, from MAIL to the final dot.
@@ -107,7 +107,7 @@ impl Transaction {
     pub(super) fn finish(self) -> Result<ReceivedEmail, Refusal> {
         let email = self.email?;
         // Capped at the limit for one request, so that the largest email still fits when its recipients are added.
-        email.memory.grow_to((email.memory.bytes() * COPIES_IN_MEMORY).min(email.memory.budget().max_for_one()))?;
+        email.memory.grow_to((email.memory.bytes() * COPIES_IN_MEMORY).min(email.memory.budget().max_per_request()))?;
         Ok(email)
     }
 
@@ -131,13 +131,13 @@ impl ReceivedEmail {
             let description = format!("names more recipients than the limit of {max} (policy.max_recipients)");
             return Err(Refusal::Invalid(Violations::one("RCPT TO", description)));
         }
-        self.memory.take(address.as_str().len() + RECIPIENT_BYTES)?;
+        self.memory.grow_by(address.as_str().len() + RECIPIENT_BYTES)?;
         self.request.recipients.push(address);
         Ok(())
     }
 
     fn add_data(&mut self, piece: &[u8]) -> Result<(), Refusal> {
-        self.memory.take(piece.len())?;
+        self.memory.grow_by(piece.len())?;
         self.request.data.extend_from_slice(piece);
         Ok(())
     }

@@ -51,7 +51,7 @@ const LIMITS: HttpLimits = HttpLimits {
     // A console URL can hold 1,000 message IDs, and a proxy may add large cookies.
     buffer_bytes: 128 * 1024,
     // Leave enough time for a last request that downloads a large email.
-    last_request: Duration::from_secs(5 * 60),
+    last_request_timeout: Duration::from_secs(5 * 60),
 };
 
 /// The HTTP server. Dropping it closes the port.

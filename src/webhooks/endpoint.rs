@@ -90,7 +90,7 @@ impl WebhookEndpoint {
     pub(super) async fn post(&self, event: &ClientEvent) -> Result<(), PostFailure> {
         let deadline = Instant::now() + self.timeout;
         let sent = timeout_at(deadline, self.request(event).send()).await.map_err(|_| RequestFailure::Timeout)?;
-        let response = sent.map_err(|error| RequestFailure::read(&error))?;
+        let response = sent.map_err(|error| RequestFailure::from_reqwest(&error))?;
         let status = response.status();
         // The body is read so that the connection can be used again.
         let retry_after = ApiResponse::read(response, deadline).await.retry_after().unwrap_or_default();
@@ -128,7 +128,7 @@ pub(crate) async fn post_json(url: &str, body: String) -> Result<(), String> {
     let failure = match timeout_at(Instant::now() + POST_TIMEOUT, request.send()).await {
         Ok(Ok(response)) if response.status().is_success() => return Ok(()),
         Ok(Ok(response)) => return Err(describe(response.status())),
-        Ok(Err(error)) => RequestFailure::read(&error.without_url()),
+        Ok(Err(error)) => RequestFailure::from_reqwest(&error.without_url()),
         Err(_) => RequestFailure::Timeout,
     };
     Err(PostFailure::from(failure).error)

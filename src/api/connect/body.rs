@@ -101,7 +101,7 @@ impl Limits {
     /// Grows the reservation to a total of `bytes`.
     fn reserve(&self, bytes: usize) -> Result<(), Status> {
         let Some(memory) = &self.memory else { return Ok(()) };
-        let max = memory.budget().max_for_one();
+        let max = memory.budget().max_per_request();
         if bytes > max {
             return Err(errors::request_needs_too_much_memory(max));
         }

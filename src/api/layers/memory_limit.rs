@@ -122,7 +122,7 @@ impl Call {
         };
         // If the encoded request fits in the budget but its repeated fields can never fit once decoded, return an error
         // that callers do not retry.
-        let max = self.reservation.budget().max_for_one();
+        let max = self.reservation.budget().max_per_request();
         if request.len() <= max && needed > max {
             return Err(errors::request_needs_too_much_memory(max));
         }
@@ -152,7 +152,7 @@ impl http_body::Body for CountedBody {
         if let Some(Ok(frame)) = &frame
             && let Some(data) = frame.data_ref()
         {
-            self.reservation.take(data.len()).map_err(|_| errors::memory_full())?;
+            self.reservation.grow_by(data.len()).map_err(|_| errors::memory_full())?;
         }
         Poll::Ready(frame)
     }

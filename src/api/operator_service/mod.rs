@@ -202,7 +202,7 @@ impl OperatorService for OperatorApi {
         request: Request<pb::RemoveSuppressionRequest>,
     ) -> Reply<pb::RemoveSuppressionResponse> {
         let (actor, request) = split_actor(request);
-        let result = self.operator().remove_suppression(&actor, suppressions::read_address_removal(request)?).await?;
+        let result = self.operator().unsuppress_address(&actor, suppressions::read_address_removal(request)?).await?;
         let providers = result.providers.into_iter().map(suppressions::removal).collect();
         Ok(Response::new(pb::RemoveSuppressionResponse { removed: result.count, providers }))
     }
@@ -213,7 +213,7 @@ impl OperatorService for OperatorApi {
     ) -> Reply<pb::RemoveSuppressionsResponse> {
         let (actor, request) = split_actor(request);
         let removal = suppressions::read_entry_removal(&request)?;
-        let (removed, page) = self.operator().remove_suppressions(&actor, removal, &request.page_token).await?;
+        let (removed, page) = self.operator().remove_matching_entries(&actor, removal, &request.page_token).await?;
         Ok(Response::new(pb::RemoveSuppressionsResponse {
             removed,
             suppressions: page.entries.into_iter().map(suppressions::entry).collect(),

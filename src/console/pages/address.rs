@@ -18,7 +18,7 @@ use crate::{
     },
     delivery::SuppressionEntry,
     message::EmailAddress,
-    operator::{PAGE_LIMIT, input},
+    operator::{MAX_PAGE_SIZE, input},
     store::{Filter, ListQuery, SuppressionFilter},
 };
 
@@ -80,7 +80,7 @@ pub(crate) async fn summary(context: &PageContext, address: &EmailAddress) -> Re
 
 async fn entries(context: &PageContext, address: &EmailAddress) -> Result<Vec<SuppressionEntry>, PageError> {
     let filter = SuppressionFilter { address: Some(address.clone()), ..SuppressionFilter::default() };
-    Ok(context.operator().list_suppressions(&filter, "", Some(PAGE_LIMIT)).await?.entries)
+    Ok(context.operator().list_suppressions(&filter, "", Some(MAX_PAGE_SIZE)).await?.entries)
 }
 
 /// Names the clients that these entries apply to.

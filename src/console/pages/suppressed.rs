@@ -107,7 +107,7 @@ pub(crate) async fn remove_and_retry(context: &PageContext) -> Result<PageReply,
     let mut count = 0;
     let mut warnings = String::new();
     for (address, _) in &suppressed.recipients {
-        let removed = operator.remove_suppression_for(&actor, &message.client, address, local_only).await?;
+        let removed = operator.unsuppress_for_client(&actor, &message.client, address, local_only).await?;
         count += removed.count;
         warnings += &suppressions::removal_warnings(&removed);
     }

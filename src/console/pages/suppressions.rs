@@ -229,7 +229,7 @@ pub(crate) async fn remove(context: &PageContext) -> Result<PageReply, PageError
         local_only: !parameters.has("at_providers"),
         sender_domain: None,
     };
-    let removed = context.operator().remove_suppression(&context.session.actor(), request).await?;
+    let removed = context.operator().unsuppress_address(&context.session.actor(), request).await?;
     let warnings = removal_warnings(&removed);
     let severity = if warnings.is_empty() { Severity::Good } else { Severity::Warning };
     let text = format!("Removed {}.{warnings}", format::count(removed.count, "suppression"));

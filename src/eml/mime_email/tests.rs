@@ -8,7 +8,7 @@ use crate::{
     config,
     eml::{
         convert,
-        fields::{self, OtherLine},
+        fields::{self, NonHeaderLine},
         preview,
     },
     generated,
@@ -439,7 +439,7 @@ fn a_randomly_damaged_email_is_refused_or_converted_within_the_policy() {
         }
         let message = crate::message::Message::new(crate::message::ClientId::new("shop"), NOW, email);
         let rendered = mime::render(&message).expect("it can be rendered");
-        let head = HeaderSection::read(&rendered, OtherLine::BeginsBody).expect("headers");
+        let head = HeaderSection::read(&rendered, NonHeaderLine::BeginsBody).expect("headers");
         let named = ["To", "Cc", "Bcc"].into_iter().flat_map(|name| head.all(name)).flat_map(entries);
         let mut named = named.filter_map(|entry| entry.address());
         prop_assert!(named.all(|address| request.recipients.contains(&address)), "it names somebody else");

@@ -8,7 +8,7 @@ use std::{
 use email_encoding::headers::{rfc2047, rfc2231, writer::EmailWriter};
 
 use super::MimeError;
-use crate::message::{HeaderKind, MAX_TOKEN, Mailbox, quoted, structured::split_name};
+use crate::message::{HeaderKind, MAX_TOKEN_BYTES, Mailbox, quoted, structured::split_name};
 
 /// The preferred maximum length of a header line (RFC 2047, section 2).
 const LINE_LENGTH: usize = 76;
@@ -86,7 +86,7 @@ fn write_value(w: &mut EmailWriter<'_>, name: &str, value: &str) -> fmt::Result 
     let value = normalized.as_deref().unwrap_or(value);
     match (kind, split_name(value)) {
         (HeaderKind::Text, _) => write_unstructured(w, value, MAX_RAW_WORD),
-        _ if is_printable_ascii(value) && value.split(' ').all(|token| token.len() <= MAX_TOKEN) => {
+        _ if is_printable_ascii(value) && value.split(' ').all(|token| token.len() <= MAX_TOKEN_BYTES) => {
             w.folding().write_str(value)
         }
         (HeaderKind::Named, Some((display, identifier))) if is_printable_ascii(identifier) => {

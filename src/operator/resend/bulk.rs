@@ -14,7 +14,7 @@ use crate::{
     delivery::{DeliveryEventKind, ProviderName},
     message::{MessageId, Priority, RecipientIndex},
     operator::{
-        Error, Operator, PAGE_LIMIT,
+        Error, MAX_PAGE_SIZE, Operator,
         audit::{counts, target},
     },
     provider_health::{ProviderMode, ProviderStatus},
@@ -120,7 +120,7 @@ impl Operator {
     }
 
     async fn resend_page(&self, request: &BulkResendRequest) -> Result<BulkResendPage, Error> {
-        let (ids, next) = self.store.outbox.list_ids(&request.filter, request.from, PAGE_LIMIT).await?;
+        let (ids, next) = self.store.outbox.list_ids(&request.filter, request.from, MAX_PAGE_SIZE).await?;
         let sizes = self.store.outbox.content_sizes(&ids).await?;
         let mut page = BulkResendPage { next, ..BulkResendPage::default() };
         let started_at = Instant::now();

@@ -9,16 +9,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::ResendRefusal;
 use crate::{
     delivery::{DeliveryEventKind, ProviderName, RecipientState},
-    intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_key},
+    intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key},
     message::{ClientId, EmailAddress, Message, MessageId, Priority, RecipientIndex},
-    operator::{Error, Operator, PAGE_LIMIT},
+    operator::{Error, MAX_PAGE_SIZE, Operator},
     status::{self, Recipient},
     store::{CopyKind, CopyLinks, CopyResult, MessageStatus, NewCopy, NewMessage, StoreError},
 };
 
 /// How many addresses one suppression query looks up. It is half a page, because each address can have two entries: the
 /// client's own, and one for all clients.
-const SUPPRESSION_LOOKUPS: usize = PAGE_LIMIT / 2;
+const SUPPRESSION_LOOKUPS: usize = MAX_PAGE_SIZE / 2;
 
 /// A first message, and the recipients for whom a copy is requested. Some of them may still be skipped.
 #[derive(Clone)]
@@ -173,7 +173,7 @@ impl Operator {
             if let Ok(copy) = copy
                 && !resend.dry_run
             {
-                let new = NewMessage { idempotency: Some(copy_key(first, "", None)), ..copy };
+                let new = NewMessage { idempotency: Some(copy_idempotency_key(first, "", None)), ..copy };
                 copies.push(NewCopy {
                     new,
                     first,
@@ -233,7 +233,7 @@ impl Operator {
             priority: resend.priority.unwrap_or(message.priority),
             expire_at: message.expire_at,
         };
-        match self.check_copy(message, options).await {
+        match self.build_copy(message, options).await {
             Ok(copy) => Ok(Ok(copy)),
             Err(error) => refusal_to_skip(error).map(Err),
         }

@@ -14,7 +14,7 @@ use super::{Error, Operator, audit::target};
 use crate::{
     config::ClientScope,
     delivery::{ProviderName, Status, SuppressionEntry},
-    intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_key},
+    intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key},
     message::{ClientId, EmailAddress, Message, MessageId},
     policy::request::{MAX_IDEMPOTENCY_KEY, is_idempotency_key},
     store::{
@@ -92,7 +92,7 @@ impl Operator {
             return Err(ResendRefusal::NeedsOperate.into());
         }
 
-        let key = copy_key(first.id, &request.idempotency_key, request.to.as_ref());
+        let key = copy_idempotency_key(first.id, &request.idempotency_key, request.to.as_ref());
         let prepared = self.prepare_copy(&first, request, &plan).await;
         // Look for a duplicate request after preparing the copy, but before acting on the result. The copy of a
         // concurrent request may already have bounced and put its address on the suppression list, and this request
@@ -157,7 +157,7 @@ impl Operator {
             priority: message.priority,
             expire_at: None,
         };
-        let copy = self.check_copy(message, options).await?;
+        let copy = self.build_copy(message, options).await?;
         let links = self.store.outbox.copy_links(&[first.id]).await?;
         if let Some(link) = links.conflict(first.id, plan.kind(), &plan.covered_recipients) {
             return Err(ResendRefusal::AlreadySent(link.copy).into());
@@ -166,8 +166,8 @@ impl Operator {
         Ok(PreparedCopy { copy, subject, suppressions })
     }
 
-    /// Checks a copy against the present settings for its client.
-    async fn check_copy(&self, first: Message, options: CopyOptions) -> Result<NewMessage, Error> {
+    /// Builds a copy, and validates it against the present settings for its client.
+    async fn build_copy(&self, first: Message, options: CopyOptions) -> Result<NewMessage, Error> {
         let settings = self.settings();
         let client = first.client.clone();
         let client_settings = settings.clients.get(client.as_str());
@@ -175,7 +175,7 @@ impl Operator {
         if !may_send && !settings.clients.is_empty() {
             return Err(ResendRefusal::ClientGone(client).into());
         }
-        self.intake.check_copy(first, options).await.map_err(|error| Error::from_refused_copy(error, &client))
+        self.intake.build_copy(first, options).await.map_err(|error| Error::from_refused_copy(error, &client))
     }
 
     /// Rejects an unknown provider. With a misspelled name, copies would go through the provider they should avoid.
@@ -204,7 +204,7 @@ impl Operator {
         let ResendResult { plan: ResendPlan { recipients, warnings, .. }, suppressions, .. } = resent;
         for address in recipients.iter() {
             if suppressions.iter().any(|entry| entry.address == address.key()) {
-                let removed = self.remove_suppression_for(actor, client, address, false).await?;
+                let removed = self.unsuppress_for_client(actor, client, address, false).await?;
                 for (provider, cause) in removed.failures() {
                     warnings.push(format!("provider {provider} may still have the address: {cause}"));
                 }

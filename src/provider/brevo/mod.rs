@@ -96,7 +96,7 @@ impl Api for Brevo {
         let is_success = (200..300).contains(&response.status);
         let classification = match code {
             _ if response.status == 429 => {
-                let delay = response.retry_after().or_else(|| response.delay_in("x-sib-ratelimit-reset"));
+                let delay = response.retry_after().or_else(|| response.delay_from_header("x-sib-ratelimit-reset"));
                 Classification::new(OutcomeClass::Throttled).with_retry_after(delay)
             }
             None if is_success => return Some(Classification::accepted(fields::provider_id(&json["messageId"]))),

@@ -36,7 +36,7 @@ impl HttpApiProvider {
             // This timeout came after the connection was made: either the shorter connect timeout did not fire, or
             // sending the body had begun.
             Err(RequestFailure::Timeout)
-                if connect_deadline < deadline || body_started.progress() == BodyProgress::Something =>
+                if connect_deadline < deadline || body_started.progress() == BodyProgress::Started =>
             {
                 ("login", classify_failure(RequestFailure::Timeout))
             }
@@ -125,7 +125,7 @@ fn classify_response(api: &dyn Api, response: &ApiResponse) -> CheckFinding {
 }
 
 fn classify_failure(failure: RequestFailure) -> CheckFinding {
-    let outcome = failure.outcome(&[RecipientIndex(0)], BodyProgress::Nothing);
+    let outcome = failure.outcome(&[RecipientIndex(0)], BodyProgress::NotStarted);
     let detail = outcome.verdicts.first().map(|(_, verdict)| verdict.detail.clone()).unwrap_or_default();
     CheckFinding::failed(detail, outcome.signal, outcome.health_cause())
 }

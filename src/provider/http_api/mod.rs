@@ -33,9 +33,9 @@ use crate::{
     delivery::{Check, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
     message::{EmailAddress, RecipientIndex, Repair},
     outbound::{
-        ApiResponse, Client, ClientOptions, Request, RequestFailure, SettingsError,
+        ApiResponse, Client, ClientOptions, Request, RequestFailure, SettingsError, append_path,
         body::{BodyProgress, RequestBody},
-        parse_url, url_below,
+        parse_url,
     },
 };
 
@@ -117,11 +117,11 @@ impl ApiEndpoint {
     }
 
     pub(super) fn post(&self, path: &[&str], body: RequestBody) -> Request {
-        Request::post(url_below(&self.url, path), self.headers.clone(), body)
+        Request::post(append_path(&self.url, path), self.headers.clone(), body)
     }
 
     pub(super) fn get(&self, path: &[&str]) -> Request {
-        Request::get(url_below(&self.url, path), self.headers.clone())
+        Request::get(append_path(&self.url, path), self.headers.clone())
     }
 }
 
@@ -230,11 +230,11 @@ impl HttpApiProvider {
         let end = timeout_end.min(request.deadline);
         let timeout_failure = if end < timeout_end { RequestFailure::Deadline } else { RequestFailure::Timeout };
         if end <= Instant::now() {
-            return Err(timeout_failure.outcome(recipients, BodyProgress::Nothing));
+            return Err(timeout_failure.outcome(recipients, BodyProgress::NotStarted));
         }
         let http_request = match timeout_at(end, self.api.authorize(http_request)).await {
             Ok(authorized) => authorized.map_err(|reason| reason.outcome(recipients))?,
-            Err(_) => return Err(timeout_failure.outcome(recipients, BodyProgress::Nothing)),
+            Err(_) => return Err(timeout_failure.outcome(recipients, BodyProgress::NotStarted)),
         };
         let body_started = http_request.body.body_started();
         self.client.exchange(http_request, end).await.map_err(|failure| match failure {

@@ -223,7 +223,7 @@ fn classify_bad_request(context: &RequestContext<'_>, lowercase: &str) -> Classi
 fn requested_delay(response: &ApiResponse, text: &str) -> Option<Duration> {
     response
         .retry_after()
-        .or_else(|| response.delay_in("x-ratelimit-reset"))
+        .or_else(|| response.delay_from_header("x-ratelimit-reset"))
         .or_else(|| delay_until_date(response, text))
 }
 

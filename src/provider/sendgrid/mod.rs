@@ -97,7 +97,7 @@ impl Api for Sendgrid {
             }
             200..300 => classify::server_error(context.unknown_outcome),
             429 => {
-                let delay = response.retry_after().or_else(|| response.delay_in("x-ratelimit-reset"));
+                let delay = response.retry_after().or_else(|| response.delay_from_header("x-ratelimit-reset"));
                 Classification::new(OutcomeClass::Throttled).with_retry_after(delay)
             }
             _ if errors.is_empty() => return None,
