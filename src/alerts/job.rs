@@ -40,7 +40,7 @@ pub struct AlertJob {
     tracker: Tracker,
     /// The ledger's JSON as last read from or saved to the database. `None` while this process does not hold the lease.
     saved_json: Option<String>,
-    has_warned: bool,
+    has_logged_failure: bool,
     /// The failure of the current poll, if any. It is published when the poll ends.
     fault: Option<Problem>,
     published_fault: watch::Sender<Option<Problem>>,
@@ -57,7 +57,7 @@ impl AlertJob {
             id: Uuid::now_v7(),
             tracker,
             saved_json: None,
-            has_warned: false,
+            has_logged_failure: false,
             fault: None,
             published_fault: watch::Sender::new(None),
         }
@@ -77,27 +77,27 @@ impl AlertJob {
         let limit = self.settings.get().dispatch.drain_limit;
         if self.tracker.is_sending() {
             // The lease must outlast the wait, or the next process would send the same notice.
-            drop(timeout(SHUTDOWN_QUERY_TIMEOUT, self.save(limit + timing.lease())).await);
+            drop(timeout(SHUTDOWN_QUERY_TIMEOUT, self.save_ledger(limit + timing.lease_duration())).await);
             self.tracker.finish(timing, limit).await;
         }
         // A duration of zero releases the lease. If this fails, the next process waits until the lease expires.
-        drop(timeout(SHUTDOWN_QUERY_TIMEOUT, self.save(Duration::ZERO)).await);
+        drop(timeout(SHUTDOWN_QUERY_TIMEOUT, self.save_ledger(Duration::ZERO)).await);
     }
 
     /// Tries to acquire the lease. If this process holds it, reads the problems and starts the sends that are due.
     /// Returns the time until the next poll.
     pub async fn poll(&mut self) -> Duration {
         let timing = self.timing();
-        let mut delay = timing.interval();
+        let mut delay = timing.poll_interval();
         self.fault = None;
-        match self.operator.store.cluster.acquire_notice_lease(self.id, timing.lease()).await {
+        match self.operator.store.cluster.acquire_notice_lease(self.id, timing.lease_duration()).await {
             Ok(NoticeLease::Acquired { ledger }) => {
-                self.load(ledger);
+                self.load_ledger(ledger);
                 Box::pin(self.send_due(timing)).await;
             }
             Ok(NoticeLease::HeldByAnother { processes }) => {
                 self.saved_json = None;
-                delay = timing.standby(processes, rand::random());
+                delay = timing.standby_delay(processes, rand::random());
             }
             Err(error) => self.record_failure(&error),
         }
@@ -125,7 +125,7 @@ impl AlertJob {
                     _ = self.settings.replaced(&settings) => break,
                     () = self.tracker.record_next(timing) => {}
                 }
-                self.save(timing.lease()).await;
+                self.save_ledger(timing.lease_duration()).await;
             }
         }
     }
@@ -138,19 +138,19 @@ impl AlertJob {
         let observation = Observation { problems, is_complete };
         let now = self.tracker.clock.now();
         self.tracker.ledger.observe(&observation, &self.sender.channels(), timing, now);
-        let notices = self.tracker.due(&self.sender, &observation.problems);
+        let notices = self.tracker.due_notices(&self.sender, &observation.problems);
         if notices.is_empty() && self.unsaved_json().is_none() {
             return;
         }
         // Save even if the ledger has not changed: the lease may have expired while the problems were read.
-        if self.save(timing.lease()).await {
+        if self.save_ledger(timing.lease_duration()).await {
             self.tracker.send(&self.sender, notices);
         }
     }
 
     /// Loads the stored ledger if another process has written it. Otherwise keeps the one in memory, which may have
     /// unsaved results.
-    fn load(&mut self, stored: String) {
+    fn load_ledger(&mut self, stored: String) {
         if self.saved_json.as_ref() == Some(&stored) {
             return;
         }
@@ -168,7 +168,7 @@ impl AlertJob {
     }
 
     /// Saves the ledger, and sets the lease to expire after `lease`. Returns whether this process still held it.
-    async fn save(&mut self, lease: Duration) -> bool {
+    async fn save_ledger(&mut self, lease: Duration) -> bool {
         if self.saved_json.is_none() {
             return false;
         }
@@ -176,7 +176,7 @@ impl AlertJob {
         match self.operator.store.cluster.renew_notice_lease(self.id, lease, json.as_deref()).await {
             Ok(true) => {
                 self.saved_json = json.or(self.saved_json.take());
-                self.has_warned = false;
+                self.has_logged_failure = false;
                 return true;
             }
             Ok(false) => self.saved_json = None,
@@ -193,14 +193,14 @@ impl AlertJob {
             return;
         }
         self.fault.get_or_insert_with(|| unusable_ledger(error));
-        if !self.has_warned {
+        if !self.has_logged_failure {
             tracing::warn!(%error, "the record of notices cannot be used, so none is sent; it is tried again");
-            self.has_warned = true;
+            self.has_logged_failure = true;
         }
     }
 
     fn timing(&self) -> Timing {
-        Timing { after: self.settings.get().alerts.after }
+        Timing { confirm_after: self.settings.get().alerts.after }
     }
 }
 

@@ -47,8 +47,9 @@ struct OpenProblem {
     description: Description,
     first_seen_at: i64,
     checked_at: i64,
-    /// The total time between consecutive polls that both saw the problem. A short absence does not reset it.
+    /// How long the problem has been present, summed over polls. A short absence pauses the sum.
     present_for: Duration,
+    /// The part of `present_for` in which the problem was critical.
     critical_for: Duration,
     /// How long it has been absent. `None` if the last poll saw it, or saw a problem that supersedes it.
     absent_for: Option<Duration>,
@@ -111,7 +112,7 @@ impl Ledger {
             observation.problems.iter().map(|problem| (problem.key(), problem)).collect();
         for (key, open) in self.open.iter_mut().filter(|(_, open)| open.description.is_known()) {
             // The time since the previous poll, which is added to the problem's presence or absence.
-            let step = elapsed(open.checked_at, now).min(timing.max_step());
+            let step = elapsed(open.checked_at, now).min(timing.max_counted_gap());
             open.checked_at = now;
             match present.get(key) {
                 Some(problem) => open.record_presence(problem, step),
@@ -123,17 +124,17 @@ impl Ledger {
         for (key, problem) in present {
             self.open.entry(key).or_insert_with(|| OpenProblem::new(problem, now));
         }
-        let has_confirmed = self.confirm(timing);
-        let has_ended = self.end(channels, timing, now);
+        let any_confirmed = self.confirm_due_problems(timing);
+        let any_ended = self.end_absent_problems(channels, timing, now);
         // Retry failed channels immediately: the problem that began or ended may be related to their failure.
-        if has_confirmed || has_ended {
+        if any_confirmed || any_ended {
             self.backoffs.clear();
         }
         self.remove_old(timing, now);
     }
 
     /// Returns the notice that is due on `channel`, if any. `problems` is the result of the latest poll.
-    pub(super) fn due(&self, channel: Channel, problems: &[Problem], now: OffsetDateTime) -> Option<Notice> {
+    pub(super) fn due_notice(&self, channel: Channel, problems: &[Problem], now: OffsetDateTime) -> Option<Notice> {
         let (channel, now) = (channel.as_str(), millis(now));
         if self.backoffs.get(channel).is_some_and(|backoff| now < backoff.retry_at) {
             return None;
@@ -192,14 +193,14 @@ impl Ledger {
         backoff.retry_at = millis(now + timing.backoff(backoff.failures));
     }
 
-    /// Confirms the problems that have lasted long enough, and those that began with them. Returns whether any was
-    /// confirmed.
-    fn confirm(&mut self, timing: Timing) -> bool {
+    /// Confirms the problems that have lasted long enough, and those that began before or soon after them, so that one
+    /// notice reports them all. Returns whether any was confirmed.
+    fn confirm_due_problems(&mut self, timing: Timing) -> bool {
         let due = self.open.values().filter(|open| open.is_due(timing));
         let Some(latest_start) = due.map(|open| open.first_seen_at).max() else { return false };
         for (key, open) in self.open.iter_mut().filter(|(_, open)| open.is_present()) {
-            let began_together = elapsed(latest_start, open.first_seen_at) <= timing.grouping();
-            if open.is_due(timing) || (began_together && !open.is_confirmed) {
+            let began_before_or_soon_after = elapsed(latest_start, open.first_seen_at) <= timing.grouping_window();
+            if open.is_due(timing) || (began_before_or_soon_after && !open.is_confirmed) {
                 open.is_confirmed = true;
                 open.is_confirmed_critical |= open.description.is_critical;
                 if let Some(earlier) = self.ended.remove(key) {
@@ -212,12 +213,12 @@ impl Ledger {
 
     /// Ends the problems that have been absent long enough, and those that would end shortly after them. Returns
     /// whether any ended.
-    fn end(&mut self, channels: &[Channel], timing: Timing, now: i64) -> bool {
+    fn end_absent_problems(&mut self, channels: &[Channel], timing: Timing, now: i64) -> bool {
         if !self.open.values().any(|open| open.ends_within(Duration::ZERO, timing)) {
             return false;
         }
         let unreported: BTreeSet<String> = channels.iter().map(|channel| channel.as_str().to_owned()).collect();
-        for (key, open) in self.open.extract_if(.., |_, open| open.ends_within(timing.grouping(), timing)) {
+        for (key, open) in self.open.extract_if(.., |_, open| open.ends_within(timing.grouping_window(), timing)) {
             let description = Description { is_critical: open.is_confirmed_critical, ..open.description };
             let (recurrences, unreported) = (open.recurrences, unreported.clone());
             self.ended.insert(key, EndedProblem { description, ended_at: now, recurrences, unreported });
@@ -228,12 +229,12 @@ impl Ledger {
     fn remove_old(&mut self, timing: Timing, now: i64) {
         self.open.retain(|_, open| {
             // A problem that went away before it was confirmed is forgotten without a notice.
-            let was_brief = !open.is_confirmed && open.absent_for.is_some_and(|absent| absent >= timing.after);
+            let was_brief = !open.is_confirmed && open.absent_for.is_some_and(|absent| absent >= timing.confirm_after);
             !was_brief && elapsed(open.checked_at, now) < RETENTION
         });
         self.ended.retain(|_, ended| {
             let age = elapsed(ended.ended_at, now);
-            age < timing.max_delay() || (!ended.unreported.is_empty() && age < RETENTION)
+            age < timing.recurrence_window() || (!ended.unreported.is_empty() && age < RETENTION)
         });
     }
 }
@@ -276,8 +277,8 @@ impl OpenProblem {
 
     /// Whether it has just lasted long enough to be reported, or to be reported again as critical.
     fn is_due(&self, timing: Timing) -> bool {
-        let is_critical = self.description.is_critical && self.critical_for >= timing.critical_after();
-        let has_lasted = self.present_for >= timing.after;
+        let is_critical = self.description.is_critical && self.critical_for >= timing.confirm_critical_after();
+        let has_lasted = self.present_for >= timing.confirm_after;
         self.is_present() && ((is_critical && !self.is_confirmed_critical) || (has_lasted && !self.is_confirmed))
     }
 

@@ -40,14 +40,14 @@ impl OutageAlerts {
     pub(crate) async fn wait_for_database(&mut self, settings: &Settings) {
         let Some(url) = settings.database.url.as_ref() else { return };
         let since = OffsetDateTime::now_utc();
-        let Some(error) = probe_database(settings, url).await else { return };
+        let Some(error) = try_connect(settings, url).await else { return };
         tracing::warn!(%error, "the start waits until the database is available");
         let sender = NoticeSender::without_database(settings);
-        let timing = Timing { after: settings.alerts.after };
+        let timing = Timing { confirm_after: settings.alerts.after };
         loop {
             self.update(database_problem(DatabaseState::Unreachable, since), &sender, timing);
             self.record_results_for(CONNECT_INTERVAL, timing).await;
-            if probe_database(settings, url).await.is_none() {
+            if try_connect(settings, url).await.is_none() {
                 return;
             }
         }
@@ -66,27 +66,27 @@ impl OutageAlerts {
         let watch_process = async {
             loop {
                 let current = settings.get();
-                let timing = Timing { after: current.alerts.after };
+                let timing = Timing { confirm_after: current.alerts.after };
                 let state = process.get();
                 let outage = state.and_then(|state| database_problem(state.readiness.database, state.database_since));
                 let problem = outage.or_else(|| job_fault.borrow().clone());
                 self.update(problem, &sender, timing);
                 tokio::select! {
-                    () = self.record_results_for(timing.interval(), timing) => {}
+                    () = self.record_results_for(timing.poll_interval(), timing) => {}
                     _ = settings.replaced(&current) => {}
                 }
             }
         };
         stop.run_until_cancelled(watch_process).await;
         let current = settings.get();
-        self.0.finish(Timing { after: current.alerts.after }, current.dispatch.drain_limit).await;
+        self.0.finish(Timing { confirm_after: current.alerts.after }, current.dispatch.drain_limit).await;
     }
 
     fn update(&mut self, problem: Option<Problem>, sender: &NoticeSender, timing: Timing) {
         let observation = Observation { problems: Vec::from_iter(problem), is_complete: true };
         let now = self.0.clock.now();
         self.0.ledger.observe(&observation, &sender.channels(), timing, now);
-        let notices = self.0.due(sender, &observation.problems);
+        let notices = self.0.due_notices(sender, &observation.problems);
         self.0.send(sender, notices);
     }
 
@@ -97,7 +97,7 @@ impl OutageAlerts {
 }
 
 /// Tries to connect, and returns the error if the database is unavailable. Startup reports all other errors itself.
-async fn probe_database(settings: &Settings, url: &SecretString) -> Option<StoreError> {
+async fn try_connect(settings: &Settings, url: &SecretString) -> Option<StoreError> {
     match Box::pin(Store::connect(&settings.database, url)).await {
         Ok(store) => {
             store.close().await;

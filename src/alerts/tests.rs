@@ -15,7 +15,7 @@ use crate::{
 };
 
 const START: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
-const TIMING: Timing = Timing { after: Duration::from_mins(5) };
+const TIMING: Timing = Timing { confirm_after: Duration::from_mins(5) };
 const DAY: u64 = 24 * 60;
 
 /// A problem and the minutes in which it is present. A lowercase letter is a warning, and its capital is the same
@@ -56,7 +56,7 @@ fn play(spans: &[Span], channel: Channel) -> Vec<String> {
         let observation = Observation { problems: problems.collect(), is_complete };
         ledger.observe(&observation, &Channel::ALL, TIMING, now);
         for polled_channel in Channel::ALL {
-            let Some(notice) = ledger.due(polled_channel, &observation.problems, now) else { continue };
+            let Some(notice) = ledger.due_notice(polled_channel, &observation.problems, now) else { continue };
             let fails = polled_channel == Channel::Email && active.contains(&'!');
             if fails {
                 ledger.record_failure(polled_channel, TIMING, now);
@@ -133,7 +133,7 @@ fn a_time_without_polls_does_not_confirm_a_warning() {
     for now in [START, later] {
         ledger.observe(&observation, &Channel::ALL, TIMING, now);
     }
-    assert_eq!(ledger.due(Channel::Email, &observation.problems, later), None);
+    assert_eq!(ledger.due_notice(Channel::Email, &observation.problems, later), None);
 }
 
 #[test]
@@ -150,6 +150,6 @@ fn a_problem_of_a_newer_version_is_kept_and_not_ended() {
 #[test]
 fn all_standby_processes_together_try_to_claim_once_in_an_interval() {
     for processes in [2, 3, 10, 1_000] {
-        assert_eq!(TIMING.standby(processes, 0.5), TIMING.interval() * (processes - 1));
+        assert_eq!(TIMING.standby_delay(processes, 0.5), TIMING.poll_interval() * (processes - 1));
     }
 }

@@ -27,11 +27,11 @@ impl Tracker {
     }
 
     /// Returns the notices that are due, skipping channels that have a send in progress.
-    pub(super) fn due(&self, sender: &NoticeSender, problems: &[Problem]) -> Vec<(Channel, Notice)> {
+    pub(super) fn due_notices(&self, sender: &NoticeSender, problems: &[Problem]) -> Vec<(Channel, Notice)> {
         let mut notices = Vec::new();
         for channel in sender.channels() {
             if !self.busy_channels.contains(&channel)
-                && let Some(notice) = self.ledger.due(channel, problems, self.clock.now())
+                && let Some(notice) = self.ledger.due_notice(channel, problems, self.clock.now())
             {
                 notices.push((channel, notice));
             }
@@ -108,7 +108,7 @@ mod tests {
                 (channel, Notice::default(), Ok(()))
             });
         }
-        tracker.finish(Timing { after: Duration::from_mins(5) }, Duration::from_secs(30)).await;
+        tracker.finish(Timing { confirm_after: Duration::from_mins(5) }, Duration::from_secs(30)).await;
         assert_eq!(tracker.busy_channels, BTreeSet::from([Channel::Webhook]));
     }
 }
