@@ -26,7 +26,7 @@ use crate::{
 /// The metadata key for the name of the client.
 pub const CLIENT_ID: &str = "x-client-id";
 
-const CORRELATION_IDS: [&str; 2] = ["x-correlation-id", "x-request-id"];
+const CORRELATION_ID_HEADERS: [&str; 2] = ["x-correlation-id", "x-request-id"];
 
 pub(super) type Reply<T> = Result<Response<T>, Status>;
 
@@ -71,7 +71,7 @@ pub(super) fn caller(headers: &HeaderMap) -> Result<Caller, Status> {
 /// Returns the correlation ID from the call's metadata, or the trace ID if there is none. An invalid value is ignored:
 /// a proxy may have added it, which is no reason to refuse an email.
 fn correlation_id(headers: &HeaderMap, trace: &TraceContext) -> Option<String> {
-    for name in CORRELATION_IDS {
+    for name in CORRELATION_ID_HEADERS {
         if let Some(value) = headers.get(name)
             && let Ok(text) = value.to_str()
             && is_correlation_id(text.trim())

@@ -374,7 +374,7 @@ pub(super) fn connection_replaced() -> Status {
 
 /// The maximum size of the violations of one batch item. It keeps the response to a batch of invalid requests below the
 /// 4 MB that clients accept.
-const ITEM_VIOLATIONS_LIMIT: usize = 2_000;
+const MAX_ITEM_VIOLATION_BYTES: usize = 2_000;
 
 /// The most bytes that tags and lengths add to a violation on the wire.
 const VIOLATION_OVERHEAD_BYTES: usize = 9;
@@ -388,7 +388,7 @@ pub(super) fn batch_item_error(status: &Status) -> pb::BatchItemError {
     let mut total_bytes = 0;
     for FieldViolation { field, description, .. } in violations {
         total_bytes += field.len() + description.len() + VIOLATION_OVERHEAD_BYTES;
-        if total_bytes > ITEM_VIOLATIONS_LIMIT {
+        if total_bytes > MAX_ITEM_VIOLATION_BYTES {
             break;
         }
         field_violations.push(pb::FieldViolation { field, description });

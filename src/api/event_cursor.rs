@@ -15,6 +15,8 @@ const DELIVERY_ONLY: u8 = 1;
 /// cannot skip those events by mistake.
 const WITH_STATUS: u8 = 2;
 
+const CHECKSUM_BYTES: usize = 6;
+
 pub(super) fn write_cursor(client: &ClientId, position: StreamPosition) -> String {
     let (version, numbers) = match position.subscription {
         None => (DELIVERY_ONLY, position.delivery.to_be_bytes().to_vec()),
@@ -23,7 +25,7 @@ pub(super) fn write_cursor(client: &ClientId, position: StreamPosition) -> Strin
         }
     };
     let checksum = sha256::hash_parts([numbers.as_slice(), client.as_str().as_bytes()]);
-    URL_SAFE_NO_PAD.encode([&[version][..], &numbers, &checksum[..6]].concat())
+    URL_SAFE_NO_PAD.encode([&[version][..], &numbers, &checksum[..CHECKSUM_BYTES]].concat())
 }
 
 pub(super) fn read_cursor(client: &ClientId, cursor: &str) -> Result<StreamPosition, Status> {

@@ -31,13 +31,13 @@ const SQL_INTAKE: &str = "postrider.sql_intake";
 #[derive(Clone, Debug)]
 pub struct GrpcHealth {
     reporter: HealthReporter,
-    answers_calls: bool,
+    serves_api: bool,
 }
 
 impl GrpcHealth {
-    /// `answers_calls` is false in a process that serves only health checks.
-    pub(super) fn new(answers_calls: bool) -> Self {
-        Self { reporter: HealthReporter::default(), answers_calls }
+    /// `serves_api` is false in a process that serves only health checks.
+    pub(super) fn new(serves_api: bool) -> Self {
+        Self { reporter: HealthReporter::default(), serves_api }
     }
 
     /// Sets every status to SERVING.
@@ -95,7 +95,7 @@ impl GrpcHealth {
 
     fn names(&self) -> impl Iterator<Item = &'static str> + use<> {
         // A process that serves only health checks has the first three.
-        let count = if self.answers_calls { 6 } else { 3 };
+        let count = if self.serves_api { 6 } else { 3 };
         [PROCESS, DAYS_AHEAD, PROVIDERS, EMAIL, OPERATOR, SQL_INTAKE].into_iter().take(count)
     }
 }

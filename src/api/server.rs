@@ -50,7 +50,7 @@ pub enum ServeError {
 pub struct Api {
     /// `None` in a process without the API.
     email: Option<EmailApi>,
-    readiness: GrpcHealth,
+    health: GrpcHealth,
     problems: ProblemSources,
 }
 
@@ -61,14 +61,14 @@ impl Api {
         let event_streams = EventStreams::new(context.store.events.clone(), context.max_watchers);
         Self {
             email: Some(EmailApi { context, watchers, event_streams }),
-            readiness: GrpcHealth::new(true),
+            health: GrpcHealth::new(true),
             problems: ProblemSources::default(),
         }
     }
 
     /// Creates a server that only answers health checks, for a process without the API.
     pub(crate) fn health_only() -> Self {
-        Self { email: None, readiness: GrpcHealth::new(false), problems: ProblemSources::default() }
+        Self { email: None, health: GrpcHealth::new(false), problems: ProblemSources::default() }
     }
 
     /// Registers the server's TLS certificate with `problems`, so that its expiry is reported.
@@ -78,7 +78,7 @@ impl Api {
 
     /// Returns the handle that sets the statuses of `grpc.health.v1`.
     pub fn readiness(&self) -> GrpcHealth {
-        self.readiness.clone()
+        self.health.clone()
     }
 
     /// Serves until `shutdown` completes. It then returns once every call is answered and every commit has finished,
@@ -93,7 +93,7 @@ impl Api {
         clients: Reloadable<ClientDirectory>,
         shutdown: impl Future<Output = ()>,
     ) -> Result<(), ServeError> {
-        let Self { email, readiness, problems } = self;
+        let Self { email, health, problems } = self;
         let server = &settings.server;
         let stopping = CancellationToken::new();
         let listener = Listener::new(listener, server, &problems, stopping.clone())?;
@@ -121,11 +121,11 @@ impl Api {
             .layer_fn(|inner| Deadline { inner, max_timeout: server.call_timeout })
             // Innermost, next to tonic's services, whose errors it replaces.
             .map_response(add_error_details(server.max_request_bytes))
-            .service(routes(email.clone(), &readiness, settings)?);
+            .service(routes(email.clone(), &health, settings)?);
         let stop_timeout = async {
             shutdown.await;
-            readiness.set_not_serving().await;
-            readiness.end_watches().await;
+            health.set_not_serving().await;
+            health.end_watches().await;
             if let Some(email) = &email {
                 email.watchers.stop();
                 email.event_streams.stop();
@@ -150,10 +150,10 @@ impl Api {
 
 fn routes(
     email: Option<EmailApi>,
-    readiness: &GrpcHealth,
+    health: &GrpcHealth,
     settings: &config::Settings,
 ) -> Result<Routes, tonic_reflection::server::Error> {
-    let routes = Routes::new(readiness.service().max_decoding_message_size(MAX_ANONYMOUS_REQUEST_BYTES));
+    let routes = Routes::new(health.service().max_decoding_message_size(MAX_ANONYMOUS_REQUEST_BYTES));
     let Some(email) = email else { return Ok(routes.prepare()) };
     let operator = OperatorApi { context: email.context.clone() };
     let rules = email.context.intake.rules().clone();

@@ -143,12 +143,12 @@ const REREAD_INTERVAL: Duration = Duration::from_secs(60);
 
 /// This fraction (one in eight) of the watch limit is reserved for clients with few watches, so that a client that
 /// watches everything it ever sent cannot lock out the others.
-const RESERVE_DIVISOR: usize = 8;
+const RESERVED_WATCHES_DIVISOR: usize = 8;
 
 /// Whether a client may open another watch or stream. `total` counts the open ones of all clients, `client_total`
 /// those of this client.
 pub(super) fn may_watch(total: usize, client_total: usize, limit: usize) -> bool {
-    let reserved = limit / RESERVE_DIVISOR;
+    let reserved = limit / RESERVED_WATCHES_DIVISOR;
     let limit_for_client = if client_total < reserved { limit } else { limit - reserved };
     total < limit_for_client
 }
@@ -264,7 +264,7 @@ impl StatusPoller {
 
     /// Polls once for all watches. Returns whether that succeeded.
     async fn poll(&self) -> bool {
-        let (poll, versions) = self.watched.lock().begin();
+        let (poll, versions) = self.watched.lock().begin_poll();
         match self.outbox.changes(&versions).await {
             Ok(changes) => {
                 self.watched.lock().publish(poll, &versions, changes);
@@ -272,7 +272,7 @@ impl StatusPoller {
             }
             Err(error) => {
                 tracing::debug!(%error, watched = versions.len(), "watched messages could not be polled; trying again");
-                self.watched.lock().fail(poll, &error);
+                self.watched.lock().publish_error(poll, &error);
                 false
             }
         }
@@ -324,7 +324,7 @@ impl Watched {
     }
 
     /// Begins a poll. Returns its number, and the ID of each watched message with its last published version.
-    fn begin(&mut self) -> (u64, Vec<(MessageId, Option<StatusVersion>)>) {
+    fn begin_poll(&mut self) -> (u64, Vec<(MessageId, Option<StatusVersion>)>) {
         self.polls += 1;
         let now = Instant::now();
         let mut versions = Vec::with_capacity(self.messages.len());
@@ -361,7 +361,7 @@ impl Watched {
     }
 
     /// Reports the error to watches that have no result yet.
-    fn fail(&mut self, poll: u64, error: &StoreError) {
+    fn publish_error(&mut self, poll: u64, error: &StoreError) {
         for entry in self.messages.values().filter(|entry| entry.version.is_none()) {
             entry.results.send_replace(Some((poll, PollResult::Failed(error.clone()))));
         }

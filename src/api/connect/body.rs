@@ -34,7 +34,7 @@ pub(super) struct Upload {
 
 /// The size limit of a body, and its memory reservation.
 pub(super) struct Limits {
-    pub(super) bytes: usize,
+    pub(super) max_bytes: usize,
     /// `None` for calls that need no authentication: anonymous callers must not be able to exhaust the memory budget.
     pub(super) memory: Option<ReservedMemory>,
 }
@@ -95,7 +95,7 @@ impl Upload {
 
 impl Limits {
     fn check_size(&self, bytes: usize) -> Result<(), Status> {
-        if bytes > self.bytes { Err(errors::request_too_large(self.bytes)) } else { Ok(()) }
+        if bytes > self.max_bytes { Err(errors::request_too_large(self.max_bytes)) } else { Ok(()) }
     }
 
     /// Grows the reservation to a total of `bytes`.

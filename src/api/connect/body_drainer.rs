@@ -16,7 +16,7 @@ use http_body::{Body as _, Frame};
 use tokio::{runtime::Handle, sync::Semaphore, time::timeout};
 use tonic::{Status, body::Body};
 
-use crate::api::connections::connection::LINGER;
+use crate::api::connections::connection::LINGER_TIMEOUT;
 
 /// The maximum number of bodies that are drained concurrently. Draining needs no authentication, so it must be limited.
 /// Beyond the limit, streams are reset.
@@ -66,7 +66,7 @@ impl Drop for LingeringBody {
             && let Ok(permit) = self.permits.clone().try_acquire_owned()
             && let Ok(runtime) = Handle::try_current()
         {
-            runtime.spawn(timeout(LINGER, async move {
+            runtime.spawn(timeout(LINGER_TIMEOUT, async move {
                 while let Some(Ok(_)) = poll_fn(|context| Pin::new(&mut unread).poll_frame(context)).await {}
                 drop(permit);
             }));

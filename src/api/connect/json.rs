@@ -30,7 +30,7 @@ const MAX_BATCH_VALUES: usize = 500_000;
 
 /// The memory reserved for each JSON value while a request is decoded. An empty object is only 2 bytes of text, but
 /// becomes a struct or a tree node.
-const VALUE_BYTES: usize = 256;
+const BYTES_PER_VALUE: usize = 256;
 
 /// Some Windows editors and shells start a file with this mark. A parser may ignore it (RFC 8259, section 8.1).
 const BYTE_ORDER_MARK: char = '\u{feff}';
@@ -59,7 +59,7 @@ impl JsonRequest {
 
     /// The bytes to reserve for the text and its decoded values.
     pub(super) fn memory(&self) -> usize {
-        self.text.len() + self.values * VALUE_BYTES
+        self.text.len() + self.values * BYTES_PER_VALUE
     }
 
     /// Appends the request to the buffer, as protobuf. An empty text is an empty request, as it is in protobuf.
@@ -131,14 +131,14 @@ fn read_batch(json: &str) -> Result<pb::SendEmailBatchRequest, Status> {
     check_count("requests", texts.len())?;
     let mut requests = Vec::with_capacity(texts.len());
     for (index, text) in texts.into_iter().enumerate() {
-        let request = read_email(text.get()).map_err(|violations| in_batch(index, &violations))?;
+        let request = read_email(text.get()).map_err(|violations| with_batch_index(index, &violations))?;
         requests.push(request);
     }
     Ok(pb::SendEmailBatchRequest { requests })
 }
 
 /// Prefixes the violations of one request with its position in the batch.
-fn in_batch(index: usize, violations: &Violations) -> Violations {
+fn with_batch_index(index: usize, violations: &Violations) -> Violations {
     let mut prefixed = Violations::default();
     for violation in violations.listed() {
         let field = match violation.field.as_str() {
@@ -177,7 +177,7 @@ fn wrong_value(request: &MessageDescriptor, path: &Path, error: &serde_json::Err
     let cause = match (field_at(request, path), path.iter().next_back()) {
         _ if text.starts_with("multiple fields provided") => "has several fields of which only one may be set".into(),
         (Some(field), Some(Segment::Map { .. })) if field.is_list() => "is not a list".into(),
-        (Some(field), _) => format!("is not {}", expected(&field.kind())),
+        (Some(field), _) => format!("is not {}", describe_type(&field.kind())),
         (None, _) if is_top_level => "is not an object".into(),
         (None, _) => "has a value of the wrong type".into(),
     };
@@ -198,7 +198,7 @@ fn field_at(request: &MessageDescriptor, path: &Path) -> Option<FieldDescriptor>
     last_field
 }
 
-fn expected(kind: &Kind) -> String {
+fn describe_type(kind: &Kind) -> String {
     match kind {
         Kind::Message(message) if message.full_name() == "google.protobuf.Timestamp" => {
             "a time like 2026-12-24T18:00:00Z".into()

@@ -36,8 +36,8 @@ use super::{
 };
 use crate::{blocking, clients::ClientDirectory, config::Reloadable, net::MemoryBudget};
 
-const TIMEOUT: &str = "connect-timeout-ms";
-const PROTOCOL_VERSION: &str = "connect-protocol-version";
+const TIMEOUT_HEADER: &str = "connect-timeout-ms";
+const PROTOCOL_VERSION_HEADER: &str = "connect-protocol-version";
 
 /// The largest number that the header `grpc-timeout` allows. As milliseconds, it is longer than any valid
 /// `server.call_timeout`.
@@ -47,7 +47,7 @@ const MAX_TIMEOUT_MS: u64 = 99_999_999;
 const PREFIX_BYTES: usize = 5;
 
 /// Larger messages are converted on a blocking thread, so that they do not delay other calls.
-const INLINE_BYTES: usize = 64 * 1024;
+const MAX_INLINE_BYTES: usize = 64 * 1024;
 
 /// Passes gRPC calls on as they are, and translates all other requests.
 #[derive(Clone)]
@@ -149,8 +149,8 @@ impl Translator {
         }
         let codec = Codec::from_headers(headers, Codec::media_type).ok_or(Rejection::ContentType)?;
         let is_gzip = is_gzip(headers)?;
-        if headers.get(PROTOCOL_VERSION).is_some_and(|version| version != "1") {
-            return Err(errors::invalid_field(PROTOCOL_VERSION, "is not 1").into());
+        if headers.get(PROTOCOL_VERSION_HEADER).is_some_and(|version| version != "1") {
+            return Err(errors::invalid_field(PROTOCOL_VERSION_HEADER, "is not 1").into());
         }
         Ok(Call { method, codec, is_gzip, timeout_ms: timeout_ms(headers)? })
     }
@@ -159,8 +159,8 @@ impl Translator {
     fn to_grpc(&self, request: Request<Body>, call: &Call) -> Request<Body> {
         let (mut parts, body) = request.into_parts();
         let limits = match RequiredAccess::for_path(parts.uri.path()) {
-            RequiredAccess::Nothing => Limits { bytes: MAX_ANONYMOUS_REQUEST_BYTES, memory: None },
-            _ => Limits { bytes: self.max_request_bytes, memory: self.memory.as_ref().map(MemoryBudget::reserve) },
+            RequiredAccess::Nothing => Limits { max_bytes: MAX_ANONYMOUS_REQUEST_BYTES, memory: None },
+            _ => Limits { max_bytes: self.max_request_bytes, memory: self.memory.as_ref().map(MemoryBudget::reserve) },
         };
         let length = parts.headers.remove(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
         for name in ["grpc-encoding", "grpc-accept-encoding", "grpc-timeout"] {
@@ -236,11 +236,11 @@ fn is_gzip(headers: &HeaderMap) -> Result<bool, Status> {
 }
 
 fn timeout_ms(headers: &HeaderMap) -> Result<Option<u64>, Status> {
-    let Some(value) = headers.get(TIMEOUT) else { return Ok(None) };
+    let Some(value) = headers.get(TIMEOUT_HEADER) else { return Ok(None) };
     let digits = value.to_str().ok().filter(|text| text.len() <= 10 && text.bytes().all(|byte| byte.is_ascii_digit()));
     match digits.and_then(|digits| digits.parse().ok()) {
         Some(timeout_ms) => Ok(Some(timeout_ms)),
-        None => Err(errors::invalid_field(TIMEOUT, "is not a number of milliseconds with up to 10 digits")),
+        None => Err(errors::invalid_field(TIMEOUT_HEADER, "is not a number of milliseconds with up to 10 digits")),
     }
 }
 
@@ -249,7 +249,7 @@ async fn convert<T: Send + 'static>(
     bytes: usize,
     conversion: impl FnOnce() -> Result<T, Status> + Send + 'static,
 ) -> Result<T, Status> {
-    blocking::run_if(bytes > INLINE_BYTES, conversion).await.unwrap_or_else(|_| Err(errors::panicked()))
+    blocking::run_if(bytes > MAX_INLINE_BYTES, conversion).await.unwrap_or_else(|_| Err(errors::panicked()))
 }
 
 async fn on_blocking_thread<T: Send + 'static>(
@@ -279,8 +279,9 @@ mod tests {
 
     #[test]
     fn a_timeout_has_up_to_ten_digits() {
-        let read =
-            |text| timeout_ms(&HeaderMap::from_iter([(TIMEOUT.parse().unwrap(), HeaderValue::from_static(text))]));
+        let read = |text| {
+            timeout_ms(&HeaderMap::from_iter([(TIMEOUT_HEADER.parse().unwrap(), HeaderValue::from_static(text))]))
+        };
         assert_eq!(read("0").unwrap(), Some(0));
         assert_eq!(read("9999999999").unwrap(), Some(9_999_999_999));
         for text in ["", "10000000000", "+5", "-1", "1.5", "5s"] {

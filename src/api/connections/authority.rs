@@ -19,9 +19,9 @@ const END_HEADERS: u8 = 0x04;
 const PADDED: u8 = 0x08;
 const PRIORITY: u8 = 0x20;
 
-const NAME: &[u8] = b":authority";
+const AUTHORITY_NAME: &[u8] = b":authority";
 /// The index of `:authority` in the static table (RFC 7541, appendix A).
-const NAME_INDEX: usize = 1;
+const AUTHORITY_INDEX: usize = 1;
 
 /// An incremental parser of a client's HTTP/2 frames that rewrites `:authority`. It takes chunks of any size.
 #[derive(Debug)]
@@ -160,10 +160,10 @@ impl Field {
                 self.begin_number(*byte, 0x7f);
             }
             Part::Name => {
-                self.matching_bytes += usize::from(NAME.get(self.matching_bytes) == Some(byte));
+                self.matching_bytes += usize::from(AUTHORITY_NAME.get(self.matching_bytes) == Some(byte));
                 self.bytes_left -= 1;
                 if self.bytes_left == 0 {
-                    self.is_authority &= self.matching_bytes == NAME.len();
+                    self.is_authority &= self.matching_bytes == AUTHORITY_NAME.len();
                     self.part = Part::ValueLength;
                 }
             }
@@ -194,12 +194,12 @@ impl Field {
         self.part = match self.part {
             Part::NameIndex => {
                 // Index 0 means that the name follows as text, so the field may still turn out to be the authority.
-                self.is_authority = number <= NAME_INDEX;
+                self.is_authority = number <= AUTHORITY_INDEX;
                 if number == 0 { Part::NameLength } else { Part::ValueLength }
             }
             Part::NameLength => {
                 (self.bytes_left, self.matching_bytes) = (number, 0);
-                self.is_authority &= number == NAME.len();
+                self.is_authority &= number == AUTHORITY_NAME.len();
                 if number == 0 { Part::ValueLength } else { Part::Name }
             }
             Part::ValueLength => {
@@ -256,7 +256,7 @@ mod tests {
             ("shop-1.example", "shop-1.example".to_owned()),
             (&many, "10.0.0.1.50051.".repeat(20)),
         ];
-        let name = [&[0x40, 10], NAME].concat();
+        let name = [&[0x40, 10], AUTHORITY_NAME].concat();
         for (input, expected) in cases {
             for first in [&[0x41][..], &[0x01], &[0x11], &name] {
                 let (input, expected) = (connection(first, input), connection(first, &expected));

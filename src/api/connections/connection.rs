@@ -25,7 +25,7 @@ use crate::{
 /// The maximum size of the request headers that hyper reads. Beyond it, hyper answers with HTTP status 431 or closes
 /// the connection. The auth layer has a much lower limit, and returns an error that the client understands. API keys
 /// are checked only after all headers have arrived, so any client can make the server buffer this many bytes.
-pub(super) const READ_METADATA_BYTES: u32 = 96 * 1024;
+pub(super) const MAX_BUFFERED_HEADER_BYTES: u32 = 96 * 1024;
 
 /// How long a client has to read the last responses after all watches were told to end.
 const RESPONSE_GRACE_PERIOD: Duration = Duration::from_secs(5);
@@ -34,7 +34,7 @@ const RESPONSE_GRACE_PERIOD: Duration = Duration::from_secs(5);
 pub(super) const REQUEST_GRACE_PERIOD: Duration = Duration::from_secs(2);
 
 /// How long a client may go on sending an HTTP request that was refused.
-pub(in crate::api) const LINGER: Duration = Duration::from_secs(30);
+pub(in crate::api) const LINGER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// One client connection, and the service that answers its calls.
 pub(super) struct Connection<S> {
@@ -42,8 +42,8 @@ pub(super) struct Connection<S> {
     pub(super) peer: Peer,
     pub(super) activity: Activity,
     /// How long the connection accepts calls; `None` means no limit.
-    age: Option<Duration>,
-    /// How long open calls get to finish after `age`. Only watches take longer, and they are then told to end.
+    max_age: Option<Duration>,
+    /// How long open calls get to finish after `max_age`. Only watches take longer, and they are then told to end.
     call_timeout: Duration,
     stopping: CancellationToken,
     /// Cancelled when the stopping server gives up on incomplete requests.
@@ -57,7 +57,7 @@ impl<S> Connection<S> {
             service,
             peer,
             activity: Activity::default(),
-            age: settings.max_connection_age.map(|age| age.mul_f64(rand::random_range(0.9..=1.0))),
+            max_age: settings.max_connection_age.map(|age| age.mul_f64(rand::random_range(0.9..=1.0))),
             call_timeout: settings.call_timeout,
             stopping,
             abort_requests: CancellationToken::new(),
@@ -66,7 +66,7 @@ impl<S> Connection<S> {
 
     /// Returns when the connection has reached its maximum age, or the server stops.
     pub(super) async fn retired(&self) {
-        match self.age {
+        match self.max_age {
             Some(age) => drop(timeout(age, self.stopping.cancelled()).await),
             None => self.stopping.cancelled().await,
         }

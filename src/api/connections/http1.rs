@@ -29,7 +29,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::body::Body;
 use tower::Service;
 
-use super::connection::{Connection, LINGER, READ_METADATA_BYTES, REQUEST_GRACE_PERIOD};
+use super::connection::{Connection, LINGER_TIMEOUT, MAX_BUFFERED_HEADER_BYTES, REQUEST_GRACE_PERIOD};
 
 /// An idle connection is closed after one to two times this duration. Load balancers keep idle connections for up to 10
 /// minutes, and a request fails if the server closes first. HTTP/1.1 has no pings, so this also detects dead clients.
@@ -47,11 +47,11 @@ struct Progress {
     is_body_read: AtomicBool,
 }
 
-/// Answers requests until the connection ends. The first headers must be complete at `handshake_end`.
+/// Answers requests until the connection ends. The first headers must be complete at `handshake_deadline`.
 pub(super) async fn serve<S>(
     connection: Arc<Connection<S>>,
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    handshake_end: Instant,
+    handshake_deadline: Instant,
 ) where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
     S::Future: Send + 'static,
@@ -65,7 +65,7 @@ pub(super) async fn serve<S>(
     let result = tokio::select! {
         biased;
         result = &mut served => result,
-        () = timed_out(&connection, &progress, handshake_end) => return,
+        () = timed_out(&connection, &progress, handshake_deadline) => return,
         () = connection.retired() => {
             // This closes an idle connection immediately.
             Pin::new(&mut served).graceful_shutdown();
@@ -79,7 +79,7 @@ pub(super) async fn serve<S>(
     if result.is_err() || !progress.is_body_read.load(Ordering::Relaxed) {
         let stream = served.into_parts().io.into_inner();
         tokio::select! {
-            _ = timeout(LINGER, linger(stream)) => {}
+            _ = timeout(LINGER_TIMEOUT, linger(stream)) => {}
             () = connection.stopped_for(REQUEST_GRACE_PERIOD) => {}
         }
     }
@@ -88,7 +88,7 @@ pub(super) async fn serve<S>(
 fn protocol() -> http1::Builder {
     let mut protocol = http1::Builder::new();
     // hyper's header timeout is off, because it also runs between requests and would close idle connections.
-    protocol.header_read_timeout(None).max_header_size(READ_METADATA_BYTES as usize).max_buf_size(BUFFER_BYTES);
+    protocol.header_read_timeout(None).max_header_size(MAX_BUFFERED_HEADER_BYTES as usize).max_buf_size(BUFFER_BYTES);
     protocol
 }
 
@@ -117,10 +117,10 @@ where
 }
 
 /// Returns when the first headers are overdue, or when the connection has been idle for `IDLE_TIMEOUT`.
-async fn timed_out<S>(connection: &Connection<S>, progress: &Progress, handshake_end: Instant) {
+async fn timed_out<S>(connection: &Connection<S>, progress: &Progress, handshake_deadline: Instant) {
     if !progress.has_started.is_cancelled() {
         let _unfinished = connection.peer.unauthenticated.begin_headers();
-        if timeout_at(handshake_end, progress.has_started.cancelled()).await.is_err() {
+        if timeout_at(handshake_deadline, progress.has_started.cancelled()).await.is_err() {
             return;
         }
     }

@@ -10,7 +10,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tonic::body::Body;
 use tower::Service;
 
-use super::connection::{Connection, READ_METADATA_BYTES};
+use super::connection::{Connection, MAX_BUFFERED_HEADER_BYTES};
 
 /// A connection without traffic for this long gets a ping, so that a client that vanished does not keep its connection.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(30);
@@ -45,6 +45,6 @@ fn protocol(max_calls: u32) -> http2::Builder<TokioExecutor> {
         .keep_alive_interval(KEEPALIVE_INTERVAL)
         .keep_alive_timeout(KEEPALIVE_TIMEOUT)
         .max_concurrent_streams(max_calls)
-        .max_header_list_size(READ_METADATA_BYTES);
+        .max_header_list_size(MAX_BUFFERED_HEADER_BYTES);
     protocol
 }

@@ -32,13 +32,13 @@ where
         negotiated: Option<Version>,
         settings: &config::Server,
     ) {
-        let handshake_end = Instant::now() + settings.handshake_timeout;
+        let handshake_deadline = Instant::now() + settings.handshake_timeout;
         let (version, first_bytes) = match negotiated {
             Some(version) => (version, Bytes::new()),
             None => tokio::select! {
-                read = timeout_at(handshake_end, read_version(&mut stream)) => match read {
+                read = timeout_at(handshake_deadline, read_version(&mut stream)) => match read {
                     Ok(Ok(version_and_bytes)) => version_and_bytes,
-                    // The client is silent or gone, like a probe that only connects.
+                    // The client is silent or gone, like a TCP health check that only connects.
                     _ => return,
                 },
                 () = self.stopped_for(QUIET_PERIOD) => return,
@@ -46,9 +46,9 @@ where
         };
         let stream = TrackedStream::new(stream, first_bytes, self.activity.clone());
         match version {
-            Version::Http1 => Box::pin(http1::serve(Arc::new(self), stream, handshake_end)).await,
+            Version::Http1 => Box::pin(http1::serve(Arc::new(self), stream, handshake_deadline)).await,
             Version::Http2 => {
-                let stream = stream.with_http2(self.peer.unauthenticated.clone(), handshake_end);
+                let stream = stream.with_http2(self.peer.unauthenticated.clone(), handshake_deadline);
                 http2::serve(Arc::new(self), stream, settings.max_connection_calls).await;
             }
         }

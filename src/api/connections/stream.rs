@@ -66,9 +66,13 @@ impl<S> TrackedStream<S> {
         Self { stream, first_bytes, activity, http2: None, has_yielded: false }
     }
 
-    /// Turns on the inspection of HTTP/2 input. Reading fails if the preface is not complete by `handshake_end`.
-    pub(super) fn with_http2(self, unauthenticated: Arc<UnauthenticatedConnection>, handshake_end: Instant) -> Self {
-        let pending_preface = Some((PREFACE_BYTES, Box::pin(sleep_until(handshake_end))));
+    /// Turns on the inspection of HTTP/2 input. Reading fails if the preface is not complete by `handshake_deadline`.
+    pub(super) fn with_http2(
+        self,
+        unauthenticated: Arc<UnauthenticatedConnection>,
+        handshake_deadline: Instant,
+    ) -> Self {
+        let pending_preface = Some((PREFACE_BYTES, Box::pin(sleep_until(handshake_deadline))));
         let input =
             Http2Input { pending_preface, authorities: AuthorityRewriter::new(), unauthenticated, unfinished: None };
         Self { http2: Some(input), ..self }

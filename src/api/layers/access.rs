@@ -9,8 +9,9 @@ pub(in crate::api) const MAX_ANONYMOUS_REQUEST_BYTES: usize = 4 * 1024;
 /// The access that a method requires. A method that `for_path` does not list requires an authenticated client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::api) enum RequiredAccess {
-    /// No authentication. Load balancer probes have no key, and reflection only returns the public API definition.
+    /// No authentication. Health checks have no key, and reflection only returns the public API definition.
     Nothing,
+    /// Any authenticated client.
     Client,
     /// A client that has this scope, or a wider scope that includes it.
     Scope(ClientScope),

@@ -34,13 +34,13 @@ pub(in crate::api) struct Auth<S> {
     inner: S,
     clients: Reloadable<ClientDirectory>,
     /// Limits log lines about unauthenticated calls, so that guessing keys cannot fill the log.
-    log_lines: Arc<DefaultDirectRateLimiter>,
+    log_limiter: Arc<DefaultDirectRateLimiter>,
 }
 
 impl<S> Auth<S> {
     pub(in crate::api) fn new(inner: S, clients: Reloadable<ClientDirectory>) -> Self {
-        let log_lines = RateLimiter::direct(Quota::per_second(NonZeroU32::MIN));
-        Self { inner, clients, log_lines: Arc::new(log_lines) }
+        let log_limiter = RateLimiter::direct(Quota::per_second(NonZeroU32::MIN));
+        Self { inner, clients, log_limiter: Arc::new(log_limiter) }
     }
 }
 
@@ -99,7 +99,7 @@ impl<S> Auth<S> {
             return peer.unauthenticated.open_call(metadata_bytes).map(Some).map_err(errors::too_many_watchers);
         }
         let client = Credential::from_request(request).client(&clients)?;
-        check_name(request.headers(), client)?;
+        check_client_id(request.headers(), client)?;
         check_scope(client, required)?;
         // Whether `support` is enough depends on the request body, so the service must check `may_operate`.
         if required == RequiredAccess::Scope(ClientScope::Support) {
@@ -107,7 +107,7 @@ impl<S> Auth<S> {
         }
         client.count_call()?;
         if required == RequiredAccess::Scope(ClientScope::Monitor) && !client.has(ClientScope::Inspect) {
-            request.extensions_mut().insert(SeesNoAddresses);
+            request.extensions_mut().insert(HideAddresses);
         }
         let name =
             HeaderValue::from_str(&client.name).expect("the settings only allow names that are valid in a header");
@@ -131,7 +131,7 @@ impl<S> Auth<S> {
     }
 
     fn log_refusal<B>(&self, request: &Request<B>, refusal: &Status) {
-        if refusal.code() == Code::Unauthenticated && self.log_lines.check().is_ok() {
+        if refusal.code() == Code::Unauthenticated && self.log_limiter.check().is_ok() {
             let from = request.extensions().get::<Peer>().map(|peer| tracing::field::display(peer.address));
             tracing::warn!(from, reason = refusal.message(), "a call was refused");
         }
@@ -140,7 +140,7 @@ impl<S> Auth<S> {
 
 /// Marks a call whose client has the scope `monitor` but not `inspect`. Its response must hide email addresses.
 #[derive(Clone, Copy)]
-pub(in crate::api) struct SeesNoAddresses;
+pub(in crate::api) struct HideAddresses;
 
 /// Whether the client has the scope `operate`. It is set only on calls that the scope `support` allows too.
 #[derive(Clone, Copy)]
@@ -173,7 +173,7 @@ fn metadata_bytes<B>(request: &Request<B>) -> Result<usize, Status> {
 }
 
 /// Checks that `x-client-id`, if present, names the authenticated client.
-fn check_name(headers: &HeaderMap, client: &KnownClient) -> Result<(), Status> {
+fn check_client_id(headers: &HeaderMap, client: &KnownClient) -> Result<(), Status> {
     let is_another = headers.get_all(CLIENT_ID).iter().any(|name| name != client.name.as_str());
     if is_another { Err(errors::client_mismatch()) } else { Ok(()) }
 }

@@ -36,8 +36,8 @@ where
     }
 
     fn call(&mut self, request: Request<B>) -> Self::Future {
-        let callers_limit = callers_timeout(request.headers()).map_or(Duration::MAX, subtract_margin);
-        let limit = self.max_timeout.min(callers_limit);
+        let caller_timeout = callers_timeout(request.headers()).map_or(Duration::MAX, subtract_margin);
+        let limit = self.max_timeout.min(caller_timeout);
         let answer = self.inner.call(request);
         if limit.is_zero() {
             // Poll once without a timer: a timer rounds up to the next tick, which may be after the caller's deadline.

@@ -117,7 +117,7 @@ struct Call {
 impl Call {
     fn reserve(&self, request: &[u8]) -> Result<(), Status> {
         let needed = match &self.schema {
-            Some(schema) => wire_check::memory(request, schema, &self.limits)?,
+            Some(schema) => wire_check::decoded_size(request, schema, &self.limits)?,
             None => request.len(),
         };
         // If the encoded request fits in the budget but its repeated fields can never fit once decoded, return an error

@@ -3,7 +3,7 @@
 //! A list is a repeated field. An empty list entry takes two bytes on the wire and up to a thousand once decoded, so
 //! the encoded size of a request says little. Entries are therefore counted against the limits of the API and of the
 //! client's policy. A list that is slightly too long passes: validation reports it later with all other violations, and
-//! in a batch only that email fails. If the excess entries would take more than `TOLERATED_BYTES`, the whole call
+//! in a batch only that email fails. If the excess entries would take more than `MAX_EXCESS_BYTES`, the whole call
 //! fails.
 
 use std::{collections::HashMap, mem::size_of, sync::Arc};
@@ -19,7 +19,7 @@ use crate::api::{context::MAX_ENTRIES, errors};
 use crate::{policy::ListLimits, proto::v1 as pb};
 
 /// The most memory that entries beyond their limits may take in one request.
-const TOLERATED_BYTES: usize = 1024 * 1024;
+const MAX_EXCESS_BYTES: usize = 1024 * 1024;
 
 /// A group of lists whose entries count toward one limit. For example, `to`, `cc` and `bcc` are all `Recipients`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -175,10 +175,14 @@ impl From<prost::DecodeError> for WireError {
 }
 
 /// Returns how many bytes of memory the decoded request takes, or an error if it must not be decoded.
-pub(in crate::api) fn memory(request: &[u8], message: &MessageSchema, limits: &ListLimits) -> Result<usize, Status> {
-    let mut check = Check { limits, bytes: request.len(), excess_bytes: 0 };
-    match check.read(request, message, &mut Counts::default()) {
-        Ok(()) => Ok(check.bytes),
+pub(in crate::api) fn decoded_size(
+    request: &[u8],
+    message: &MessageSchema,
+    limits: &ListLimits,
+) -> Result<usize, Status> {
+    let mut counter = SizeCounter { limits, bytes: request.len(), excess_bytes: 0 };
+    match counter.read(request, message, &mut Counts::default()) {
+        Ok(()) => Ok(counter.bytes),
         Err(WireError::Unreadable) => Err(errors::unreadable_request()),
         Err(WireError::TooMany { field, entries }) => {
             let limit = entries.limit(limits);
@@ -189,14 +193,14 @@ pub(in crate::api) fn memory(request: &[u8], message: &MessageSchema, limits: &L
 }
 
 /// Adds up the decoded size of one request while its wire format is scanned.
-struct Check<'a> {
+struct SizeCounter<'a> {
     limits: &'a ListLimits,
     bytes: usize,
     /// The part of `bytes` for entries beyond their limits.
     excess_bytes: usize,
 }
 
-impl Check<'_> {
+impl SizeCounter<'_> {
     /// Counts the list entries of a protobuf message. `counts` is shared with nested messages in singular fields: if
     /// such a field occurs twice, protobuf merges the two values and joins their lists.
     fn read(&mut self, mut bytes: &[u8], message: &MessageSchema, counts: &mut Counts) -> Result<(), WireError> {
@@ -234,7 +238,7 @@ impl Check<'_> {
         *count += added;
         self.bytes += added * entry_bytes;
         self.excess_bytes += added.saturating_sub(room) * entry_bytes;
-        if self.excess_bytes <= TOLERATED_BYTES || added <= room {
+        if self.excess_bytes <= MAX_EXCESS_BYTES || added <= room {
             return Ok(());
         }
         // The policy reports all recipients as `to`.
@@ -270,7 +274,7 @@ mod tests {
     /// Returns the memory that the request takes, or the first field that is refused.
     fn checked(path: &str, request: &[u8], policy: &config::Policy) -> Result<usize, String> {
         let message = requests(proto::DESCRIPTORS).for_call(path).expect("it has lists");
-        memory(request, &message, &Policy::new(policy).list_limits()).map_err(|status| {
+        decoded_size(request, &message, &Policy::new(policy).list_limits()).map_err(|status| {
             let details = tonic_types::StatusExt::get_error_details(&status);
             let violations = &details.bad_request().expect("BadRequest").field_violations;
             violations.first().map(|violation| violation.field.clone()).unwrap_or_default()

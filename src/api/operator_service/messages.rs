@@ -207,28 +207,28 @@ fn read_cause(value: i32) -> Option<EventCause> {
 
 /// The first byte of a page token encodes the [`Phase`] of the list: its exact search matches, or the remaining
 /// messages.
-const REMAINING: u8 = 1;
-const EXACT: u8 = 2;
+const PHASE_REMAINING: u8 = 1;
+const PHASE_EXACT: u8 = 2;
 
 /// The length of the hash that binds a page token to its query.
 const QUERY_HASH_BYTES: usize = 8;
 
 /// Builds the token for the next page. It is valid only with the same `filter`, `search` and `delivery`.
-pub(super) fn write_token(list: &pb::ListMessagesRequest, cursor: PageCursor) -> String {
+pub(super) fn write_page_token(list: &pb::ListMessagesRequest, cursor: PageCursor) -> String {
     let (phase, below_id) = cursor.into_parts();
-    let first = if phase == Phase::Exact { EXACT } else { REMAINING };
+    let first = if phase == Phase::Exact { PHASE_EXACT } else { PHASE_REMAINING };
     URL_SAFE_NO_PAD.encode([&[first][..], &below_id, &query_hash(list)].concat())
 }
 
 /// Reads a page token; `None` stands for the beginning of the list.
-pub(super) fn read_token(list: &pb::ListMessagesRequest, token: &str) -> Result<Option<PageCursor>, Status> {
+pub(super) fn read_page_token(list: &pb::ListMessagesRequest, token: &str) -> Result<Option<PageCursor>, Status> {
     if token.is_empty() {
         return Ok(None);
     }
     let bytes = URL_SAFE_NO_PAD.decode(token).map_err(|_| unknown_token())?;
     let (phase, rest) = match bytes.split_first() {
-        Some((&REMAINING, rest)) => (Phase::Remaining, rest),
-        Some((&EXACT, rest)) => (Phase::Exact, rest),
+        Some((&PHASE_REMAINING, rest)) => (Phase::Remaining, rest),
+        Some((&PHASE_EXACT, rest)) => (Phase::Exact, rest),
         _ => return Err(unknown_token()),
     };
     let (&below_id, hash) = rest.split_first_chunk::<16>().ok_or_else(unknown_token)?;
@@ -272,24 +272,27 @@ mod tests {
     fn a_token_is_valid_only_for_the_same_list() {
         for phase in [Phase::Exact, Phase::Remaining] {
             let cursor = PageCursor::from_parts(phase, [7; 16]);
-            let token = write_token(&list("shop", "a"), cursor);
-            assert_eq!(read_token(&list("shop", "a"), &token).unwrap(), Some(cursor));
+            let token = write_page_token(&list("shop", "a"), cursor);
+            assert_eq!(read_page_token(&list("shop", "a"), &token).unwrap(), Some(cursor));
             for other in [list("other", "a"), list("shop", "b"), list("shop", ""), Default::default()] {
-                assert!(read_token(&other, &token).is_err());
+                assert!(read_page_token(&other, &token).is_err());
             }
-            assert_eq!(read_token(&Default::default(), &write_token(&list("", ""), cursor)).unwrap(), Some(cursor));
+            assert_eq!(
+                read_page_token(&Default::default(), &write_page_token(&list("", ""), cursor)).unwrap(),
+                Some(cursor)
+            );
         }
-        assert_eq!(read_token(&list("shop", ""), "").unwrap(), None);
+        assert_eq!(read_page_token(&list("shop", ""), "").unwrap(), None);
     }
 
     #[test]
     fn invalid_tokens_are_refused() {
         let all = list("", "");
-        let token = write_token(&all, PageCursor::from_parts(Phase::Remaining, [7; 16]));
+        let token = write_page_token(&all, PageCursor::from_parts(Phase::Remaining, [7; 16]));
         let cut_off = &token[..token.len() - 2];
         let of_another_form = URL_SAFE_NO_PAD.encode([&[3][..], &[7; 16], &query_hash(&all)].concat());
         for wrong in ["x", "not base64!", cut_off, &format!("{token}AA"), &of_another_form] {
-            assert!(read_token(&all, wrong).is_err(), "{wrong}");
+            assert!(read_page_token(&all, wrong).is_err(), "{wrong}");
         }
     }
 }

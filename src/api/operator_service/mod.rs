@@ -19,7 +19,7 @@ use tonic::{Request, Response, Status};
 use super::{
     context::{ApiContext, Reply, client_id, read_id, with_memory},
     errors,
-    layers::auth::{SeesNoAddresses, may_operate},
+    layers::auth::{HideAddresses, may_operate},
 };
 use crate::{
     clients::DEFAULT_CLIENT,
@@ -55,12 +55,12 @@ impl OperatorService for OperatorApi {
     async fn list_messages(&self, request: Request<pb::ListMessagesRequest>) -> Reply<pb::ListMessagesResponse> {
         let request = request.into_inner();
         let page_size = read_page_size(request.page_size)?;
-        let from = messages::read_token(&request, &request.page_token)?;
+        let from = messages::read_page_token(&request, &request.page_token)?;
         let query = messages::read_query(&request)?;
         let page = self.operator().list_messages(&query, from, page_size).await?;
         self.context.reply_within_budget(pb::ListMessagesResponse {
             messages: page.messages.into_iter().map(messages::summary).collect(),
-            next_page_token: page.next.map(|next| messages::write_token(&request, next)).unwrap_or_default(),
+            next_page_token: page.next.map(|next| messages::write_page_token(&request, next)).unwrap_or_default(),
             searched_back_to: page.searched_back_to.map(to_proto::timestamp),
             searched_since: page.searched_since.map(to_proto::timestamp),
             search_applied: query.search.is_some() || request.delivery != 0,
@@ -142,14 +142,14 @@ impl OperatorService for OperatorApi {
         // A page token is valid for the same address only.
         let filter = Some(pb::MessageFilter { recipient: request.address, ..Default::default() });
         let list = pb::ListMessagesRequest { filter, ..Default::default() };
-        let from = messages::read_token(&list, &request.page_token)?;
+        let from = messages::read_page_token(&list, &request.page_token)?;
         let erasure = if request.dry_run { ErasureMode::DryRun } else { ErasureMode::Erase };
         let page = self.operator().erase(&actor, &address, from, page_size, erasure).await?;
         Ok(Response::new(pb::EraseMessagesResponse {
             count: page.count,
             as_sender: page.as_sender,
             still_on_their_way: page.still_on_their_way,
-            next_page_token: page.next.map(|next| messages::write_token(&list, next)).unwrap_or_default(),
+            next_page_token: page.next.map(|next| messages::write_page_token(&list, next)).unwrap_or_default(),
         }))
     }
 
@@ -267,7 +267,7 @@ impl OperatorService for OperatorApi {
 
     async fn list_problems(&self, request: Request<pb::ListProblemsRequest>) -> Reply<pb::ListProblemsResponse> {
         let mut found = self.operator().problems().await;
-        if request.extensions().get::<SeesNoAddresses>().is_some() {
+        if request.extensions().get::<HideAddresses>().is_some() {
             found.iter_mut().for_each(problems::hide_addresses);
         }
         Ok(Response::new(pb::ListProblemsResponse { problems: found.into_iter().map(problems::problem).collect() }))
@@ -275,7 +275,7 @@ impl OperatorService for OperatorApi {
 
     async fn list_providers(&self, request: Request<pb::ListProvidersRequest>) -> Reply<pb::ListProvidersResponse> {
         let mut providers = self.operator().providers().await?;
-        if request.extensions().get::<SeesNoAddresses>().is_some() {
+        if request.extensions().get::<HideAddresses>().is_some() {
             for problem in providers.iter_mut().flat_map(|provider| &mut provider.assessment.problem) {
                 problem.reply.clear();
             }

@@ -30,7 +30,7 @@ pub(super) fn read_bulk_request(request: &pb::ResendMessagesRequest) -> Result<B
         filter: messages::read_query(&list)?.filter,
         not_through: read_provider(&request.not_through),
         dry_run: request.dry_run,
-        from: messages::read_token(&list, &request.page_token)?,
+        from: messages::read_page_token(&list, &request.page_token)?,
         limit: (request.max_count > 0).then_some(request.max_count),
     })
 }
@@ -45,7 +45,7 @@ pub(super) fn bulk_response(request: &pb::ResendMessagesRequest, page: BulkResen
         sensitive: counts.sensitive,
         other_skipped: counts.other,
         warnings,
-        next_page_token: next.map(|next| messages::write_token(&list_request(request), next)).unwrap_or_default(),
+        next_page_token: next.map(|next| messages::write_page_token(&list_request(request), next)).unwrap_or_default(),
     }
 }
 
