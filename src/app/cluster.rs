@@ -42,7 +42,7 @@ pub(super) struct ProviderSync {
     /// The version of the shared state that was last read.
     states_version: AtomicI64,
     /// The number of provider calls at the last run of `read_if_sending`.
-    calls: AtomicU64,
+    calls_at_last_read: AtomicU64,
     /// Held while state is written or read, so that older state from the database does not replace what is being
     /// written.
     lock: tokio::sync::Mutex<()>,
@@ -56,7 +56,7 @@ impl ProviderSync {
             providers,
             shares: Mutex::default(),
             states_version: AtomicI64::new(0),
-            calls: AtomicU64::new(0),
+            calls_at_last_read: AtomicU64::new(0),
             lock: Default::default(),
         }
     }
@@ -110,7 +110,7 @@ impl ProviderSync {
     /// Like `read`, but only if this process has called a provider since the last call of this function.
     pub(super) async fn read_if_sending(&self) -> Result<(), StoreError> {
         let calls = self.providers.calls();
-        let previous_calls = self.calls.swap(calls, Ordering::Relaxed);
+        let previous_calls = self.calls_at_last_read.swap(calls, Ordering::Relaxed);
         if previous_calls == calls {
             return Ok(());
         }
@@ -172,7 +172,7 @@ const REMOVED_CHAIN_DELAY: Duration = Duration::from_secs(1);
 
 /// How often a process that sends reads the state of providers while it cannot listen for notifications. A process that
 /// does not send reads it with each heartbeat.
-const READ_INTERVAL: Duration = Duration::from_secs(2);
+const PROVIDER_POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The shortest time between two notifications. Messages accepted in between are announced together.
 const NOTIFY_INTERVAL: Duration = Duration::from_millis(10);
@@ -309,7 +309,7 @@ impl ClusterMember {
                         return;
                     }
                 }
-                () = sleep(READ_INTERVAL), if cannot_listen => {
+                () = sleep(PROVIDER_POLL_INTERVAL), if cannot_listen => {
                     if let Some(providers) = &self.providers {
                         log_and_continue("read the state of providers", providers.read_if_sending().await);
                     }

@@ -32,6 +32,8 @@ pub(crate) async fn test_connections(
     email: Option<(String, String)>,
 ) -> Result<ConnectionTests, String> {
     let addresses = email.map(|(from, to)| TestAddresses { from, to });
+    // This message is never sent, so it needs no provider name. It validates the addresses, and is looked up in the
+    // suppression list.
     let sample = build_test_message(settings, "", addresses.as_ref())?;
 
     let (database, store) = test_database(settings).await;

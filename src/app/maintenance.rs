@@ -13,7 +13,7 @@ use tokio::{
     time::timeout,
 };
 
-use super::{faults::JobFailures, problem_sources::SweepFailures, readiness::FEW_PARTITIONS};
+use super::{faults::JobFailures, problem_sources::SweepFailures, readiness::MIN_DAYS_AHEAD};
 use crate::{
     config::{Events, Reloadable, Retention, Role, Roles, SentContent, Settings},
     operator::{Operator, resending_clients},
@@ -75,10 +75,10 @@ impl Maintenance {
         tokio::join!(
             self.watch_partitions(),
             self.run_retention(),
-            self.purge(),
+            self.remove_content(),
             self.resend_blocked(&operator),
             self.compact_tally(),
-            self.count(),
+            self.count_for_metrics(),
             self.count_unreported(),
             self.demote_providers(),
             self.create_indexes()
@@ -106,7 +106,7 @@ impl Maintenance {
 
         let before = self.partitions.send_replace(status);
         self.gauges.set_days_ahead(status.ahead);
-        log_change(before, status);
+        log_partition_change(before, status);
     }
 
     async fn read_partition_status(&self) -> Option<PartitionStatus> {
@@ -129,7 +129,7 @@ impl Maintenance {
     }
 
     /// Counts messages for metrics. Each process with the role `maintain` reports the counts of the whole outbox.
-    async fn count(&self) {
+    async fn count_for_metrics(&self) {
         while telemetry::has_metric_readers() {
             if let Some(counts) = self.log_failure("count messages", self.outbox.counts()).await
                 && let Some(ages) = self.log_failure("find the oldest due messages", self.outbox.oldest_due()).await
@@ -272,7 +272,7 @@ impl Maintenance {
     }
 
     /// Removes the bodies of finished sensitive emails and, if the settings say so, the content of sent messages.
-    async fn purge(&self) {
+    async fn remove_content(&self) {
         let mut content = ContentPurge::new(self.outbox.clone(), self.retention.batch);
         loop {
             self.log_failure("remove the bodies of sensitive emails", content.remove_sensitive_bodies()).await;
@@ -314,9 +314,9 @@ impl Maintenance {
 }
 
 /// Logs when partitions begin to run short, and when there are enough again.
-fn log_change(before: PartitionStatus, now: PartitionStatus) {
-    let lacked_partitions = before.ahead < FEW_PARTITIONS;
-    let lacks_partitions = now.ahead < FEW_PARTITIONS;
+fn log_partition_change(before: PartitionStatus, now: PartitionStatus) {
+    let lacked_partitions = before.ahead < MIN_DAYS_AHEAD;
+    let lacks_partitions = now.ahead < MIN_DAYS_AHEAD;
     let days_ahead = now.ahead;
     if before.is_ready_for_intake && !now.is_ready_for_intake {
         tracing::error!(days_ahead, "there are no tables for what is accepted now: messages are refused");

@@ -95,7 +95,7 @@ pub struct App {
     address: SocketAddr,
     events_address: Option<SocketAddr>,
     submission_addresses: SubmissionAddresses,
-    /// The HTTP server for probes, metrics and the console. It is closed last.
+    /// The HTTP server for health probes, metrics and the console. It is closed last.
     web: Option<WebServer>,
     lifecycle: LifecycleHandle,
     providers: ProviderRegistry,
@@ -103,7 +103,7 @@ pub struct App {
     store: Store,
     stop: CancellationToken,
     /// Stops the heartbeats and the statistics. It is canceled after the other parts have stopped.
-    leave: CancellationToken,
+    stop_last: CancellationToken,
     sending: JoinHandle<()>,
     webhooks: JoinHandle<()>,
     maintenance: JoinHandle<()>,
@@ -162,8 +162,8 @@ impl App {
         let web = if web.is_some() { web } else { open_web(settings, &lifecycle).await? };
 
         let services = Services::open(settings).await?;
-        let leave = CancellationToken::new();
-        let stop = leave.child_token();
+        let stop_last = CancellationToken::new();
+        let stop = stop_last.child_token();
         let (events_address, events) = event_listener::open(settings, &services, stop.clone()).await?;
 
         let (express, sending) = services.sending(&stop);
@@ -216,8 +216,8 @@ impl App {
             events: spawn(events, &failed),
             sql_intake: spawn(sql_intake, &failed),
             alerts: spawn(alerts, &failed),
-            membership: spawn(membership.run(joined, leave.clone()), &failed),
-            statistics: spawn(statistics::run(services.store.statistics.clone(), leave.clone()), &failed),
+            membership: spawn(membership.run(joined, stop_last.clone()), &failed),
+            statistics: spawn(statistics::run(services.store.statistics.clone(), stop_last.clone()), &failed),
             providers: services.registry,
             parts: services.parts,
             store: services.store,
@@ -225,8 +225,8 @@ impl App {
             failed,
             lifecycle,
             stop,
-            _stop: leave.clone().drop_guard(),
-            leave,
+            _stop: stop_last.clone().drop_guard(),
+            stop_last,
         })
     }
 
@@ -241,7 +241,7 @@ impl App {
         self.address
     }
 
-    /// The address of metrics and probes, if they are served.
+    /// The address of metrics and health probes, if they are served.
     pub fn web_address(&self) -> Option<SocketAddr> {
         self.web.as_ref().map(|web| web.address)
     }
@@ -282,7 +282,7 @@ impl App {
         let (sending, maintenance, api, submission, events, webhooks) =
             tokio::join!(self.sending, self.maintenance, self.api, self.submission, self.events, self.webhooks);
         let (sql_intake, alerts) = tokio::join!(self.sql_intake, self.alerts);
-        self.leave.cancel();
+        self.stop_last.cancel();
         let (membership, statistics) = tokio::join!(self.membership, self.statistics);
         let parts = [
             ("dispatcher", sending),
@@ -316,8 +316,8 @@ struct EarlyParts {
 }
 
 impl EarlyParts {
-    /// If alerts are enabled, waits for the database. Only `web.listen` is open meanwhile: probes get an answer, and
-    /// API connections are refused instead of hanging.
+    /// If alerts are enabled, waits for the database. Only `web.listen` is open meanwhile: health probes get an
+    /// answer, and API connections are refused instead of hanging.
     async fn start(settings: &Settings) -> Result<Self, StartError> {
         let mut parts = Self::default();
         if settings.alerts.is_enabled() {

@@ -8,8 +8,8 @@ use time::OffsetDateTime;
 use tokio::sync::watch;
 
 use super::{
-    faults::concerns_all_statements,
-    readiness::{FEW_PARTITIONS, ReadinessInputs},
+    faults::affects_all_statements,
+    readiness::{MIN_DAYS_AHEAD, ReadinessInputs},
 };
 use crate::{
     content_store::ContentStore,
@@ -37,7 +37,7 @@ impl ProblemSource for MissingPartitions {
                 Severity::Critical,
                 "There is no table for tomorrow, so no email is accepted from midnight (UTC)",
             ),
-            PartitionStatus { ahead: ..FEW_PARTITIONS, .. } => {
+            PartitionStatus { ahead: ..MIN_DAYS_AHEAD, .. } => {
                 (ProblemCode::FewPartitions, Severity::Warning, "Tables for the coming days are missing")
             }
             _ => return Vec::new(),
@@ -48,13 +48,13 @@ impl ProblemSource for MissingPartitions {
 }
 
 /// Reports failing send calls, unless a known problem of the database or the content store already explains them.
-pub(super) struct UnexplainedCalls {
+pub(super) struct UnexplainedCallFailures {
     pub(super) calls: CallResults,
     pub(super) readiness: ReadinessInputs,
     pub(super) content_store: Option<Arc<ContentStore>>,
 }
 
-impl ProblemSource for UnexplainedCalls {
+impl ProblemSource for UnexplainedCallFailures {
     fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
         let is_explained = *self.readiness.database.borrow() != DatabaseState::Healthy
             || !self.readiness.partitions.borrow().is_ready_for_intake
@@ -91,7 +91,7 @@ impl SweepFailures {
     /// Counts a failed sweep, unless the database or the content store is down. An outage is reported as a separate
     /// problem.
     pub(super) fn record_failed(&self, error: &StoreError) {
-        if !concerns_all_statements(error) && self.is_store_up() {
+        if !affects_all_statements(error) && self.is_store_up() {
             self.record_missed(error.to_string());
         }
     }

@@ -70,8 +70,8 @@ pub(crate) fn check_providers(settings: &Settings) -> (Vec<String>, Vec<String>)
         }
     }
     if let Err(error) = ContentStore::new(&settings.content_store) {
-        let problems = if settings.content_store.role.is_some() { &mut warnings } else { &mut errors };
-        problems.push(StartError::ContentStore(error).to_string());
+        let list = if settings.content_store.role.is_some() { &mut warnings } else { &mut errors };
+        list.push(StartError::ContentStore(error).to_string());
     }
     (errors, warnings)
 }

@@ -8,7 +8,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use super::faults::concerns_all_statements;
+use super::faults::affects_all_statements;
 use crate::{
     api::GrpcHealth,
     chain::{ChainCapacity, Chains},
@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// An operator is warned if partitions exist for fewer days ahead than this.
-pub(super) const FEW_PARTITIONS: u32 = 2;
+pub(super) const MIN_DAYS_AHEAD: u32 = 2;
 
 /// The states from which readiness is computed.
 #[derive(Clone)]
@@ -43,7 +43,7 @@ impl ReadinessInputs {
         Readiness {
             database: *self.database.borrow_and_update(),
             has_partition: partitions.is_ready_for_intake,
-            has_partitions_ahead: partitions.ahead >= FEW_PARTITIONS,
+            has_partitions_ahead: partitions.ahead >= MIN_DAYS_AHEAD,
             providers: *self.chains.borrow_and_update(),
             sql_intake: *self.sql_intake.borrow_and_update(),
             content_store: *self.content_store.borrow_and_update(),
@@ -97,6 +97,7 @@ pub(super) async fn watch_chains(
 
 fn are_chains_ready(chains: &Chains, registry: &ProviderRegistry, clock: &Clock) -> bool {
     if chains.is_empty() {
+        // Without chains, the registry ignores the name and looks at all providers.
         return registry.waiting_for("", clock.now()).is_none();
     }
     chains.values().all(|chain| matches!(chain.readiness(), ChainCapacity::Ready { .. }))
@@ -120,7 +121,7 @@ const CLAIM_GRACE_PERIOD: Duration = Duration::from_secs(10);
 pub(super) struct DatabaseMonitor {
     pub(super) outbox: Outbox,
     /// The error that currently stops claims, if any. A process that does not claim has no receiver.
-    pub(super) claiming: Option<watch::Receiver<Option<StoreError>>>,
+    pub(super) claim_error: Option<watch::Receiver<Option<StoreError>>>,
     /// The time at which claims began to fail while test writes still succeeded.
     pub(super) claims_fail_since: Option<Instant>,
     pub(super) database: watch::Sender<DatabaseState>,
@@ -134,8 +135,8 @@ impl DatabaseMonitor {
         loop {
             sleep(TEST_WRITE_RETRY_DELAY).await;
             let is_healthy = *self.database.borrow() == DatabaseState::Healthy;
-            let claim_error = if is_healthy { self.wait_until_test_due().await } else { None };
-            match claim_error {
+            let proven_fault = if is_healthy { self.wait_until_test_due().await } else { None };
+            match proven_fault {
                 Some(error) => self.set_state(Some(error)),
                 None => self.check().await,
             }
@@ -145,20 +146,20 @@ impl DatabaseMonitor {
     /// Makes a test write, and updates the state from its result and from the result of the claims.
     pub(super) async fn check(&mut self) {
         let test_write = self.outbox.probe_write().await;
-        let claiming = self.claiming.as_mut().and_then(|claiming| claiming.borrow_and_update().clone());
-        let only_claims_fail = test_write.is_ok() && claiming.is_some();
+        let claim_error = self.claim_error.as_mut().and_then(|claim_error| claim_error.borrow_and_update().clone());
+        let only_claims_fail = test_write.is_ok() && claim_error.is_some();
         self.claims_fail_since = only_claims_fail.then(|| self.claims_fail_since.unwrap_or_else(Instant::now));
-        match (test_write, claiming) {
-            (Err(error), claiming) if error.database_fault() == Some(FaultKind::NoTableForDay) => {
+        match (test_write, claim_error) {
+            (Err(error), claim_error) if error.database_fault() == Some(FaultKind::NoTableForDay) => {
                 // Everything else works, and the partition can be created.
                 self.partition_missing.notify_one();
-                self.set_state(claiming);
+                self.set_state(claim_error);
             }
             (Err(error), _) => self.set_state(Some(error)),
             // An existing fault ends only when the pending outcomes have been written and claims succeed.
             (Ok(()), Some(_)) if *self.database.borrow() != DatabaseState::Healthy => {}
             (Ok(()), Some(_)) if self.claims_fail_since.is_some_and(|at| at.elapsed() < CLAIM_GRACE_PERIOD) => {}
-            (Ok(()), claiming) => self.set_state(claiming),
+            (Ok(()), claim_error) => self.set_state(claim_error),
         }
     }
 
@@ -184,9 +185,9 @@ impl DatabaseMonitor {
             }
         };
         let failure = async {
-            let Some(claiming) = &mut self.claiming else { return pings.await };
-            match claiming.changed().await {
-                Ok(()) => claiming.borrow_and_update().clone().filter(concerns_all_statements),
+            let Some(claim_error) = &mut self.claim_error else { return pings.await };
+            match claim_error.changed().await {
+                Ok(()) => claim_error.borrow_and_update().clone().filter(affects_all_statements),
                 Err(_) => pending().await,
             }
         };
@@ -199,16 +200,16 @@ impl DatabaseMonitor {
 
     /// Updates the state, and logs a change.
     fn set_state(&self, error: Option<StoreError>) {
-        let now = error.as_ref().map_or(DatabaseState::Healthy, state_for_error);
-        if self.database.send_replace(now) == now {
+        let state = error.as_ref().map_or(DatabaseState::Healthy, state_for_error);
+        if self.database.send_replace(state) == state {
             return;
         }
         match error {
             None => tracing::info!("the database is back: emails are accepted and sent"),
             Some(error) => tracing::error!(
-                reason = now.as_str(),
+                reason = state.as_str(),
                 %error,
-                "{now}: until it recovers, no email is accepted or sent"
+                "{state}: until it recovers, no email is accepted or sent"
             ),
         }
     }

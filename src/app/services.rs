@@ -1,5 +1,5 @@
 //! Builds everything that belongs to one database: the store, the providers and chains, and the parts that use them.
-//! A process opens one, in `App::start`.
+//! A process does this once, in `App::start`.
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,7 +13,7 @@ use super::{
     cluster::{ClusterMember, ProviderSync},
     faults::JobFailures,
     maintenance::Maintenance,
-    problem_sources::{MissingPartitions, SweepFailures, UnexplainedCalls},
+    problem_sources::{MissingPartitions, SweepFailures, UnexplainedCallFailures},
     providers,
     readiness::{self, DatabaseMonitor, ReadinessInputs},
     reloadable::ReloadableParts,
@@ -58,7 +58,7 @@ pub(super) struct Services<'a> {
     /// Wakes the dispatcher when the API accepts a message.
     notifier: Notifier,
     /// The error that currently stops claims; `None` while claims succeed.
-    claiming: watch::Sender<Option<StoreError>>,
+    claim_error: watch::Sender<Option<StoreError>>,
     /// Whether every chain has an available provider.
     chains_ready: watch::Sender<bool>,
     /// The most serious problem among the sources of the SQL intake.
@@ -118,7 +118,7 @@ impl<'a> Services<'a> {
             registry,
             parts,
             problems: ProblemSources::default(),
-            claiming: watch::Sender::new(None),
+            claim_error: watch::Sender::new(None),
             chains_ready: watch::Sender::new(true),
             source_warning: watch::Sender::new(None),
             content_store_ready: watch::Sender::new(true),
@@ -161,7 +161,7 @@ impl<'a> Services<'a> {
             suppresses_refusals: self.settings.suppression.refusals.unwrap_or(self.settings.events.listen.is_some()),
             notifier: self.notifier.clone(),
             unreadable: UnreadableContent::default(),
-            fault: self.claiming.clone(),
+            fault: self.claim_error.clone(),
         };
         self.problems.add(Arc::new(dispatcher.unreadable.clone()));
         (Some(express), with_background(dispatcher.run(receiver, stop.clone()), watching).boxed())
@@ -227,6 +227,7 @@ impl<'a> Services<'a> {
 
     pub(super) fn maintenance(&self) -> Maintenance {
         let sweeps = Arc::new(SweepFailures::new(self.store.outbox.clone()));
+        // Assume that no partition is missing, until maintenance has looked.
         let partitions = watch::Sender::new(PartitionStatus { is_ready_for_intake: true, ahead: u32::MAX });
         self.problems.add(sweeps.clone());
         self.problems.add(Arc::new(MissingPartitions(partitions.subscribe())));
@@ -251,7 +252,7 @@ impl<'a> Services<'a> {
     pub(super) fn database_monitor(&self, maintenance: &Maintenance) -> DatabaseMonitor {
         DatabaseMonitor {
             outbox: self.store.outbox.clone(),
-            claiming: self.has(Role::Dispatch).then(|| self.claiming.subscribe()),
+            claim_error: self.has(Role::Dispatch).then(|| self.claim_error.subscribe()),
             claims_fail_since: None,
             database: watch::Sender::new(DatabaseState::Healthy),
             partition_missing: maintenance.partition_missing.clone(),
@@ -282,7 +283,7 @@ impl<'a> Services<'a> {
     pub(super) fn watch_calls(&self, intake: &Intake, readiness: &ReadinessInputs) {
         let calls = intake.calls().clone();
         let content_store = self.store.outbox.content_store().cloned();
-        self.problems.add(Arc::new(UnexplainedCalls { calls, readiness: readiness.clone(), content_store }));
+        self.problems.add(Arc::new(UnexplainedCallFailures { calls, readiness: readiness.clone(), content_store }));
     }
 
     /// Reads the sources of the SQL intake until `stop`, if this process has the API.

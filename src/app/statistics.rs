@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::faults::concerns_all_statements;
+use super::faults::affects_all_statements;
 use crate::store::{FaultKind, StatisticsStore, StatisticsWriter};
 
 const INTERVAL: Duration = Duration::from_secs(3);
@@ -31,7 +31,7 @@ async fn write_periodically(writer: &mut StatisticsWriter) {
             continue;
         };
         // The database monitor reports outages.
-        let is_outage = concerns_all_statements(&error) || error.database_fault() == Some(FaultKind::TimedOut);
+        let is_outage = affects_all_statements(&error) || error.database_fault() == Some(FaultKind::TimedOut);
         if !is_outage && !has_warned {
             tracing::warn!(%error, "the statistics could not be written; it is tried again");
             has_warned = true;
