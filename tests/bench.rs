@@ -147,19 +147,19 @@ fn smallest() -> Scale {
         runs: 1,
         failover_rate: 20.0,
         failover_phase: Duration::from_millis(400),
-        silence: Duration::from_millis(300),
+        provider_timeout: Duration::from_millis(300),
         retry_delay: Duration::from_millis(200),
         breaker_window: Duration::from_secs(1),
-        idle: Duration::from_millis(500),
+        idle_duration: Duration::from_millis(500),
         backlog: 2_000,
         claims: 3,
-        held: Duration::from_millis(400),
-        retired: 2_000,
+        open_transaction_duration: Duration::from_millis(400),
+        expired_messages: 2_000,
         retention_phase: Duration::from_millis(300),
-        waiting: 200,
-        singles: 5,
-        large: 2,
-        stored: 1_000,
+        fairness_backlog: 200,
+        single_messages: 5,
+        large_messages: 2,
+        stored_messages: 1_000,
         event_rate: 500.0,
         event_phase: Duration::from_millis(100),
     }
@@ -331,7 +331,7 @@ async fn a_scenario_without_its_program_reports_that() {
     let database = Database::new().await;
     let report = run(&database, &["idle"], "/nowhere/postrider").await;
 
-    let failure = report.lines[0].failure.as_deref().expect("it failed");
+    let failure = report.rows[0].failure.as_deref().expect("it failed");
     assert!(failure.contains("/nowhere/postrider"), "{failure}");
-    assert!(!report.lines[0].is_met());
+    assert!(!report.rows[0].is_met());
 }

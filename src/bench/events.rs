@@ -40,11 +40,11 @@ pub(super) struct StoredMessages {
 }
 
 impl StoredMessages {
-    /// Inserts `Scale::stored` delivered messages.
+    /// Inserts `Scale::stored_messages` delivered messages.
     pub(super) async fn generate(testbed: &Testbed<'_>, schema: &Schema) -> Result<Self, BenchError> {
         let first = schema.outbox.clock().now() - time::Duration::DAY;
         schema.outbox.create_partitions_of(first.date()).await?;
-        let count = testbed.scale.stored;
+        let count = testbed.scale.stored_messages;
         let first_ms = first.unix_timestamp().unsigned_abs() * 1000;
         let step_ms = DAY_MS / count;
         let next = Cell::new(0);

@@ -14,7 +14,7 @@ use tonic::{
 };
 use tonic_prost::ProstCodec;
 
-use super::{BenchError, failed};
+use super::{BenchError, with_context};
 
 /// How long to wait for the last spans. The exporter batches them for 5 s.
 const SPANS_TIMEOUT: Duration = Duration::from_secs(15);
@@ -28,8 +28,8 @@ pub(super) struct GrpcServer {
 impl GrpcServer {
     /// Serves `routes` on a free port of 127.0.0.1.
     pub(super) async fn start(routes: Router) -> Result<Self, BenchError> {
-        let listener = TcpListener::bind("127.0.0.1:0").await.map_err(failed("no port for a gRPC server"))?;
-        let address = listener.local_addr().map_err(failed("no port for a gRPC server"))?;
+        let listener = TcpListener::bind("127.0.0.1:0").await.map_err(with_context("no port for a gRPC server"))?;
+        let address = listener.local_addr().map_err(with_context("no port for a gRPC server"))?;
         let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
         let serving = tokio::spawn(Server::builder().add_routes(Routes::from(routes)).serve_with_incoming(incoming));
         Ok(Self { address, serving: serving.abort_handle() })

@@ -23,7 +23,7 @@ use tonic::{
 };
 use tonic_types::StatusExt as _;
 
-use super::{BenchError, failed, figures::rate, mail};
+use super::{BenchError, figures::rate, mail, with_context};
 use crate::proto::v1::{SendEmailRequest, email_service_client::EmailServiceClient};
 
 const CALLERS_PER_CONNECTION: usize = 16;
@@ -48,7 +48,7 @@ where
 
 /// Splits `numbers` among `tasks` concurrent tasks, each of which takes `batch` numbers at a time. Returns how many
 /// numbers were processed per second.
-pub(super) async fn divide<F>(
+pub(super) async fn run_in_batches<F>(
     tasks: usize,
     numbers: Range<u64>,
     batch: u64,
@@ -82,7 +82,7 @@ pub(super) struct AnsweredCall {
     /// When the call was scheduled to start, by this machine's clock.
     pub(super) called_at: OffsetDateTime,
     /// When the answer arrived.
-    pub(super) at: OffsetDateTime,
+    pub(super) answered_at: OffsetDateTime,
 }
 
 /// A group of gRPC clients that call the service concurrently. Each email gets a sequence number, by which it is
@@ -114,8 +114,10 @@ impl Callers {
         let mut connections = Vec::new();
         // Open enough connections for all callers, and at least one to each service.
         for address in addresses.iter().cycle().take(callers.div_ceil(CALLERS_PER_CONNECTION).max(addresses.len())) {
-            let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(failed("not an address"))?;
-            let channel = endpoint.timeout(CALL_TIMEOUT).connect().await.map_err(failed("no connection to gRPC"))?;
+            let endpoint =
+                Endpoint::from_shared(format!("http://{address}")).map_err(with_context("not an address"))?;
+            let channel =
+                endpoint.timeout(CALL_TIMEOUT).connect().await.map_err(with_context("no connection to gRPC"))?;
             connections.push(EmailServiceClient::new(channel));
         }
         self.clients = connections.into_iter().cycle().take(callers).collect();
@@ -189,7 +191,7 @@ impl Callers {
             let request = self.request;
             calls.spawn(async move {
                 call(&mut client, || request(number)).await?;
-                Ok(AnsweredCall { number, called_at, at: OffsetDateTime::now_utc() })
+                Ok(AnsweredCall { number, called_at, answered_at: OffsetDateTime::now_utc() })
             });
             due += Duration::from_secs_f64(1.0 / per_second);
             // Collect finished calls here, so that a failure ends the load immediately.

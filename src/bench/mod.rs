@@ -71,31 +71,31 @@ pub struct Scale {
     /// How long the load lasts before, and after, a provider fails.
     pub failover_phase: Duration,
     /// The timeout for a provider that stopped answering.
-    pub silence: Duration,
+    pub provider_timeout: Duration,
     /// The retry backoff after an unknown outcome.
     pub retry_delay: Duration,
     /// The window over which the circuit breaker counts.
     pub breaker_window: Duration,
     /// How long an idle process is observed.
-    pub idle: Duration,
+    pub idle_duration: Duration,
     /// How many messages wait while a claim is timed. The small backlog that it is compared with has at most 20,000.
     pub backlog: u64,
     /// How many claims are timed.
     pub claims: u32,
     /// How long another transaction stays open under load (scenario `held`).
-    pub held: Duration,
+    pub open_transaction_duration: Duration,
     /// The number of messages in the expired day that the scenario `retention` removes.
-    pub retired: u64,
+    pub expired_messages: u64,
     /// How long the load lasts before the day is removed, and how long a reader's transaction then stays open.
     pub retention_phase: Duration,
     /// The backlog of one client while another sends single messages (scenario `fairness`).
-    pub waiting: u64,
+    pub fairness_backlog: u64,
     /// How many messages the scenarios `fairness` and `sql-intake` send one at a time, to measure their latency.
-    pub singles: u64,
+    pub single_messages: u64,
     /// How many messages with a large attachment the scenario `large` sends.
-    pub large: u64,
+    pub large_messages: u64,
     /// How many stored messages the scenarios `events` and `search` generate.
-    pub stored: u64,
+    pub stored_messages: u64,
     /// Delivery events per second.
     pub event_rate: f64,
     /// How long a steady load lasts, with events or without.
@@ -111,19 +111,19 @@ impl Scale {
             runs: 3,
             failover_rate: 200.0,
             failover_phase: Duration::from_secs(10),
-            silence: Duration::from_secs(2),
+            provider_timeout: Duration::from_secs(2),
             retry_delay: Duration::from_secs(2),
             breaker_window: Duration::from_secs(30),
-            idle: Duration::from_secs(60),
+            idle_duration: Duration::from_secs(60),
             backlog: 3_000_000,
             claims: 200,
-            held: Duration::from_secs(60),
-            retired: 1_000_000,
+            open_transaction_duration: Duration::from_secs(60),
+            expired_messages: 1_000_000,
             retention_phase: Duration::from_secs(20),
-            waiting: 100_000,
-            singles: 150,
-            large: 500,
-            stored: 10_000_000,
+            fairness_backlog: 100_000,
+            single_messages: 150,
+            large_messages: 500,
+            stored_messages: 10_000_000,
             event_rate: 10_000.0,
             event_phase: Duration::from_secs(5),
         }
@@ -134,19 +134,19 @@ impl Scale {
         Self {
             messages: 1_000,
             failover_phase: Duration::from_secs(2),
-            silence: Duration::from_secs(1),
+            provider_timeout: Duration::from_secs(1),
             retry_delay: Duration::from_secs(1),
             breaker_window: Duration::from_secs(5),
-            idle: Duration::from_secs(6),
+            idle_duration: Duration::from_secs(6),
             backlog: 200_000,
             claims: 60,
-            held: Duration::from_secs(4),
-            retired: 100_000,
+            open_transaction_duration: Duration::from_secs(4),
+            expired_messages: 100_000,
             retention_phase: Duration::from_secs(4),
-            waiting: 30_000,
-            singles: 40,
-            large: 20,
-            stored: 100_000,
+            fairness_backlog: 30_000,
+            single_messages: 40,
+            large_messages: 20,
+            stored_messages: 100_000,
             event_phase: Duration::from_secs(1),
             ..Self::full()
         }
@@ -160,16 +160,16 @@ impl Scale {
 /// When there is no database to run on.
 pub async fn run(options: &Options, progress: &Progress) -> Result<BenchReport, BenchError> {
     let testbed = Testbed::new(options, progress).await?;
-    let mut report = BenchReport { conditions: conditions(options), lines: Vec::new() };
+    let mut report = BenchReport { conditions: conditions(options), rows: Vec::new() };
     let version = testbed.schema(&Inbox::new(InboxLimits::COUNTS)).await?.server_version().await?;
     report.conditions.push(format!("Postgres {version}"));
     testbed.remove_schemas().await?;
     for scenario in &options.scenarios {
         match testbed.run(scenario.name, scenario.about, (scenario.run)(&testbed)).await {
-            Ok(rows) => report.lines.extend(rows),
+            Ok(rows) => report.rows.extend(rows),
             Err(error) => {
                 let failure = Some(error.to_string());
-                report.lines.push(ReportRow { name: scenario.name, failure, ..Default::default() });
+                report.rows.push(ReportRow { name: scenario.name, failure, ..Default::default() });
             }
         }
     }
@@ -215,7 +215,7 @@ pub enum BenchError {
     Other(String),
 }
 
-/// Returns a function for `map_err` that puts `what` in front of the error's text.
-fn failed<E: Display>(what: impl Display) -> impl FnOnce(E) -> BenchError {
-    move |reason| BenchError::Other(format!("{what}: {reason}"))
+/// Returns a function for `map_err` that puts `context` in front of the error's text.
+fn with_context<E: Display>(context: impl Display) -> impl FnOnce(E) -> BenchError {
+    move |reason| BenchError::Other(format!("{context}: {reason}"))
 }

@@ -95,50 +95,50 @@ pub struct BenchReport {
     /// The conditions of the run, such as the number of cores and the Postgres version.
     pub conditions: Vec<String>,
     /// A row for each case of each scenario.
-    pub lines: Vec<ReportRow>,
+    pub rows: Vec<ReportRow>,
 }
 
 impl BenchReport {
     /// As JSON, with one object per row.
     pub fn to_json(&self) -> Value {
-        json!({ "conditions": self.conditions, "scenarios": self.lines.iter().map(ReportRow::to_json).collect::<Vec<_>>() })
+        json!({ "conditions": self.conditions, "scenarios": self.rows.iter().map(ReportRow::to_json).collect::<Vec<_>>() })
     }
 }
 
 /// Prints a table. Below each row, an indented line lists the figures that the row is compared with.
 impl fmt::Display for BenchReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut rows = vec![["scenario", "case", "measured", "ratio", "goal", ""].map(str::to_owned)];
-        rows.extend(self.lines.iter().map(row));
+        let mut table = vec![["scenario", "case", "measured", "ratio", "goal", ""].map(str::to_owned)];
+        table.extend(self.rows.iter().map(table_cells));
         let widths: [usize; 6] =
-            std::array::from_fn(|column| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0));
+            std::array::from_fn(|column| table.iter().map(|cells| cells[column].chars().count()).max().unwrap_or(0));
         writeln!(f, "{}", self.conditions.join(", "))?;
         // The first row is the header, which has no `ReportRow`.
-        for (row, line) in rows.iter().zip(std::iter::once(None).chain(self.lines.iter().map(Some))) {
+        for (cells, row) in table.iter().zip(std::iter::once(None).chain(self.rows.iter().map(Some))) {
             let mut text = String::new();
-            for (cell, width) in row.iter().zip(widths) {
+            for (cell, width) in cells.iter().zip(widths) {
                 write!(text, "{cell:width$}  ")?;
             }
             writeln!(f, "{}", text.trim_end())?;
-            if let Some(line) = line.filter(|line| !line.against.is_empty()) {
-                writeln!(f, "    against {}", join(&line.against))?;
+            if let Some(row) = row.filter(|row| !row.against.is_empty()) {
+                writeln!(f, "    against {}", join(&row.against))?;
             }
         }
         Ok(())
     }
 }
 
-fn row(line: &ReportRow) -> [String; 6] {
-    let measured = line.failure.as_ref().map_or_else(|| join(&line.measured), |failure| format!("failed: {failure}"));
-    let ratio = line.ratio.map_or_else(String::new, |ratio| format!("{ratio:.2}"));
-    let met = if !line.shows_met_or_missed() {
+fn table_cells(row: &ReportRow) -> [String; 6] {
+    let measured = row.failure.as_ref().map_or_else(|| join(&row.measured), |failure| format!("failed: {failure}"));
+    let ratio = row.ratio.map_or_else(String::new, |ratio| format!("{ratio:.2}"));
+    let met = if !row.shows_met_or_missed() {
         ""
-    } else if line.is_met() {
+    } else if row.is_met() {
         "met"
     } else {
         "missed"
     };
-    [line.name.to_owned(), line.case.clone(), measured, ratio, line.goal(), met.to_owned()]
+    [row.name.to_owned(), row.case.clone(), measured, ratio, row.goal(), met.to_owned()]
 }
 
 fn join(figures: &[Figure]) -> String {
@@ -167,7 +167,7 @@ mod tests {
     #[test]
     fn rows_without_a_goal_are_neither_met_nor_missed() {
         let row = ReportRow::new("", [Figure::new("left", 7.0, Unit::Count)]);
-        let report = BenchReport { lines: vec![row], ..BenchReport::default() };
+        let report = BenchReport { rows: vec![row], ..BenchReport::default() };
         let json = &report.to_json()["scenarios"][0];
         assert_eq!((&json["met"], &json["figures"]["left"]), (&Value::Null, &7.0.into()));
         assert!(report.to_string().trim_end().ends_with("left 7"), "{report}");
@@ -190,7 +190,7 @@ mod tests {
 
     #[test]
     fn json_has_an_object_for_each_row() {
-        let report = BenchReport { conditions: vec!["2 cores".to_owned()], lines: vec![latency(2.5)] };
+        let report = BenchReport { conditions: vec!["2 cores".to_owned()], rows: vec![latency(2.5)] };
         let expected = json!({
             "conditions": ["2 cores"],
             "scenarios": [{

@@ -25,11 +25,11 @@ use tokio::{
 use super::{
     BenchError, STATEMENT_TARGET, cpu,
     database::Schema,
-    failed,
     figures::rate,
     load::{AnsweredCall, Callers},
     mail,
     provider::{Protocol, TestProvider},
+    with_context,
 };
 use crate::{
     app::App,
@@ -121,9 +121,9 @@ impl TestService {
     /// Switches the first provider on or off, by a call to the first process.
     pub(super) async fn set_provider_mode(&self, mode: ProviderMode) -> Result<(), BenchError> {
         let client = OperatorServiceClient::connect(format!("http://{}", self.processes[0].address)).await;
-        let mut client = client.map_err(failed("no connection to gRPC"))?;
+        let mut client = client.map_err(with_context("no connection to gRPC"))?;
         let request = SetProviderModeRequest { provider: self.providers[0].0.to_owned(), mode: mode.into() };
-        client.set_provider_mode(request).await.map(drop).map_err(failed("a provider was not switched"))
+        client.set_provider_mode(request).await.map(drop).map_err(with_context("a provider was not switched"))
     }
 
     /// The CPU time that the first process and Postgres have used. A value is NaN if it is unknown, for example if the
@@ -139,7 +139,7 @@ impl TestService {
             app.stop().await;
         }
         for mut process in self.processes.drain(..) {
-            process.child.kill().await.map_err(failed("a process did not stop"))?;
+            process.child.kill().await.map_err(with_context("a process did not stop"))?;
         }
         Ok(())
     }
@@ -217,7 +217,7 @@ impl TestService {
             {
                 deliveries.push(Delivery {
                     called_at: call.called_at,
-                    answered_at: call.at,
+                    answered_at: call.answered_at,
                     arrived_at: email.received_at,
                 });
             }
@@ -237,8 +237,8 @@ pub(super) fn milliseconds(time: time::Duration) -> f64 {
     time.as_seconds_f64() * 1_000.0
 }
 
-pub(super) fn timed_out(what: &str, limit: Duration) -> BenchError {
-    BenchError::Other(format!("timed out after {} s waiting for {what}", limit.as_secs()))
+pub(super) fn timed_out(awaited: &str, limit: Duration) -> BenchError {
+    BenchError::Other(format!("timed out after {} s waiting for {awaited}", limit.as_secs()))
 }
 
 /// A running `postrider serve`. Dropping it kills the process.
@@ -258,7 +258,7 @@ impl ServiceProcess {
         let name = format!("{} serve", program.display());
         let mut command = command(program, service);
         command.envs(environment.iter().map(|(name, value)| (name, value)));
-        let mut child = command.spawn().map_err(failed(format!("{name} did not start")))?;
+        let mut child = command.spawn().map_err(with_context(format!("{name} did not start")))?;
         let stderr = child.stderr.take().expect("it is piped");
         let mut log = BufReader::new(stderr).lines();
         let addresses = timeout(START_TIMEOUT, read_addresses(&mut log)).await.ok().flatten();
@@ -286,7 +286,7 @@ impl ServiceProcess {
 
     /// Reads the process's memory in megabytes from a field of `/proc/PID/status`: `VmRSS` is the current memory,
     /// `VmHWM` the peak. Returns `None` on systems other than Linux.
-    pub(super) fn megabytes(&self, field: &str) -> Option<f64> {
+    pub(super) fn memory_megabytes(&self, field: &str) -> Option<f64> {
         let status = fs::read_to_string(format!("/proc/{}/status", self.pid()?)).ok()?;
         let value = status.lines().find_map(|line| line.strip_prefix(field)?.strip_prefix(':'))?;
         let kibibytes: f64 = value.trim().strip_suffix("kB")?.trim().parse().ok()?;

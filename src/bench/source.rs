@@ -55,7 +55,7 @@ impl SqlCaller {
         let mut connection = self.0.acquire().await?;
         let called_at = OffsetDateTime::now_utc();
         query.execute(&mut *connection).await?;
-        Ok(AnsweredCall { number, called_at, at: OffsetDateTime::now_utc() })
+        Ok(AnsweredCall { number, called_at, answered_at: OffsetDateTime::now_utc() })
     }
 
     /// Sends the emails with these numbers in one transaction.

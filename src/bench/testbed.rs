@@ -91,11 +91,11 @@ impl<'a> Testbed<'a> {
     }
 
     /// Starts the next step of the scenario, and prints its description as a progress message.
-    pub(super) fn begin_step(&self, what: &str) {
+    pub(super) fn begin_step(&self, description: &str) {
         let mut step = self.step.lock();
-        step.description = what.to_owned();
+        step.description = description.to_owned();
         step.started_at = Instant::now();
-        (self.progress)(&format!("{}: {what}", step.scenario));
+        (self.progress)(&format!("{}: {description}", step.scenario));
     }
 
     fn report_progress(&self) {
@@ -138,14 +138,14 @@ impl<'a> Testbed<'a> {
     /// things, measure all of them in one call of `measure`, so that other load on the machine affects them equally.
     pub(super) async fn medians<const N: usize>(
         &self,
-        what: &str,
+        description: &str,
         messages: u64,
         mut measure: impl AsyncFnMut(u64) -> Result<[f64; N], BenchError>,
     ) -> Result<[f64; N], BenchError> {
         measure(messages.div_ceil(10)).await?;
         let mut measured = Vec::new();
         for index in 1..=self.scale.runs {
-            self.begin_step(&format!("{what}, {index} of {}", self.scale.runs));
+            self.begin_step(&format!("{description}, {index} of {}", self.scale.runs));
             measured.push(measure(messages).await?);
         }
         percentiles(&measured, 50.0)

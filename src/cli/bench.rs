@@ -86,11 +86,11 @@ impl Bench {
         scale.messages = self.messages.unwrap_or(scale.messages);
         scale.callers = self.callers.map_or(scale.callers, usize::from);
         scale.backlog = self.backlog.unwrap_or(scale.backlog);
-        scale.held = self.held.map_or(scale.held, Duration::from_secs);
-        scale.retired = self.retired.unwrap_or(scale.retired);
-        scale.waiting = self.waiting.unwrap_or(scale.waiting);
-        scale.large = self.large.unwrap_or(scale.large);
-        scale.stored = self.stored.unwrap_or(scale.stored);
+        scale.open_transaction_duration = self.held.map_or(scale.open_transaction_duration, Duration::from_secs);
+        scale.expired_messages = self.retired.unwrap_or(scale.expired_messages);
+        scale.fairness_backlog = self.waiting.unwrap_or(scale.fairness_backlog);
+        scale.large_messages = self.large.unwrap_or(scale.large_messages);
+        scale.stored_messages = self.stored.unwrap_or(scale.stored_messages);
         scale.event_rate = self.event_rate.map_or(scale.event_rate, f64::from);
         Ok(Options {
             scenarios: if self.scenarios.is_empty() { SCENARIOS.iter().collect() } else { self.scenarios.clone() },

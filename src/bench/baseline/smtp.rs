@@ -11,11 +11,12 @@ use tokio::{
 
 use crate::{
     bench::{
-        BenchError, failed,
+        BenchError,
         figures::rate,
-        load::{divide, run_all},
+        load::{run_all, run_in_batches},
         mail,
         provider::TestProvider,
+        with_context,
     },
     delivery::OutcomeClass,
     message::{RecipientIndex, mime},
@@ -24,7 +25,7 @@ use crate::{
 
 /// The adapter for a provider, as the service builds it.
 pub(in crate::bench) fn adapter(provider: &TestProvider) -> Result<Arc<dyn Provider>, BenchError> {
-    registry::build("baseline", &provider.settings()).map_err(failed("no adapter"))
+    registry::build("baseline", &provider.settings()).map_err(with_context("no adapter"))
 }
 
 /// Sends emails through the adapter, `concurrency` of them at a time. Returns emails per second.
@@ -34,7 +35,7 @@ pub(in crate::bench) async fn send(
     messages: u64,
 ) -> Result<f64, BenchError> {
     let adapter = adapter.clone();
-    divide(concurrency, 0..messages, 1, move |numbers| send_one(adapter.clone(), numbers.start)).await
+    run_in_batches(concurrency, 0..messages, 1, move |numbers| send_one(adapter.clone(), numbers.start)).await
 }
 
 async fn send_one(adapter: Arc<dyn Provider>, number: u64) -> Result<(), BenchError> {
@@ -75,14 +76,14 @@ pub(in crate::bench) async fn send_bytes(
     let session = Arc::new(FixedSession::render()?);
     let mut clients = Vec::new();
     for _ in 0..connections {
-        clients.push(connect(address).await.map_err(failed("no connection to a test provider"))?);
+        clients.push(connect(address).await.map_err(with_context("no connection to a test provider"))?);
     }
     let per_connection = messages.div_ceil(connections as u64);
     let senders = clients.into_iter().map(|mut client| {
         let session = session.clone();
         async move {
             for _ in 0..per_connection {
-                session.send(&mut client).await.map_err(failed("a test provider did not accept a message"))?;
+                session.send(&mut client).await.map_err(with_context("a test provider did not accept a message"))?;
             }
             Ok(())
         }
@@ -93,7 +94,7 @@ pub(in crate::bench) async fn send_bytes(
 impl FixedSession {
     fn render() -> Result<Self, BenchError> {
         let message = mail::message(0, OffsetDateTime::now_utc());
-        let mut content = mime::render(&message).map_err(failed("an email cannot be rendered"))?;
+        let mut content = mime::render(&message).map_err(with_context("an email cannot be rendered"))?;
         let (from, to) = (message.email.from.address.as_str(), message.email.to[0].address.as_str());
         let size = content.len();
         content.extend_from_slice(b".\r\n");

@@ -9,7 +9,7 @@ use crate::{
         BenchError,
         database::PlainTable,
         figures::rate,
-        load::{divide, run_all},
+        load::{run_all, run_in_batches},
         mail,
     },
     delivery::{Attempt, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Status, Verdict},
@@ -43,7 +43,7 @@ pub(in crate::bench) async fn measure_statements(outbox: &Outbox, messages: u64)
             Ok(())
         }
     };
-    let settle = divide(CLIENTS, 0..messages, STATEMENT_BATCH as u64, settle).await?;
+    let settle = run_in_batches(CLIENTS, 0..messages, STATEMENT_BATCH as u64, settle).await?;
     Ok([accept, rate(messages, time), settle])
 }
 
@@ -69,7 +69,7 @@ pub(super) async fn accept_in_batches(
             Ok(())
         }
     };
-    divide(clients, numbers, batch as u64, accept).await
+    run_in_batches(clients, numbers, batch as u64, accept).await
 }
 
 /// Builds a request that claims one batch of due messages from all lanes.
@@ -165,5 +165,5 @@ pub(in crate::bench) async fn write(
         }
     };
     let batch = if kind == WriteKind::Record { 1 } else { WRITE_BATCH };
-    divide(clients, 0..contents, batch, write).await
+    run_in_batches(clients, 0..contents, batch, write).await
 }

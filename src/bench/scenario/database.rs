@@ -75,7 +75,7 @@ const PARTS: u32 = 4;
 /// compared with the rate without that transaction. While it is open, Postgres cannot vacuum the row versions that were
 /// replaced after it began.
 pub(super) async fn held(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
-    let time = testbed.scale.held;
+    let time = testbed.scale.open_transaction_duration;
     let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
     service.start(testbed.scale.callers).await?;
     send_for(&service, time / PARTS).await?;
@@ -153,7 +153,7 @@ pub(super) async fn retention(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, B
     service.settings.retention.unresolved = YEAR;
     service.start(scale.callers).await?;
     let day = service.schema.create_expired_day().await?;
-    testbed.generate(scale.retired, async |n| day.fill(n).await).await?;
+    testbed.generate(scale.expired_messages, async |n| day.fill(n).await).await?;
 
     testbed.begin_step("steady load");
     let load = service.half_rate(scale.messages).await?;
@@ -162,7 +162,7 @@ pub(super) async fn retention(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, B
     let (during, removed_in) = service.callers.send_during(load, remove_day(testbed, &service.schema, &day)).await?;
     let removed_in = removed_in?;
     service.wait_until_sent().await?;
-    service.finish_with_others(ExpiredDay::retained_count(scale.retired)).await?;
+    service.finish_with_others(ExpiredDay::retained_count(scale.expired_messages)).await?;
 
     let (during, steady) = (answer_times(&during), answer_times(&steady));
     let measured = [
@@ -175,12 +175,12 @@ pub(super) async fn retention(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, B
         Figure::milliseconds("steady_p99", percentile(&steady, 99.0)?),
         Figure::milliseconds("steady_longest", percentile(&steady, 100.0)?),
     ];
-    Ok(vec![ReportRow::compare(format!("{} messages", scale.retired), measured, against).at_most(2.0)])
+    Ok(vec![ReportRow::compare(format!("{} messages", scale.expired_messages), measured, against).at_most(2.0)])
 }
 
 /// Milliseconds from each call to its answer.
 pub(super) fn answer_times(answers: &[AnsweredCall]) -> Vec<f64> {
-    answers.iter().map(|answered| milliseconds(answered.at - answered.called_at)).collect()
+    answers.iter().map(|call| milliseconds(call.answered_at - call.called_at)).collect()
 }
 
 /// Removes the expired day and returns how long that took. For the first `Scale::retention_phase`, another transaction
@@ -191,7 +191,7 @@ async fn remove_day(testbed: &Testbed<'_>, schema: &Schema, day: &ExpiredDay) ->
     while started_at.elapsed() < REMOVAL_TIMEOUT {
         // Run the job that the service runs periodically.
         RetentionJob::new(schema.outbox.clone(), Retention::default()).run_once().await?;
-        let is_removed = day.has_at_most(ExpiredDay::retained_count(testbed.scale.retired)).await?;
+        let is_removed = day.has_at_most(ExpiredDay::retained_count(testbed.scale.expired_messages)).await?;
         if started_at.elapsed() >= testbed.scale.retention_phase
             && let Some(reader) = reader.take()
         {

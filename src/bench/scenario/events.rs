@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::{database::answer_times, latency::LISTED, sizes};
+use super::{database::answer_times, latency::KEEP_ARRIVAL_TIMES, sizes};
 use crate::{
     bench::{
         BenchError, Figure, ReportRow, cpu,
@@ -31,7 +31,7 @@ const MAX_SHORTFALL: f64 = 0.05;
 /// Posts delivery events about many stored messages to a service process: first while it sends no emails, then at its
 /// maximum email rate (full load), then at half of that rate. Measurements with and without events alternate.
 pub(super) async fn events(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
-    let mut service = testbed.service(Protocol::Smtp, LISTED).await?;
+    let mut service = testbed.service(Protocol::Smtp, KEEP_ARRIVAL_TIMES).await?;
     let messages = StoredMessages::generate(testbed, &service.schema).await?;
     let secret = random_secret();
     let environment = [
@@ -65,7 +65,7 @@ async fn alone(testbed: &Testbed<'_>, service: &TestService, load: &mut EventLoa
         Ok([stored.per_second, service_cpu, postgres_cpu])
     };
     let measured = testbed.medians("events alone", 0, measure).await?;
-    Ok(ReportRow::new(format!("alone, {} messages", testbed.scale.stored), sizes::figures(&measured, None)))
+    Ok(ReportRow::new(format!("alone, {} messages", testbed.scale.stored_messages), sizes::figures(&measured, None)))
 }
 
 /// Messages per second that are accepted while the provider is switched off, and that are sent afterwards.

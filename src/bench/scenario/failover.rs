@@ -9,7 +9,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use tokio::time::{Instant, sleep};
 
-use super::latency::LISTED;
+use super::latency::KEEP_ARRIVAL_TIMES;
 use crate::{
     bench::{
         BenchError, Figure, ReportRow, Scale, Unit,
@@ -46,7 +46,7 @@ pub(super) async fn failover(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Be
 
 async fn measure(testbed: &Testbed<'_>, protocol: Protocol) -> Result<ReportRow, BenchError> {
     let scale = testbed.scale;
-    let inbox = Inbox::new(LISTED);
+    let inbox = Inbox::new(KEEP_ARRIVAL_TIMES);
     let mut service = TestService::new(testbed.schema(&inbox).await?, inbox);
     service.add_provider(protocol, PRIMARY).await?;
     service.add_provider(Protocol::Smtp, BACKUP).await?;
@@ -70,18 +70,19 @@ async fn measure(testbed: &Testbed<'_>, protocol: Protocol) -> Result<ReportRow,
 
     let outage = service.deliveries(&outage);
     // Find the last arrival among the messages that were accepted before the circuit opened.
-    let waited = outage.iter().filter(|delivery| delivery.answered_at <= times.opened);
-    let last = waited.map(|delivery| delivery.arrived_at).max().unwrap_or(times.opened);
+    let waited = outage.iter().filter(|delivery| delivery.answered_at <= times.opened_at);
+    let last = waited.map(|delivery| delivery.arrived_at).max().unwrap_or(times.opened_at);
     let extra = median_delay(&outage, last)? - median_delay(&service.deliveries(&alone), last)?;
     let retry_delay = if protocol == Protocol::Http { scale.retry_delay } else { Duration::ZERO };
-    let limit = (scale.silence + retry_delay + ALLOWANCE).as_secs_f64();
+    let limit = (scale.provider_timeout + retry_delay + ALLOWANCE).as_secs_f64();
     let measured = vec![
-        seconds("until_none_waits", (last - times.silent).as_seconds_f64()).at_most(limit),
+        seconds("until_none_waits", (last - times.silent_at).as_seconds_f64()).at_most(limit),
         Figure::milliseconds("extra", extra).at_most(1.0),
-        seconds("circuit_open_after", (times.opened - times.silent).as_seconds_f64()),
+        seconds("circuit_open_after", (times.opened_at - times.silent_at).as_seconds_f64()),
         Figure::per_second("rate", scale.failover_rate),
     ];
-    let against = vec![seconds("timeout", scale.silence.as_secs_f64()), seconds("pause", retry_delay.as_secs_f64())];
+    let against =
+        vec![seconds("timeout", scale.provider_timeout.as_secs_f64()), seconds("pause", retry_delay.as_secs_f64())];
     Ok(ReportRow { against, ..ReportRow::new(format!("{} silent", protocol.as_str()), measured) })
 }
 
@@ -106,17 +107,17 @@ fn shorten_timeouts(settings: &mut Settings, scale: &Scale) {
         provider.breaker.open_for = CIRCUIT_TIMEOUT * 10;
         provider.breaker.open_longest = CIRCUIT_TIMEOUT * 10;
         match &mut provider.kind {
-            ProviderKind::Smtp(smtp) => smtp.command_timeout = scale.silence,
-            ProviderKind::Http(http) => http.timeout = scale.silence,
-            ProviderKind::Api(api) => api.timeout = scale.silence,
+            ProviderKind::Smtp(smtp) => smtp.command_timeout = scale.provider_timeout,
+            ProviderKind::Http(http) => http.timeout = scale.provider_timeout,
+            ProviderKind::Api(api) => api.timeout = scale.provider_timeout,
         }
     }
 }
 
 /// When the provider stopped answering, and when its circuit opened.
 struct Times {
-    silent: OffsetDateTime,
-    opened: OffsetDateTime,
+    silent_at: OffsetDateTime,
+    opened_at: OffsetDateTime,
 }
 
 /// Makes the primary provider stop answering after one `Scale::failover_phase`. Returns one more such phase after the
@@ -124,7 +125,7 @@ struct Times {
 async fn stop_primary(scale: &Scale, service: &TestService) -> Result<Times, BenchError> {
     sleep(scale.failover_phase).await;
     service.providers[0].1.stop_answering()?;
-    let silent = OffsetDateTime::now_utc();
+    let silent_at = OffsetDateTime::now_utc();
     let started_at = Instant::now();
     while !is_circuit_open(service) {
         if started_at.elapsed() > CIRCUIT_TIMEOUT {
@@ -132,14 +133,14 @@ async fn stop_primary(scale: &Scale, service: &TestService) -> Result<Times, Ben
         }
         sleep(POLL_INTERVAL).await;
     }
-    let opened = OffsetDateTime::now_utc();
-    sleep(scale.silence + scale.retry_delay).await;
+    let opened_at = OffsetDateTime::now_utc();
+    sleep(scale.provider_timeout + scale.retry_delay).await;
     // By now the messages that waited for the silent provider are due again. They are sent before the messages that
     // were accepted later.
     let accepted = service.inbox.count() + service.schema.count_pending().await?;
     service.wait_for_arrivals(accepted).await?;
     sleep(scale.failover_phase).await;
-    Ok(Times { silent, opened })
+    Ok(Times { silent_at, opened_at })
 }
 
 fn is_circuit_open(service: &TestService) -> bool {

@@ -22,7 +22,7 @@ use crate::{
 const PROCESSES: usize = 4;
 
 /// Inbox limits that keep the subject and arrival time of each email, but no content.
-pub(super) const LISTED: InboxLimits = InboxLimits { mails: 1_000_000, bytes: 0, listed: true };
+pub(super) const KEEP_ARRIVAL_TIMES: InboxLimits = InboxLimits { mails: 1_000_000, bytes: 0, listed: true };
 
 /// Measures the time from the `SendEmail` response until the email arrives at the provider, at half of the maximum
 /// rate. The service runs first in this process, then as four separate processes.
@@ -31,7 +31,7 @@ pub(super) async fn latency(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Ben
     let mut rows = Vec::new();
     for protocol in Protocol::ALL {
         for processes in [1, PROCESSES] {
-            let mut service = testbed.service(protocol, LISTED).await?;
+            let mut service = testbed.service(protocol, KEEP_ARRIVAL_TIMES).await?;
             let case = if processes == 1 {
                 service.start(scale.callers).await?;
                 protocol.as_str().to_owned()
@@ -84,26 +84,26 @@ pub(super) async fn fairness(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Be
         ("smtp".to_owned(), None),
         (format!("smtp, {} ms a mail", SLOW_PROVIDER_DELAY.as_millis()), Some(SLOW_PROVIDER_DELAY)),
     ] {
-        let mut service = testbed.service(Protocol::Smtp, LISTED).await?;
-        let mut neighbour = testbed.service(Protocol::Smtp, LISTED).await?;
+        let mut service = testbed.service(Protocol::Smtp, KEEP_ARRIVAL_TIMES).await?;
+        let mut neighbour = testbed.service(Protocol::Smtp, KEEP_ARRIVAL_TIMES).await?;
         if let Some(delay) = delay {
             neighbour.providers[0].1.slow_down(delay)?;
             service.providers[0].1.slow_down(delay)?;
         }
         testbed.begin_step(&format!("{case}, alone"));
         service.start(1).await?;
-        send_singles(&service, scale.singles.div_ceil(10)).await?;
-        let alone = send_singles(&service, scale.singles).await?;
+        send_singles(&service, scale.single_messages.div_ceil(10)).await?;
+        let alone = send_singles(&service, scale.single_messages).await?;
 
         testbed.begin_step(&format!("{case}, beside a busy service"));
-        start_with_backlog(&mut neighbour, scale.waiting).await?;
-        let beside = send_singles(&service, scale.singles).await?;
+        start_with_backlog(&mut neighbour, scale.fairness_backlog).await?;
+        let beside = send_singles(&service, scale.single_messages).await?;
         neighbour.stop().await?;
         service.stop().await?;
 
         testbed.begin_step(&format!("{case}, with another client"));
-        start_with_backlog(&mut service, scale.waiting).await?;
-        let with_other_client = send_singles(&service, scale.singles).await?;
+        start_with_backlog(&mut service, scale.fairness_backlog).await?;
+        let with_other_client = send_singles(&service, scale.single_messages).await?;
         service.stop().await?;
 
         let measured = [

@@ -6,8 +6,8 @@ use tokio::{net::TcpListener, time::sleep};
 
 use crate::{
     bench::{
-        BenchError, Figure, ReportRow, STATEMENT_TARGET, Unit, failed, figures::rate, grpc::TestCollector, mail,
-        provider::Protocol, testbed::Testbed,
+        BenchError, Figure, ReportRow, STATEMENT_TARGET, Unit, figures::rate, grpc::TestCollector, mail,
+        provider::Protocol, testbed::Testbed, with_context,
     },
     sandbox::inbox::InboxLimits,
 };
@@ -19,12 +19,12 @@ const CALLERS: usize = 8;
 /// The peak memory of a service that sends messages with attachments of 5 MB. The callers are faster than the provider,
 /// so that large messages wait.
 pub(super) async fn large(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
-    let messages = testbed.scale.large;
+    let messages = testbed.scale.large_messages;
     let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
     service.callers.request = mail::large_request;
     service.start_processes(testbed.program, 1, CALLERS, &[]).await?;
     let rate = service.send(messages).await?;
-    let peak = service.processes[0].megabytes("VmHWM");
+    let peak = service.processes[0].memory_megabytes("VmHWM");
     service.finish().await?;
     let peak = peak.ok_or_else(|| BenchError::Other("only Linux tells the memory of a process".to_owned()))?;
     let peak = Figure::new("peak_memory", peak, Unit::Megabytes).at_most(300.0);
@@ -37,7 +37,7 @@ const WARM_UP: Duration = Duration::from_secs(3);
 
 /// Statements per second and memory of a service process that has nothing to do. The statements are counted in its log.
 pub(super) async fn idle(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
-    let time = testbed.scale.idle;
+    let time = testbed.scale.idle_duration;
     let mut service = testbed.service(Protocol::Http, InboxLimits::COUNTS).await?;
     let log_level = ("RUST_LOG", format!("info,{STATEMENT_TARGET}=debug"));
     service.start_processes(testbed.program, 1, 0, &[log_level]).await?;
@@ -47,7 +47,7 @@ pub(super) async fn idle(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchE
     sleep(time).await;
     let statements = rate(process.statements() - before, time);
     let mut measured = vec![Figure::per_second("statements", statements).at_most(0.5)];
-    let memory = process.megabytes("VmRSS");
+    let memory = process.memory_megabytes("VmRSS");
     measured.extend(memory.map(|memory| Figure::new("memory", memory, Unit::Megabytes).at_most(60.0)));
     service.stop().await?;
     Ok(vec![ReportRow::new("1 process", measured)])
@@ -62,8 +62,8 @@ pub(super) async fn telemetry(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, B
     let scale = testbed.scale;
     let collector = TestCollector::start().await?;
     // This listener never accepts a connection, so it acts as a collector that hangs.
-    let hanging = TcpListener::bind("127.0.0.1:0").await.map_err(failed("no port for a collector"))?;
-    let hanging_address = hanging.local_addr().map_err(failed("no port for a collector"))?;
+    let hanging = TcpListener::bind("127.0.0.1:0").await.map_err(with_context("no port for a collector"))?;
+    let hanging_address = hanging.local_addr().map_err(with_context("no port for a collector"))?;
     let mut services = Vec::new();
     for address in [None, Some(collector.address()), Some(hanging_address)] {
         let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use tokio::time::Instant;
 
 use crate::{
-    bench::{BenchError, Figure, ReportRow, failed, figures::percentile, provider::Protocol, testbed::Testbed},
+    bench::{BenchError, Figure, ReportRow, figures::percentile, provider::Protocol, testbed::Testbed, with_context},
     proto::v1::{ListMessagesRequest, operator_service_client::OperatorServiceClient},
     sandbox::inbox::InboxLimits,
 };
@@ -26,7 +26,7 @@ type Case<'a> = (&'a str, f64, &'a dyn Fn(u64) -> String);
 /// Times the first page of each kind of search. Searches that use a database index look for old messages. The subject
 /// search has to scan, and looks for recent messages.
 pub(super) async fn search(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
-    let count = testbed.scale.stored;
+    let count = testbed.scale.stored_messages;
     let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
     let schema = &service.schema;
     let next = Cell::new(0);
@@ -41,7 +41,7 @@ pub(super) async fn search(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
     testbed.generate(count, add).await?;
     service.start_processes(testbed.program, 1, 1, &[]).await?;
     let client = OperatorServiceClient::connect(format!("http://{}", service.processes[0].address)).await;
-    let mut client = client.map_err(failed("no connection to gRPC"))?;
+    let mut client = client.map_err(with_context("no connection to gRPC"))?;
 
     // Spread the searches over the oldest fifth of the messages. Pick message numbers that are multiples of ten,
     // because those messages have a second recipient.
@@ -63,7 +63,7 @@ pub(super) async fn search(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
         for index in 0..SEARCHES {
             let started_at = Instant::now();
             let page = client.list_messages(ListMessagesRequest { search: text(index), ..Default::default() }).await;
-            if page.map_err(failed("a search failed"))?.into_inner().messages.is_empty() {
+            if page.map_err(with_context("a search failed"))?.into_inner().messages.is_empty() {
                 return Err(BenchError::Other(format!("a search by {name} found nothing")));
             }
             times.push(started_at.elapsed().as_secs_f64() * 1_000.0);

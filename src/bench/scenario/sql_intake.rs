@@ -6,16 +6,17 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::latency::LISTED;
+use super::latency::KEEP_ARRIVAL_TIMES;
 use crate::{
     bench::{
-        BenchError, Figure, ReportRow, failed,
+        BenchError, Figure, ReportRow,
         figures::{percentile, percentiles, rate},
-        load::{AnsweredCall, divide},
+        load::{AnsweredCall, run_in_batches},
         provider::Protocol,
         service::{Delivery, TestService, milliseconds},
         source::{INSERT, SEND, SESSIONS, SqlCaller},
         testbed::Testbed,
+        with_context,
     },
     config::{IntakeReader, IntakeSource},
     sandbox::postgres::{Postgres, PostgresOptions},
@@ -33,10 +34,10 @@ pub(super) async fn readers(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Ben
     for (name, reader) in [("table", IntakeReader::Table), ("log", IntakeReader::Log)] {
         postgres.create_database(name).await?;
         let caller = SqlCaller::connect(&postgres.url(name)).await?;
-        let mut service = testbed.service(Protocol::Smtp, LISTED).await?;
+        let mut service = testbed.service(Protocol::Smtp, KEEP_ARRIVAL_TIMES).await?;
         let source = IntakeSource { url: Some(postgres.url(name).into()), reader, ..IntakeSource::default() };
         service.settings.intake.insert(name.to_owned(), source);
-        sql_intake::install(&service.settings, name).await.map_err(failed("the function was not installed"))?;
+        sql_intake::install(&service.settings, name).await.map_err(with_context("the function was not installed"))?;
         service.start(1).await?;
         if reader == IntakeReader::Log {
             caller.wait_for_log_reader().await?;
@@ -45,7 +46,7 @@ pub(super) async fn readers(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Ben
         let measure = async |messages| rates(&service, &caller, messages).await;
         let [backlog, with_callers] = testbed.medians(name, testbed.scale.messages, measure).await?;
         testbed.begin_step(&format!("{name}, single transactions"));
-        let (answers, [send, insert]) = send_singles(&service, &caller, testbed.scale.singles).await?;
+        let (answers, [send, insert]) = send_singles(&service, &caller, testbed.scale.single_messages).await?;
         service.finish().await?;
 
         let delays: Vec<f64> = service.deliveries(&answers).iter().map(Delivery::delay).collect();
@@ -77,7 +78,7 @@ async fn rates(service: &TestService, caller: &SqlCaller, messages: u64) -> Resu
 
     let started_at = Instant::now();
     let caller = caller.clone();
-    divide(SESSIONS, service.callers.reserve_numbers(messages), 1, move |numbers| {
+    run_in_batches(SESSIONS, service.callers.reserve_numbers(messages), 1, move |numbers| {
         let caller = caller.clone();
         async move { Ok(caller.commit(SEND, numbers.start).await.map(drop)?) }
     })
@@ -102,7 +103,7 @@ async fn send_singles(
     for number in service.callers.reserve_numbers(messages) {
         let sent = after_delay(SEND, number).await?;
         let inserted = after_delay(INSERT, number).await?;
-        times.push([sent, inserted].map(|answer| milliseconds(answer.at - answer.called_at)));
+        times.push([sent, inserted].map(|answer| milliseconds(answer.answered_at - answer.called_at)));
         answers.push(sent);
     }
     service.wait_until_sent().await?;

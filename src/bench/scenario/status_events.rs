@@ -13,11 +13,12 @@ use tokio::{
 use super::sizes::figures;
 use crate::{
     bench::{
-        BenchError, Figure, ReportRow, cpu, failed,
+        BenchError, Figure, ReportRow, cpu,
         figures::rate,
         provider::Protocol,
         service::{SEND_TIMEOUT, TestService, timed_out},
         testbed::Testbed,
+        with_context,
     },
     proto::v1::{StreamEventsRequest, email_service_client::EmailServiceClient},
     sandbox::inbox::InboxLimits,
@@ -79,8 +80,8 @@ async fn measure(service: &TestService, messages: u64, received: Option<&Receive
 /// Starts an endpoint that accepts every request, and returns the environment variables that configure it as the
 /// service's webhook.
 async fn start_endpoint(posted: Received, tasks: &mut JoinSet<()>) -> Result<[(&'static str, String); 4], BenchError> {
-    let listener = TcpListener::bind("127.0.0.1:0").await.map_err(failed("no port for a webhook"))?;
-    let address = listener.local_addr().map_err(failed("no port for a webhook"))?;
+    let listener = TcpListener::bind("127.0.0.1:0").await.map_err(with_context("no port for a webhook"))?;
+    let address = listener.local_addr().map_err(with_context("no port for a webhook"))?;
     let count = move |_: Bytes| {
         posted.send_modify(|events| *events += 1);
         ready(())
@@ -97,8 +98,8 @@ async fn start_endpoint(posted: Received, tasks: &mut JoinSet<()>) -> Result<[(&
 async fn start_stream(service: &TestService, streamed: Received, tasks: &mut JoinSet<()>) -> Result<(), BenchError> {
     let client = EmailServiceClient::connect(format!("http://{}", service.processes[0].address)).await;
     let request = StreamEventsRequest { status_events: true, ..Default::default() };
-    let stream = client.map_err(failed("no connection to gRPC"))?.stream_events(request).await;
-    let mut stream = stream.map_err(failed("no stream of events"))?.into_inner();
+    let stream = client.map_err(with_context("no connection to gRPC"))?.stream_events(request).await;
+    let mut stream = stream.map_err(with_context("no stream of events"))?.into_inner();
     tasks.spawn(async move {
         while let Ok(Some(response)) = stream.message().await {
             streamed.send_modify(|events| *events += response.events.len() as u64);
