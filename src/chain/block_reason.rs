@@ -58,11 +58,11 @@ impl Chain {
                 block_reason.sender_domain.as_ref().is_some_and(|domain| health.is_misconfigured_for(domain));
             let is_being_probed = health.probe_capacity().is_some();
             if probes_domain {
-                probes += provider.free().min(1);
+                probes += provider.free_capacity().min(1);
             } else if is_being_probed {
-                probes += provider.free();
+                probes += provider.free_capacity();
             } else {
-                clear += provider.free();
+                clear += provider.free_capacity();
             }
         }
 
@@ -87,7 +87,7 @@ impl FailoverRound {
         }
 
         let declined: Vec<_> = declined.into_iter().filter_map(|attempt| attempt.provider.clone()).collect();
-        let others = self.others(&self.offered);
+        let others = self.other_recipients(&self.offered);
         let (capable, incapable): (Vec<_>, Vec<_>) = self.provider_order.iter().cloned().partition(|provider| {
             !declined.contains(provider.name()) && self.incapable_reason(provider, &self.offered, others).is_none()
         });

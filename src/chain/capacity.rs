@@ -66,7 +66,7 @@ impl Chain {
             Some(provider) => ChainCapacity::Ready(ReadyChain { provider, free, probes, capacity }),
             None => {
                 let unavailable =
-                    self.providers().filter_map(|provider| provider.health.admits(CallContext::NEW).err());
+                    self.providers().filter_map(|provider| provider.health.admits(CallContext::ANY_MESSAGE).err());
                 let until = unavailable.map(|unavailable| unavailable.until).min();
                 ChainCapacity::UnavailableUntil(until.unwrap_or_else(Instant::now))
             }
@@ -151,7 +151,7 @@ impl<'a> PositionCapacity<'a> {
         let mut position = Self { first, free: 0, probes: 0, capacity: 0, overflows: true };
         let mut limit = usize::MAX;
         for (provider, weight) in ready {
-            let free = provider.free();
+            let free = provider.free_capacity();
             position.free += free;
             position.probes += provider.health.probe_capacity().map_or(0, |probes| provider.unreserved(probes));
             position.capacity += provider.capacity();
@@ -181,7 +181,7 @@ impl ManagedProvider {
     }
 
     /// How many more messages can currently be claimed.
-    pub(super) fn free(&self) -> usize {
+    pub(super) fn free_capacity(&self) -> usize {
         match self.health.calls_left() {
             Some(calls) => self.unreserved(calls),
             None => self.capacity().saturating_sub(self.admission.load()),

@@ -74,9 +74,10 @@ impl FailoverRound {
             return false;
         }
         self.conversion.prepare(&self.offer.message, provider.capabilities()).await;
-        let would_get_message = self.incapable_reason(provider, &self.offered, self.others(&self.offered)).is_none()
-            && !self.chain.excludes(provider)
-            && provider.health.admits(self.call_context(provider)).is_ok();
+        let would_get_message =
+            self.incapable_reason(provider, &self.offered, self.other_recipients(&self.offered)).is_none()
+                && !self.chain.excludes(provider)
+                && provider.health.admits(self.call_context(provider)).is_ok();
         would_get_message
             && provider.health.reserve_trial_claim(&demotion.scope)
             && self.offer.attempt_log.claim_trial(provider.name(), &demotion.scope).await
@@ -102,8 +103,8 @@ impl FailoverRound {
     }
 }
 
-/// Whether a trial may risk delaying or losing this message. A copy that avoids a provider is never used, because its
-/// email has already had a delivery problem.
+/// Whether a trial may risk delaying or losing this message. A copy that must avoid a provider (`not_through`) is never
+/// used, because its email has already had trouble being delivered.
 fn tolerates_trial(offer: &Offer) -> bool {
     let message = &offer.message;
     message.priority != Priority::High && !message.sensitive && !offer.expires && message.not_through.is_none()

@@ -176,7 +176,7 @@ impl FailoverRound {
 
     /// Returns whether a provider can send the message to the remaining recipients. If not, it is skipped.
     fn check_capable(&mut self, provider: &ManagedProvider) -> bool {
-        let others = self.others(&self.offered);
+        let others = self.other_recipients(&self.offered);
         let Some(reason) = self.incapable_reason(provider, &self.offered, others) else { return true };
         self.skip(provider.name(), reason, SkipEnd::Never);
         false
@@ -267,7 +267,7 @@ impl FailoverRound {
 
     /// Whether any recipient outside `offered` was accepted or is still open (`Reached`), or none is (`Refused`). Some
     /// providers cannot send to a subset of the recipients in the first case.
-    pub(super) fn others(&self, offered: &[RecipientIndex]) -> OtherRecipients {
+    pub(super) fn other_recipients(&self, offered: &[RecipientIndex]) -> OtherRecipients {
         let accepted = self.offer.accepted_before || self.round.has_class(OutcomeClass::Accepted);
         let is_left_open = self.round.still_open(&self.offer.open).iter().any(|open| !offered.contains(open));
         if accepted || is_left_open { OtherRecipients::Reached } else { OtherRecipients::Refused }
@@ -278,7 +278,7 @@ impl FailoverRound {
     /// retried without backoff.
     fn ready_at(&self) -> Option<time::OffsetDateTime> {
         let open = self.round.still_open(&self.offer.open);
-        let others = self.others(&open);
+        let others = self.other_recipients(&open);
 
         let mut earliest: Option<time::OffsetDateTime> = None;
         for provider in &self.provider_order {

@@ -106,7 +106,7 @@ impl ManagedProviders {
 
 /// A misconfigured account is checked this many times during its cooldown (`account_rest`). If the cooldown ends, a
 /// real message tests the account.
-const CHECKS_PER_PROBE: u32 = 5;
+const CHECKS_PER_COOLDOWN: u32 = 5;
 
 /// The shortest time between two account checks.
 const MIN_CHECK_DELAY: Duration = Duration::from_millis(10);
@@ -131,7 +131,7 @@ impl ManagedProviders {
 
 async fn check_account(provider: &ManagedProvider) {
     let health = &provider.health;
-    let delay = (provider.settings.account_rest / CHECKS_PER_PROBE).max(MIN_CHECK_DELAY);
+    let delay = (provider.settings.account_rest / CHECKS_PER_COOLDOWN).max(MIN_CHECK_DELAY);
     loop {
         sleep(delay).await;
         // One of the processes that share the account checks it and tells the others.

@@ -78,7 +78,7 @@ impl Admission {
     /// one, so the calls of both together stay within the limits.
     pub(super) fn successor(&self, health: HealthTracker, settings: &config::Provider) -> Self {
         let concurrency = settings.concurrency.max(1);
-        self.concurrency.set_allowed(concurrency);
+        self.concurrency.set_configured(concurrency);
         let next = Self {
             health,
             rate: self.rate.successor(settings.rate_per_second),

@@ -24,7 +24,7 @@ const GROW_INTERVAL: Duration = Duration::from_secs(30);
 #[derive(Debug)]
 struct AccountLimit {
     /// The configured limit.
-    allowed: usize,
+    configured: usize,
     lowered: Option<LoweredLimit>,
 }
 
@@ -39,12 +39,12 @@ struct LoweredLimit {
 }
 
 impl AccountLimit {
-    fn new(allowed: usize) -> Self {
-        Self { allowed, lowered: None }
+    fn new(configured: usize) -> Self {
+        Self { configured, lowered: None }
     }
 
     fn current(&self) -> usize {
-        self.lowered.map_or(self.allowed, |lowered| lowered.max)
+        self.lowered.map_or(self.configured, |lowered| lowered.max)
     }
 
     /// Whether the limit is lower than configured.
@@ -52,7 +52,7 @@ impl AccountLimit {
         self.lowered.is_some()
     }
 
-    /// Lowers the limit after a refused call. `others` is the number of other calls of this process, and `share` is its
+    /// Lowers the limit after a refused call. `other_calls` counts the other calls of this process, and `share` is its
     /// share of the account.
     ///
     /// The limit falls by the slots that this process could not use. If the process has other calls, the limit is also
@@ -62,17 +62,17 @@ impl AccountLimit {
     /// Example: 2 processes share 32 slots, 16 each, and the provider takes 3 connections. A process that has 2 of them
     /// is refused a third. It could not use 14 of its slots, which leaves 18, but twice its 2 calls are only 4. So the
     /// limit is 4.
-    fn shrink(&mut self, share: LimitShare, others: usize, now: Instant) {
-        if others == 0 && share.processes() == 1 {
+    fn shrink(&mut self, share: LimitShare, other_calls: usize, now: Instant) {
+        if other_calls == 0 && share.processes() == 1 {
             return;
         }
 
-        let unused_slots = share.slots(self.current()).saturating_sub(others);
-        let extrapolated = if others > 0 { others.saturating_mul(share.processes()) } else { usize::MAX };
+        let unused_slots = share.slots(self.current()).saturating_sub(other_calls);
+        let extrapolated = if other_calls > 0 { other_calls.saturating_mul(share.processes()) } else { usize::MAX };
         // Another process may have taken all connections. Keep a slot for each, so that this process can try again.
-        let min = if others > 0 { 1 } else { share.processes().min(self.allowed) };
+        let min = if other_calls > 0 { 1 } else { share.processes().min(self.configured) };
         let max = (self.current() - unused_slots).min(extrapolated).max(min);
-        if max < self.allowed {
+        if max < self.configured {
             self.lowered = Some(LoweredLimit { max: max.min(self.current()), step: 1, changed_at: now });
         }
     }
@@ -86,7 +86,7 @@ impl AccountLimit {
 
         let max = lowered.max.saturating_add(lowered.step);
         let step = lowered.step.saturating_mul(2);
-        self.lowered = if max < self.allowed { Some(LoweredLimit { max, step, changed_at: now }) } else { None };
+        self.lowered = if max < self.configured { Some(LoweredLimit { max, step, changed_at: now }) } else { None };
         true
     }
 }
@@ -119,9 +119,9 @@ pub(super) struct ConcurrencyPermit {
 }
 
 impl ConcurrencyLimit {
-    /// Starts with `allowed` slots, but at least one, until a share is set.
-    pub(super) fn new(provider: ProviderName, allowed: usize) -> Self {
-        let slots = clamp_slots(allowed);
+    /// Starts with `configured` slots, but at least one, until a share is set.
+    pub(super) fn new(provider: ProviderName, configured: usize) -> Self {
+        let slots = clamp_slots(configured);
         let size = Size { limit: AccountLimit::new(slots), share: LimitShare::WHOLE, slots, excess: 0 };
         let permits = Arc::new(Semaphore::new(slots));
         Self(Arc::new(LimitState { provider, permits, size: Mutex::new(size) }))
@@ -159,10 +159,10 @@ impl ConcurrencyLimit {
     }
 
     /// Applies the limit of reloaded settings. As with `set_share`, calls in progress keep their slots.
-    pub(super) fn set_allowed(&self, allowed: usize) {
+    pub(super) fn set_configured(&self, configured: usize) {
         let mut size = self.0.size.lock();
-        if size.limit.allowed != clamp_slots(allowed) {
-            size.limit = AccountLimit::new(clamp_slots(allowed));
+        if size.limit.configured != clamp_slots(configured) {
+            size.limit = AccountLimit::new(clamp_slots(configured));
             self.resize(&mut size);
         }
     }
@@ -216,15 +216,15 @@ impl ConcurrencyPermit {
     /// call. If it has none, other users of the account hold all connections.
     pub(super) fn report_refusal(self, connections: usize) -> bool {
         let mut size = self.slots.0.size.lock();
-        let others = self.slots.slots_in_use(&size).saturating_sub(1).max(connections);
+        let other_calls = self.slots.slots_in_use(&size).saturating_sub(1).max(connections);
         let was_lowered = size.limit.is_lowered();
         let share = size.share;
-        size.limit.shrink(share, others, Instant::now());
+        size.limit.shrink(share, other_calls, Instant::now());
         self.slots.resize(&mut size);
         if !was_lowered && size.limit.is_lowered() {
             tracing::warn!(provider = self.slots.0.provider.as_str(), "provider takes fewer connections than are set");
         }
-        others > 0
+        other_calls > 0
     }
 }
 
@@ -296,17 +296,17 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn one_call_is_always_allowed_and_refusals_without_own_calls_change_nothing() {
-        for (allowed, share, max) in
+        for (configured, share, max) in
             [(1, LimitShare::new(0, 1), 1), (5, LimitShare::new(0, 1), 2), (5, LimitShare::WHOLE, 5)]
         {
-            let mut limit = AccountLimit::new(allowed);
+            let mut limit = AccountLimit::new(configured);
             (0..3).for_each(|_| limit.shrink(share, 0, Instant::now()));
-            assert_eq!((limit.current(), limit.is_lowered()), (max, max < allowed));
+            assert_eq!((limit.current(), limit.is_lowered()), (max, max < configured));
         }
     }
 
-    fn slots(allowed: usize) -> ConcurrencyLimit {
-        ConcurrencyLimit::new(ProviderName::new("relay"), allowed)
+    fn slots(configured: usize) -> ConcurrencyLimit {
+        ConcurrencyLimit::new(ProviderName::new("relay"), configured)
     }
 
     fn take(slots: &ConcurrencyLimit) -> Option<ConcurrencyPermit> {

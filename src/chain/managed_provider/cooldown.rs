@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// Jitter that is added to a cooldown: at most this fraction of it, and at most [`MAX_JITTER`].
-const JITTER: f64 = 0.1;
+const MAX_JITTER_FRACTION: f64 = 0.1;
 
 const MAX_JITTER: Duration = Duration::from_secs(30);
 
@@ -52,7 +52,7 @@ pub(super) struct Cooldowns {
     account: Option<Misconfiguration>,
     /// An account check succeeded, but the next message showed that the account is misconfigured. Account checks are
     /// ignored until a message succeeds.
-    account_check_is_wrong: bool,
+    is_account_check_unreliable: bool,
     domains: HashMap<String, Misconfiguration>,
     /// Grows when a misconfiguration is found or ends, and when an operator re-enables the provider. Unless it is a
     /// probe, a call from an earlier generation cannot report a misconfiguration, which may have been fixed since.
@@ -122,7 +122,8 @@ impl CallReport {
             }
             ProviderSignal::Misconfigured => Self::AccountMisconfigured,
             ProviderSignal::MisconfiguredForSenderDomain => Self::DomainMisconfigured,
-            // The concurrency limit handles refused connections. Deferrals and unclear refusals are counted separately.
+            // The concurrency limit handles refused connections. Deferrals, and refusals that may be about either the
+            // account or the message, are counted separately.
             ProviderSignal::Deferring
             | ProviderSignal::Refusing
             | ProviderSignal::ConnectionLimit { .. }
@@ -147,7 +148,7 @@ impl CallReport {
 
 /// Jitter for a cooldown. It only makes the cooldown longer, and differs between processes.
 pub(super) fn jitter(duration: Duration, random: f64) -> Duration {
-    duration.mul_f64(JITTER * random.clamp(0.0, 1.0)).min(MAX_JITTER)
+    duration.mul_f64(MAX_JITTER_FRACTION * random.clamp(0.0, 1.0)).min(MAX_JITTER)
 }
 
 impl Cooldowns {
@@ -160,7 +161,7 @@ impl Cooldowns {
             slow_start: None,
             last_slow_start_id: 0,
             account: None,
-            account_check_is_wrong: false,
+            is_account_check_unreliable: false,
             domains: HashMap::new(),
             generation: 0,
             reenabled_in: 0,
@@ -168,7 +169,7 @@ impl Cooldowns {
         }
     }
 
-    /// Whether a call for this sender domain would be admitted now. `None` stands for a correctly configured domain.
+    /// Whether a call for this sender domain would be admitted now. `None` ignores misconfigured domains.
     pub(super) fn admits(&self, domain: Option<&str>, now: Instant) -> Result<(), Unavailable> {
         let is_slow_start_full = self.slow_start_capacity() == Some(0);
         let by_slow_start = is_slow_start_full.then(|| Unavailable::being_probed(now));
@@ -176,7 +177,7 @@ impl Cooldowns {
             self.account.as_ref().and_then(|account| account.unavailable(UnavailableReason::Misconfigured, now));
         let by_domain = domain.and_then(|domain| self.unavailable_for_domain(domain, now));
 
-        match longest([self.active(), by_slow_start, by_account, by_domain], now) {
+        match ending_last([self.active(), by_slow_start, by_account, by_domain], now) {
             Some(unavailable) => Err(unavailable),
             None => Ok(()),
         }
@@ -196,7 +197,7 @@ impl Cooldowns {
     pub(super) fn unavailable(&self, now: Instant) -> Option<Unavailable> {
         let account =
             self.account.as_ref().map(|account| Unavailable::ends_at(account.until, UnavailableReason::Misconfigured));
-        longest([self.active(), account], now)
+        ending_last([self.active(), account], now)
     }
 
     /// Whether the account is known to be misconfigured, even if it is being probed.
@@ -212,7 +213,7 @@ impl Cooldowns {
     /// Whether to check the account: it is misconfigured, no probe is in progress, and checks have not proved
     /// unreliable.
     pub(super) fn wants_account_check(&self) -> bool {
-        self.account.as_ref().is_some_and(|account| !account.probing) && !self.account_check_is_wrong
+        self.account.as_ref().is_some_and(|account| !account.probing) && !self.is_account_check_unreliable
     }
 
     /// How many more calls slow start allows; `None` if there is no slow start.
@@ -260,7 +261,8 @@ impl Cooldowns {
             CallReport::AccountMisconfigured => {
                 self.worked_at = None;
                 // End the slow start. If a successful account check began it, that check was wrong.
-                self.account_check_is_wrong |= self.slow_start.take().is_some_and(|start| start.follows_account_check);
+                self.is_account_check_unreliable |=
+                    self.slow_start.take().is_some_and(|start| start.follows_account_check);
                 self.suspend_account(until);
             }
             CallReport::DomainMisconfigured if is_outdated && !call.probes_domain => {}
@@ -343,9 +345,9 @@ impl Cooldowns {
     }
 
     /// Returns the time until which a misconfiguration that another process found applies here. That is `now` if the
-    /// provider may work with our settings, because they are newer than the finding or worked a short while ago.
+    /// provider may work with our settings, because they were read after it was found, or worked recently.
     fn trusted_until(&self, until: Instant, now: Instant) -> Instant {
-        // `until` is one `account_cooldown` after the finding, so this compares the finding with `started_at`.
+        // It was found at `until - account_cooldown`, so this compares that time with `started_at`.
         let predates_settings = until <= self.started_at + self.account_cooldown;
         let works_here = self.worked_at.is_some_and(|at| now < at + self.account_cooldown);
         if predates_settings || works_here { now } else { until.min(now + self.account_cooldown) }
@@ -376,7 +378,7 @@ impl Cooldowns {
     /// nothing about the current state.
     fn clear_probed(&mut self, call: CooldownCall, domain: &str) {
         if call.probes_account && self.account.take().is_some() {
-            self.account_check_is_wrong = false;
+            self.is_account_check_unreliable = false;
             self.record_change();
         }
         if call.probes_domain && self.domains.remove(domain).is_some() {
@@ -467,7 +469,7 @@ impl Unavailable {
 }
 
 /// Returns the reason that ends last, ignoring reasons that have already ended.
-fn longest<const N: usize>(reasons: [Option<Unavailable>; N], now: Instant) -> Option<Unavailable> {
+fn ending_last<const N: usize>(reasons: [Option<Unavailable>; N], now: Instant) -> Option<Unavailable> {
     reasons.into_iter().flatten().filter(|reason| reason.until > now).max_by_key(|reason| reason.until)
 }
 

@@ -24,7 +24,7 @@ pub(super) struct LoggedHealth {
     pub(super) account_cause: Option<HealthCause>,
     /// Whether the misconfiguration was found before this process started or reloaded its settings, and no call or
     /// check has confirmed it since.
-    pub(super) is_unconfirmed: bool,
+    pub(super) is_misconfiguration_inherited: bool,
     /// Why the circuit is not closed, if it is not.
     pub(super) circuit_cause: Option<HealthCause>,
 }
@@ -36,7 +36,7 @@ impl LoggedHealth {
         is_misconfigured: false,
         mode: ProviderMode::On,
         account_cause: None,
-        is_unconfirmed: false,
+        is_misconfiguration_inherited: false,
         circuit_cause: None,
     };
 
@@ -107,7 +107,7 @@ fn remaining_ms(unavailable: &Unavailable, now: Instant) -> Option<u64> {
 
 fn log_account(provider: &str, before: &LoggedHealth, after: &LoggedHealth, for_ms: Option<u64>) {
     let has_another_cause = after.account_cause.is_some() && after.account_cause != before.account_cause;
-    let is_confirmed = before.is_unconfirmed && !after.is_unconfirmed;
+    let is_confirmed = before.is_misconfiguration_inherited && !after.is_misconfiguration_inherited;
     let is_already_logged = before.is_misconfigured && !has_another_cause && !is_confirmed;
     if !after.is_misconfigured || is_already_logged {
         return;
@@ -115,7 +115,7 @@ fn log_account(provider: &str, before: &LoggedHealth, after: &LoggedHealth, for_
 
     let reason = UnavailableReason::Misconfigured;
     let cause = after.account_cause.as_ref().map(HealthCause::as_str);
-    if after.is_unconfirmed {
+    if after.is_misconfiguration_inherited {
         tracing::warn!(provider, %reason, cause, "provider was left out before the start or reload; it is tried again");
     } else {
         tracing::error!(provider, %reason, for_ms, cause, "provider left out");

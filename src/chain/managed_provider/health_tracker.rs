@@ -33,7 +33,7 @@ use crate::{
 /// The facts about a message that decide whether a provider admits a call for it.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::chain) struct CallContext<'a> {
-    /// The sender domain; `None` stands for one that is correctly configured.
+    /// The sender domain; `None` ignores the cooldowns of sender domains.
     pub(in crate::chain) domain: Option<&'a str>,
     /// The client of the message; `None` if only availability is checked.
     pub(in crate::chain) client: Option<&'a ClientId>,
@@ -44,8 +44,8 @@ pub(in crate::chain) struct CallContext<'a> {
 }
 
 impl<'a> CallContext<'a> {
-    /// The context of a first call for any message from a correctly configured sender domain.
-    pub(in crate::chain) const NEW: Self =
+    /// The context of a first call for any message. It ignores the cooldowns of sender domains.
+    pub(in crate::chain) const ANY_MESSAGE: Self =
         Self { domain: None, client: None, priority: Priority::Normal, is_retry: false };
 
     /// The context of the first call for this message.
@@ -125,14 +125,14 @@ impl HealthTracker {
         state.mode = before.mode;
         state.logged = before.logged.clone();
         state.demotions.clone_from(&before.demotions);
-        // If the account is refused with these settings too, that is logged again.
+        // A misconfiguration was seen with the old settings. It is logged again if it recurs with these.
         state.is_misconfiguration_inherited = health.misconfigured_until.is_some();
         state.unshared = before.unshared.clone();
         state.unshared.extend(HealthChange::changes_since(&before.health(), &health));
         state.adopt(health, context.random, now);
 
-        next.shared.register(&state);
-        next.shared.publish(state, now);
+        next.shared.write_to_registry(&state);
+        next.shared.publish_if_changed(state, now);
         context.changed.notify_one();
         next
     }
@@ -159,9 +159,10 @@ impl HealthTracker {
         self.shared.state.lock().probe_capacity()
     }
 
-    /// Admits a call. `less_urgent` is the number of messages of lower priority that are about to be offered. If they
-    /// are enough for all probes, this call is refused, so that the less urgent messages take the risk of a failed
-    /// probe.
+    /// Admits a call. `less_urgent` is the number of messages of lower priority that are about to be offered.
+    ///
+    /// While the provider is being probed, those messages should take the risk of a failure. So this call is refused
+    /// if they can fill every probe slot.
     pub(super) fn start_call(&self, call: CallContext<'_>, less_urgent: usize) -> Result<HealthPermit, Unavailable> {
         let now = Instant::now();
         let domain = call.domain.unwrap_or_default();
@@ -181,7 +182,8 @@ impl HealthTracker {
         })
     }
 
-    /// Signals each change, so that a call does not wait for a limit of a provider that has become unavailable.
+    /// Signals each change. Calls that wait for a rate or concurrency limit use it to stop waiting if the provider
+    /// becomes unavailable.
     pub(super) fn changes(&self) -> watch::Receiver<()> {
         self.shared.changes.subscribe()
     }
@@ -258,7 +260,7 @@ impl HealthTracker {
     }
 
     /// Merges the health that other processes shared and the mode set by an operator, unless this version is outdated.
-    /// If an operator re-enabled the provider since the last version, earlier findings of this process are dropped.
+    /// If an operator re-enabled the provider since the last version, unshared local health changes are dropped.
     pub(in crate::chain) fn merge(
         &self,
         mut remote: ProviderHealth<Instant>,
@@ -289,26 +291,26 @@ impl HealthTracker {
         if state.demotions != demotions && !state.is_retired {
             state.trial_pacing.retain(|scope, _| demotions.iter().any(|demotion| demotion.scope == *scope));
             state.demotions = demotions;
-            self.shared.register(&state);
+            self.shared.write_to_registry(&state);
         }
-        self.shared.publish(state, now);
+        self.shared.publish_if_changed(state, now);
     }
 }
 
 impl TrackerInner {
-    /// Applies a finding of this process to the state, and signals if there are changes to share.
+    /// Applies a local health change to the state, and signals if there are changes to share.
     fn change<T>(&self, now: Instant, change: impl FnOnce(&mut TrackerState) -> T) -> T {
         let mut state = self.state.lock();
         let result = change(&mut state);
         if state.collect_changes() {
             self.context.changed.notify_one();
         }
-        self.publish(state, now);
+        self.publish_if_changed(state, now);
         result
     }
 
     /// Publishes and logs changes. Publishes under the lock, so that the registry gets changes in order.
-    fn publish(&self, mut state: MutexGuard<'_, TrackerState>, now: Instant) {
+    fn publish_if_changed(&self, mut state: MutexGuard<'_, TrackerState>, now: Instant) {
         let current = state.health_for_log(now);
         if current == state.logged {
             return;
@@ -320,7 +322,7 @@ impl TrackerInner {
         let causes = state.health().causes;
         let is_retired = state.is_retired;
         if !is_retired {
-            self.register(&state);
+            self.write_to_registry(&state);
         }
         drop(state);
         self.changes.send_replace(());
@@ -330,7 +332,7 @@ impl TrackerInner {
     }
 
     /// Writes the current health to the registry.
-    fn register(&self, state: &TrackerState) {
+    fn write_to_registry(&self, state: &TrackerState) {
         let mut health = state.health();
         // Publish when this process will call again. Because of jitter, that is a little later than the provider asked
         // for.

@@ -192,7 +192,7 @@ impl ManagedProvider {
 
     /// Whether the provider admits a call at the moment, leaving aside misconfigured sender domains.
     pub(super) fn is_ready(&self) -> bool {
-        self.health.admits(CallContext::NEW).is_ok()
+        self.health.admits(CallContext::ANY_MESSAGE).is_ok()
     }
 
     /// Makes one attempt. `skipped` are the providers skipped since the last attempt.

@@ -192,7 +192,7 @@ impl TrackerState {
         let is_closed = self.breaker.circuit_state(now) == CircuitState::Closed;
         LoggedHealth {
             account_cause: if is_misconfigured { self.cause(&UnavailableReason::Misconfigured) } else { None },
-            is_unconfirmed: self.is_misconfiguration_inherited && is_misconfigured,
+            is_misconfiguration_inherited: self.is_misconfiguration_inherited && is_misconfigured,
             circuit_cause: if is_closed { None } else { self.cause(&UnavailableReason::CircuitOpen) },
             circuit: self.breaker.circuit_state(now),
             unavailable: reasons.max_by_key(|reason| reason.until),
