@@ -101,7 +101,8 @@ pub struct BenchReport {
 impl BenchReport {
     /// As JSON, with one object per row.
     pub fn to_json(&self) -> Value {
-        json!({ "conditions": self.conditions, "scenarios": self.rows.iter().map(ReportRow::to_json).collect::<Vec<_>>() })
+        let rows: Vec<Value> = self.rows.iter().map(ReportRow::to_json).collect();
+        json!({ "conditions": self.conditions, "scenarios": rows })
     }
 }
 
@@ -208,8 +209,8 @@ mod tests {
 
     #[test]
     fn the_table_is_aligned_and_shows_the_baseline() {
-        let lines = vec![accept(12_345.6, 4_115.2), latency(2.5)];
-        let report = BenchReport { conditions: vec!["2 cores".to_owned(), "release build".to_owned()], lines };
+        let rows = vec![accept(12_345.6, 4_115.2), latency(2.5)];
+        let report = BenchReport { conditions: vec!["2 cores".to_owned(), "release build".to_owned()], rows };
         let expected = "\
 2 cores, release build
 scenario  case        measured                     ratio  goal
