@@ -289,10 +289,10 @@ fn read_recipients(
             }
         }
     }
-    let unnamed = envelope.iter().filter(|address| unassigned.remove(&address.key()).is_some());
+    let not_in_headers = envelope.iter().filter(|address| unassigned.remove(&address.key()).is_some());
     // Recipients that no header names are Bcc, unless the email has only one recipient.
     let list = if is_single { &mut email.to } else { &mut email.bcc };
-    list.extend(unnamed.map(|address| Mailbox { name: None, address: address.clone() }));
+    list.extend(not_in_headers.map(|address| Mailbox { name: None, address: address.clone() }));
     has_only_addresses
 }
 
@@ -419,8 +419,8 @@ pub(super) fn requirement(mime: &[u8], header_bytes: usize) -> Requirement {
 /// Whether a line exceeds the limit. It jumps to the last line end within the limit each time, so most bytes are not
 /// read.
 fn has_long_line(mut text: &[u8]) -> bool {
-    while let Some(longest) = text.get(..MAX_LINE_BYTES + 2) {
-        let Some(end) = memchr::memrchr(b'\n', longest) else { return true };
+    while let Some(longest_line) = text.get(..MAX_LINE_BYTES + 2) {
+        let Some(end) = memchr::memrchr(b'\n', longest_line) else { return true };
         text = &text[end + 1..];
     }
     false

@@ -28,18 +28,25 @@ pub(super) fn without_refused_parts(
     let returned = parts.iter().filter(|part| part.role == Some(PartRole::Report) && part.is_email());
     let mut replacements = Vec::new();
     for part in returned {
-        if !is_signed(part, parts) && !filter.allows(part, false) {
+        if !is_signed(part, parts) && !filter.allows(part, Location::InReport) {
             let replacement = filter.with_placeholders(part).unwrap_or_else(|| PLACEHOLDER.into());
             replacements.push((range_in(mime, &part.text), replacement));
         }
     }
-    if replacements.is_empty() { None } else { Some(replaced(mime, replacements)) }
+    if replacements.is_empty() { None } else { Some(replace_ranges(mime, replacements)) }
 }
 
 /// Whether `part` lies inside a `multipart/signed`. All parts are slices of one buffer, so pointers are compared.
 fn is_signed(part: &Part, parts: &[Part]) -> bool {
     let mut signed = parts.iter().filter(|multipart| multipart.headers.essence == "multipart/signed");
     signed.any(|multipart| multipart.text.as_ptr_range().contains(&part.text.as_ptr()))
+}
+
+/// Whether a part belongs to the report itself, or to the email that the report returns.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Location {
+    InReport,
+    InReturnedEmail,
 }
 
 /// Checks the parts of a returned email against the policy.
@@ -50,9 +57,10 @@ struct PartFilter<'a> {
 
 impl PartFilter<'_> {
     /// Whether the policy allows the part and all that is in it.
-    fn allows(&self, part: &Part, is_forwarded: bool) -> bool {
-        let drafts = Reader::new(self.decoder).drafts_for_part(part.clone(), is_forwarded);
-        drafts.is_ok_and(|drafts| drafts.iter().all(|draft| self.policy.allows_part(draft)))
+    fn allows(&self, part: &Part, location: Location) -> bool {
+        let is_forwarded = location == Location::InReturnedEmail;
+        let unvalidated_parts = Reader::new(self.decoder).drafts_for_part(part.clone(), is_forwarded);
+        unvalidated_parts.is_ok_and(|parts| parts.iter().all(|part| self.policy.allows_part(part)))
     }
 
     /// Rebuilds the returned email with placeholders for its refused parts. Returns `None` if its structure is
@@ -60,11 +68,12 @@ impl PartFilter<'_> {
     fn with_placeholders(&self, returned: &Part) -> Option<Vec<u8>> {
         let email = Bytes::from(with_crlf(&returned.content().ok()?).into_owned());
         let parts = Reader::new(self.decoder).read(&email).ok()?;
-        let refused = parts.iter().filter(|part| !part.text.is_empty() && !self.allows(part, true));
-        let rest =
-            replaced(&email, refused.map(|part| (range_in(&email, &part.text), placeholder_for(part))).collect());
-        let is_allowed = self.allows(&returned.with_content(rest.clone()), false);
-        is_allowed.then(|| [b"Content-Type: message/rfc822\r\n\r\n", &rest[..]].concat())
+        let refused =
+            parts.iter().filter(|part| !part.text.is_empty() && !self.allows(part, Location::InReturnedEmail));
+        let replacements = refused.map(|part| (range_in(&email, &part.text), placeholder_for(part))).collect();
+        let cleaned = replace_ranges(&email, replacements);
+        let is_allowed = self.allows(&returned.with_content(cleaned.clone()), Location::InReport);
+        is_allowed.then(|| [b"Content-Type: message/rfc822\r\n\r\n", &cleaned[..]].concat())
     }
 }
 
@@ -84,7 +93,7 @@ fn range_in(text: &[u8], slice: &[u8]) -> Range<usize> {
 }
 
 /// Replaces byte ranges of the text. The ranges must be in order, and must not overlap.
-fn replaced(text: &[u8], replacements: Vec<(Range<usize>, Vec<u8>)>) -> Bytes {
+fn replace_ranges(text: &[u8], replacements: Vec<(Range<usize>, Vec<u8>)>) -> Bytes {
     let (mut replaced, mut copied) = (Vec::new(), 0);
     for (range, replacement) in replacements {
         replaced.extend_from_slice(&text[copied..range.start]);

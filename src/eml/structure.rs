@@ -36,7 +36,7 @@ const MAX_DECODING_FACTOR: usize = 4;
 
 const UNTERMINATED_HEADERS: &str = "has a line among its headers that is not a header; an empty line must end them";
 
-const SIGNATURES: [&str; 3] =
+const SIGNATURE_TYPES: [&str; 3] =
     ["application/pgp-signature", "application/pkcs7-signature", "application/x-pkcs7-signature"];
 
 /// The media types of S/MIME content that is encrypted or opaque-signed.
@@ -44,7 +44,7 @@ pub(super) const SMIME: [&str; 2] = ["application/pkcs7-mime", "application/x-pk
 
 /// The media types of the parts that a report, such as a bounce, has besides its text (RFC 3464, 5965, 6522, 6533 and
 /// 8098).
-const REPORT_PARTS: [&str; 8] = [
+const REPORT_PART_TYPES: [&str; 8] = [
     "message/delivery-status",
     "message/disposition-notification",
     "message/feedback-report",
@@ -90,14 +90,14 @@ struct Position {
 /// Reads the parts of one email, and counts them against the limits.
 pub(super) struct Reader<'a> {
     decoder: &'a Decoder<'a>,
-    parts: usize,
+    part_count: usize,
     header_bytes: usize,
     decoded_bytes: usize,
 }
 
 impl<'a> Reader<'a> {
     pub(super) fn new(decoder: &'a Decoder<'a>) -> Self {
-        Self { decoder, parts: 0, header_bytes: 0, decoded_bytes: 0 }
+        Self { decoder, part_count: 0, header_bytes: 0, decoded_bytes: 0 }
     }
 
     /// Returns the parts of an email whose lines end in CRLF. Each multipart comes before the parts that it contains. A
@@ -111,17 +111,17 @@ impl<'a> Reader<'a> {
     /// forwarded email is followed by the files that it contains. The bodies stay encoded unless `bodies` says
     /// otherwise.
     pub(super) fn drafts(&mut self, parts: Vec<Part>, bodies: Bodies) -> Result<Vec<DraftPart>, Violation> {
-        self.draft_all(parts.into_iter().rev().map(|part| (part, false)).collect(), bodies)
+        self.drafts_from_stack(parts.into_iter().rev().map(|part| (part, false)).collect(), bodies)
     }
 
     /// Like [`drafts`](Self::drafts), for one part, which may be inside a forwarded email.
     pub(super) fn drafts_for_part(&mut self, part: Part, is_forwarded: bool) -> Result<Vec<DraftPart>, Violation> {
-        self.draft_all(vec![(part, is_forwarded)], Bodies::Encoded)
+        self.drafts_from_stack(vec![(part, is_forwarded)], Bodies::Encoded)
     }
 
     /// Converts the parts on `stack` for the policy, last element first. The flag beside each part says whether it is
     /// inside a forwarded email.
-    fn draft_all(&mut self, mut stack: Vec<(Part, bool)>, bodies: Bodies) -> Result<Vec<DraftPart>, Violation> {
+    fn drafts_from_stack(&mut self, mut stack: Vec<(Part, bool)>, bodies: Bodies) -> Result<Vec<DraftPart>, Violation> {
         let budget = MAX_DECODING_FACTOR * stack.iter().map(|(part, _)| part.body.len()).max().unwrap_or_default();
         let mut drafts = Vec::new();
         while let Some((part, is_forwarded)) = stack.pop() {
@@ -232,8 +232,8 @@ impl<'a> Reader<'a> {
     }
 
     fn read_header_section<'t>(&mut self, text: &'t [u8], position: &Position) -> Result<HeaderSection<'t>, String> {
-        self.parts += 1;
-        if self.parts > MAX_PARTS {
+        self.part_count += 1;
+        if self.part_count > MAX_PARTS {
             return Err(format!("is past the limit of {MAX_PARTS} parts"));
         }
         if position.depth > MAX_DEPTH {
@@ -390,8 +390,10 @@ fn role(headers: &ContentHeaders, position: &Position) -> PartRole {
     match (position.parent.as_str(), headers.essence.as_str()) {
         ("multipart/encrypted", _) => PartRole::Encrypted("application/pgp-encrypted"),
         (_, essence) if SMIME.contains(&essence) => PartRole::Encrypted(SMIME[0]),
-        ("multipart/signed", essence) if position.index == 1 && SIGNATURES.contains(&essence) => PartRole::Signature,
-        ("multipart/report", essence) if REPORT_PARTS.contains(&essence) => PartRole::Report,
+        ("multipart/signed", essence) if position.index == 1 && SIGNATURE_TYPES.contains(&essence) => {
+            PartRole::Signature
+        }
+        ("multipart/report", essence) if REPORT_PART_TYPES.contains(&essence) => PartRole::Report,
         _ if headers.is_file => PartRole::File,
         (_, "text/plain" | "text/html") => PartRole::Body,
         ("multipart/alternative", essence) if ALTERNATIVE_FORMATS.contains(&essence) => PartRole::Body,

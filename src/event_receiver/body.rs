@@ -16,7 +16,7 @@ const MAX_BODY_BYTES: usize = 4 * 1024 * 1024;
 const BUDGET_BYTES: usize = 64 * 1024 * 1024;
 
 /// The first bytes of each body do not count against the budget, so that large bodies cannot lock out small requests.
-const FREE_BYTES: usize = 32 * 1024;
+const UNCOUNTED_BYTES: usize = 32 * 1024;
 
 pub(super) struct BodyBudget(ByteBudget);
 
@@ -60,7 +60,7 @@ impl BufferedBody {
         let length = self.bytes.len() + data.len();
         if length > self.bytes.capacity() {
             let capacity = length.next_power_of_two();
-            let growth = capacity.saturating_sub(self.bytes.capacity().max(FREE_BYTES));
+            let growth = capacity.saturating_sub(self.bytes.capacity().max(UNCOUNTED_BYTES));
             if !self.reserved.try_grow(growth) {
                 return None;
             }
@@ -77,12 +77,12 @@ mod tests {
 
     #[test]
     fn when_the_budget_is_used_up_only_small_bodies_are_read() {
-        let budget = BodyBudget(ByteBudget::new(3 * FREE_BYTES));
+        let budget = BodyBudget(ByteBudget::new(3 * UNCOUNTED_BYTES));
         let body_of = |length| budget.empty_body().append(&vec![0; length]);
-        let large = body_of(2 * FREE_BYTES).expect("there is room").append(&[0]).expect("there is room");
-        assert!(body_of(FREE_BYTES + 1).is_none());
-        assert!(body_of(FREE_BYTES).is_some());
+        let large = body_of(2 * UNCOUNTED_BYTES).expect("there is room").append(&[0]).expect("there is room");
+        assert!(body_of(UNCOUNTED_BYTES + 1).is_none());
+        assert!(body_of(UNCOUNTED_BYTES).is_some());
         drop(large);
-        assert!(body_of(4 * FREE_BYTES).is_some());
+        assert!(body_of(4 * UNCOUNTED_BYTES).is_some());
     }
 }

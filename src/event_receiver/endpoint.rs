@@ -34,7 +34,7 @@ const LOG_TARGET: &str = "postrider::web::events::endpoint";
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The values of the `result` label in metrics and logs.
-const RESULTS: [&str; 7] =
+const RESULT_LABELS: [&str; 7] =
     ["accepted", "ignored", "unreadable", "unauthenticated", "malformed", "too_large", "unavailable"];
 
 /// The endpoints of all providers that have settings for events.
@@ -80,7 +80,7 @@ impl EventSources {
     /// Starts the counters of each provider at zero, so that an alert sees the first request.
     pub(crate) fn with_metrics(self) -> Self {
         for name in self.0.keys() {
-            for result in RESULTS {
+            for result in RESULT_LABELS {
                 telemetry::count_event_requests(name, result, 0);
             }
         }
@@ -127,11 +127,12 @@ impl EventEndpoints {
         request: Request<Incoming>,
         peer: &UnauthenticatedConnection,
     ) -> Result<Response<String>, EventRefusal> {
-        let (head, body) = request.into_parts();
+        let (parts, body) = request.into_parts();
         // Kept until the commit, so that the budget also limits the events that wait for the database.
         let body = self.bodies.read(body).await?;
         let received_at = OffsetDateTime::now_utc();
-        let request = EventRequest { provider: &provider.name, headers: &head.headers, body: &body.bytes, received_at };
+        let request =
+            EventRequest { provider: &provider.name, headers: &parts.headers, body: &body.bytes, received_at };
         let mut batch = provider.source.read(&request).await?;
         peer.mark_authenticated();
         let accepted = self.record(&mut batch).await.map_err(|error| {

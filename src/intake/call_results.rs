@@ -22,7 +22,7 @@ const FAILURE_PERCENT: u64 = 5;
 /// At least this many calls must have failed.
 const MIN_FAILURES: u64 = 3;
 /// The first and the last failure must be at least this far apart.
-const MIN_SPAN: Duration = Duration::seconds(30);
+const MIN_FAILURE_SPAN: Duration = Duration::seconds(30);
 
 const NEXT_STEP: &str = "Look for `an email was refused` in the log. Usually the database is slow, or callers send \
                          faster than it can store.";
@@ -129,7 +129,7 @@ impl SampleWindow {
         let total = failed + answered;
 
         let is_large_share = failed * 100 > total * FAILURE_PERCENT;
-        if failed < MIN_FAILURES || !is_large_share || last_failure - first_failure < MIN_SPAN {
+        if failed < MIN_FAILURES || !is_large_share || last_failure - first_failure < MIN_FAILURE_SPAN {
             return None;
         }
 

@@ -38,7 +38,7 @@ const MAX_FLUSH_BYTES: usize = 1024 * 1024;
 
 /// Content above this size is committed alone, so that it delays no other message. At most `MAX_LARGE_FLUSHES` such
 /// commits run concurrently.
-const LARGE_BYTES: usize = 256 * 1024;
+const LARGE_CONTENT_BYTES: usize = 256 * 1024;
 const MAX_LARGE_FLUSHES: usize = 2;
 
 /// The maximum number of waiting messages. Their total size has a separate limit.
@@ -184,7 +184,7 @@ impl Shared {
         if queue.entries.len() >= MAX_WAITING_MESSAGES {
             return Err(Error::Overloaded { retry_after: RETRY_AFTER });
         }
-        if entry.content.row_bytes() > LARGE_BYTES {
+        if entry.content.row_bytes() > LARGE_CONTENT_BYTES {
             drop(queue);
             self.tasks.spawn(self.clone().flush_large(entry));
             return Ok(());

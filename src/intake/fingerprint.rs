@@ -32,7 +32,7 @@ pub(super) fn fingerprint(request: &EmailRequest) -> Vec<u8> {
 }
 
 /// The [`fingerprint`] of a sensitive request without its body; `None` for other requests.
-pub(super) fn redacted(request: &EmailRequest) -> Option<Vec<u8>> {
+pub(super) fn redacted_fingerprint(request: &EmailRequest) -> Option<Vec<u8>> {
     if !request.sensitive {
         return None;
     }

@@ -121,7 +121,7 @@ impl Shared {
         }
 
         if !tokens.is_empty() {
-            self.outbox.record_unconfirmed(lanes, tokens, started_at, self.lease());
+            self.outbox.record_unconfirmed(lanes, tokens, started_at, self.lease_duration());
         }
         self.notifier.rescan();
     }
@@ -135,7 +135,7 @@ impl Shared {
         let mut backoff = Backoff::new(MIN_BACKOFF, MAX_BACKOFF);
         let mut is_in_doubt = false;
         loop {
-            let failure = match self.outbox.try_accept_once(&rows, self.lease()).await {
+            let failure = match self.outbox.try_accept_once(&rows, self.lease_duration()).await {
                 Ok(stored_rows) => return Ok(stored_rows),
                 Err(failure) => failure,
             };
@@ -152,7 +152,7 @@ impl Shared {
     }
 
     /// How long the leases of claimed messages last.
-    fn lease(&self) -> Duration {
+    fn lease_duration(&self) -> Duration {
         self.express.as_ref().map_or(Duration::ZERO, ExpressPath::lease)
     }
 
@@ -231,7 +231,7 @@ impl Shared {
         };
         // The lease is timed from before the SQL statement, so that this process never considers it valid for longer
         // than the database does.
-        let leased_until = started_at + self.lease();
+        let leased_until = started_at + self.lease_duration();
         let claimed = to_claimed_message(&new, lane, content.size_bytes, token, &slot.provider, leased_until);
         if let Err(lease) = slot.deliver(claimed, new.message, suppressed)
             && let Err(error) = self.outbox.release(&[lease]).await

@@ -45,7 +45,7 @@ pub(crate) use call_results::CallResults;
 use commit_queue::IdOrigin;
 pub use commit_queue::{CommitQueue, Receipt};
 pub(crate) use copy::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key};
-use fingerprint::{fingerprint, redacted};
+use fingerprint::{fingerprint, redacted_fingerprint};
 pub(crate) use mime::DERIVED_KEY_PREFIX;
 pub(crate) use protocol::Protocol;
 use recipient_counts::RecipientCounts;
@@ -454,7 +454,7 @@ fn idempotency_key(request: &EmailRequest) -> Option<IdempotencyKey> {
     Some(IdempotencyKey {
         key: key.clone(),
         fingerprint: fingerprint(request),
-        redacted_fingerprint: redacted(request),
+        redacted_fingerprint: redacted_fingerprint(request),
         lifetime: None,
     })
 }

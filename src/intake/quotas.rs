@@ -48,7 +48,7 @@ struct Quota {
 struct ReservedQuota {
     /// The unused messages of the reservation. `None` means that more must be reserved. A reservation of zero messages
     /// means that the quota of that day is used up.
-    part: Option<QuotaReservation>,
+    reservation: Option<QuotaReservation>,
     /// The daily quota at the time of the reservation. A reload may have changed it since.
     per_day: u64,
     /// When the reservation was last made or used.
@@ -60,8 +60,8 @@ struct ReservedQuota {
 impl ReservedQuota {
     /// Whether a message can be counted or refused without asking the database.
     fn is_usable(&self, today: time::Date) -> bool {
-        let Some(part) = self.part else { return false };
-        part.day == today && (part.messages > 0 || self.used_at.elapsed() < USED_UP_RECHECK_INTERVAL)
+        let Some(reservation) = self.reservation else { return false };
+        reservation.day == today && (reservation.messages > 0 || self.used_at.elapsed() < USED_UP_RECHECK_INTERVAL)
     }
 
     /// Starts a task that returns the reservation once it is idle, unless one is running.
@@ -74,12 +74,12 @@ impl ReservedQuota {
 
     /// Gives the reservation back to the outbox. If that fails, the client loses it for that day.
     async fn release(&mut self, client: &ClientId, outbox: &Outbox) {
-        let Some(part) = self.part.take().filter(|part| part.messages > 0) else { return };
-        if let Err(error) = outbox.release_quota(client, part).await {
+        let Some(reservation) = self.reservation.take().filter(|reservation| reservation.messages > 0) else { return };
+        if let Err(error) = outbox.release_quota(client, reservation).await {
             tracing::warn!(
                 target: LOG_TARGET,
                 client = client.as_str(),
-                messages = part.messages,
+                messages = reservation.messages,
                 %error,
                 "unused quota could not be returned; the client loses it for today"
             );
@@ -105,7 +105,7 @@ impl Quota {
                 reserved.per_day = per_day;
                 reserved.release(&client, &outbox).await;
             }
-            reserved.part = Some(outbox.reserve_quota(&client, per_day).await?);
+            reserved.reservation = Some(outbox.reserve_quota(&client, per_day).await?);
             reserved.used_at = Instant::now();
             reserved.spawn_release_task(&shared, &client, &outbox);
             Ok::<_, StoreError>(reserved)
@@ -133,7 +133,8 @@ impl Quotas {
         let mut quotas = BTreeMap::new();
         for (name, client) in clients {
             let Some(per_day) = client.messages_per_day else { continue };
-            let reserved = ReservedQuota { part: None, per_day, used_at: Instant::now(), has_release_task: false };
+            let reserved =
+                ReservedQuota { reservation: None, per_day, used_at: Instant::now(), has_release_task: false };
             quotas.insert(name.clone(), Quota { per_day, reserved: Arc::new(Mutex::new(reserved)) });
         }
         Self(Arc::new(quotas))
@@ -158,11 +159,12 @@ impl Quotas {
             reserved = quota.reserve_more(client, outbox, reserved).await?;
         }
 
-        let Some(part) = reserved.part.filter(|part| part.messages > 0) else {
+        let Some(reservation) = reserved.reservation.filter(|reservation| reservation.messages > 0) else {
             return Err(Error::QuotaUsedUp { messages_per_day: quota.per_day, retry_after: until_tomorrow(now) });
         };
-        let remaining = part.messages - 1;
-        reserved.part = if remaining > 0 { Some(QuotaReservation { messages: remaining, ..part }) } else { None };
+        let remaining = reservation.messages - 1;
+        reserved.reservation =
+            if remaining > 0 { Some(QuotaReservation { messages: remaining, ..reservation }) } else { None };
         reserved.used_at = Instant::now();
         Ok(())
     }
@@ -172,8 +174,11 @@ impl Quotas {
         let Some(quota) = self.0.get(client.as_str()) else { return };
         let today = outbox.clock().now().date();
         let mut reserved = quota.reserved.lock().await;
-        let messages = reserved.part.filter(|part| part.day == today).map_or(0, |part| part.messages);
-        reserved.part = Some(QuotaReservation { day: today, messages: messages + 1 });
+        let messages = reserved
+            .reservation
+            .filter(|reservation| reservation.day == today)
+            .map_or(0, |reservation| reservation.messages);
+        reserved.reservation = Some(QuotaReservation { day: today, messages: messages + 1 });
         reserved.spawn_release_task(&quota.reserved, client, outbox);
     }
 
@@ -234,7 +239,7 @@ mod tests {
         let (_silent, _outbox, quotas) = with_unused_quotas().await;
         sleep(IDLE_TIMEOUT * 2).await;
         for client in CLIENTS {
-            assert_eq!(quotas.0[client].reserved.lock().await.part, None, "{client}");
+            assert_eq!(quotas.0[client].reserved.lock().await.reservation, None, "{client}");
         }
     }
 }

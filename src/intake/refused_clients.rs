@@ -21,16 +21,16 @@ const MIN_STREAK: u32 = 3;
 const MAX_GAP: Duration = Duration::from_secs(25 * 60 * 60);
 
 /// A streak stops being reported once the time since its last refusal exceeds its average gap by this factor.
-const QUIET_GAPS: u32 = 3;
+const SILENCE_FACTOR: u32 = 3;
 
 /// Refusals this soon after an accepted email do not extend a streak, because the refusals of a batch are recorded
 /// after its accepted emails.
 const SAME_CALL_WINDOW: Duration = Duration::from_secs(1);
 
 /// This many refusals are a problem even if an email is accepted afterwards. They must come in a row, or be at least
-/// one in `SHARE` of the client's emails within `WINDOW`.
+/// one in `SHARE_DENOMINATOR` of the client's emails within `WINDOW`.
 const MANY_REFUSALS: u32 = 10;
-const SHARE: u32 = 10;
+const SHARE_DENOMINATOR: u32 = 10;
 const WINDOW: Duration = Duration::from_secs(10 * 60);
 
 /// Limits memory: if the settings list no clients, callers can use any number of client names.
@@ -158,8 +158,9 @@ impl ClientResults {
 
         let window = self.window(now);
         window.refused = window.refused.saturating_add(1);
-        // One refusal in `SHARE` emails is one refusal for every `SHARE - 1` accepted emails.
-        let is_large_share = window.refused >= MANY_REFUSALS && window.refused >= window.accepted / (SHARE - 1);
+        // One refusal in `SHARE_DENOMINATOR` emails is one refusal for every `SHARE_DENOMINATOR - 1` accepted emails.
+        let is_large_share =
+            window.refused >= MANY_REFUSALS && window.refused >= window.accepted / (SHARE_DENOMINATOR - 1);
         if is_large_share || self.streak.is_some_and(|streak| streak.count >= MANY_REFUSALS) {
             self.many_refusals_at = Some(now);
         }
@@ -215,7 +216,7 @@ impl Streak {
             return false;
         }
         let average_gap = (self.last_at - self.first_at) / (self.count - 1);
-        let allowed_silence = (average_gap * QUIET_GAPS).min(MAX_GAP).max(lifetime);
+        let allowed_silence = (average_gap * SILENCE_FACTOR).min(MAX_GAP).max(lifetime);
         self.last_at.elapsed() < allowed_silence
     }
 }

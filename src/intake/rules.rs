@@ -19,7 +19,7 @@ pub struct IntakeRules {
     pub policies: Policies,
     pub(super) routes: Routes,
     pub(super) quotas: Quotas,
-    /// How long a problem about refusals or a mail loop lasts after the last email that caused it. It exceeds
+    /// How long the problems "emails refused" and "mail loop" stay open after the last such email. It exceeds
     /// `alerts.after`, so that a short burst still raises an alert.
     pub(super) problem_lifetime: Duration,
     /// The clients of the settings, each with whether it has the scope `ignore_suppression`.

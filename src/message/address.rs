@@ -5,9 +5,9 @@ use std::fmt;
 use unicode_normalization::UnicodeNormalization;
 
 /// The longest local part, in octets (RFC 5321, section 4.5.3.1.1).
-const MAX_LOCAL: usize = 64;
+const MAX_LOCAL_PART_BYTES: usize = 64;
 /// The longest address, in octets (RFC 5321, section 4.5.3.1.3, without the angle brackets of a path).
-const MAX_ADDRESS: usize = 254;
+const MAX_ADDRESS_BYTES: usize = 254;
 
 /// A valid email address: the local part as given, the domain as lowercase A-labels (ASCII, with Punycode for
 /// international names).
@@ -76,7 +76,7 @@ impl EmailAddress {
     /// each mailbox has one form. A non-ASCII local part needs SMTPUTF8. White space and invisible characters at the
     /// ends, often copied from web pages and tables, are removed.
     pub fn parse(text: &str) -> Result<Self, AddressError> {
-        let text = text.trim_matches(is_hidden);
+        let text = text.trim_matches(is_space_or_invisible);
         Self::parse_trimmed(text).map_err(|error| refine_error(text, error))
     }
 
@@ -88,15 +88,15 @@ impl EmailAddress {
         let (local, domain) = text.rsplit_once('@').ok_or(AddressError::NoAt)?;
         // Refuse very long input before doing further work. Normalization can shorten the text, so this first limit is
         // four times the real one, which is checked afterwards.
-        if local.len() > 4 * MAX_LOCAL {
+        if local.len() > 4 * MAX_LOCAL_PART_BYTES {
             return Err(AddressError::LocalPartTooLong);
         }
-        if domain.len() > 4 * MAX_ADDRESS {
+        if domain.len() > 4 * MAX_ADDRESS_BYTES {
             return Err(AddressError::TooLong);
         }
         let local = parse_local(local)?;
         let domain = parse_domain(domain)?;
-        if local.len() + 1 + domain.len() > MAX_ADDRESS {
+        if local.len() + 1 + domain.len() > MAX_ADDRESS_BYTES {
             return Err(AddressError::TooLong);
         }
         Ok(Self { at: local.len(), text: format!("{local}@{domain}") })
@@ -167,7 +167,7 @@ fn refine_error(text: &str, error: AddressError) -> AddressError {
         {
             AddressError::Several
         }
-        AddressError::LocalPart | AddressError::Domain if text.contains(is_hidden) => AddressError::Space,
+        AddressError::LocalPart | AddressError::Domain if text.contains(is_space_or_invisible) => AddressError::Space,
         error => character_error(text, error).unwrap_or(error),
     }
 }
@@ -205,7 +205,7 @@ fn parse_local(text: &str) -> Result<String, AddressError> {
         None if is_dot_atom(&local) => local,
         None => return Err(AddressError::LocalPart),
     };
-    if local.len() > MAX_LOCAL { Err(AddressError::LocalPartTooLong) } else { Ok(local) }
+    if local.len() > MAX_LOCAL_PART_BYTES { Err(AddressError::LocalPartTooLong) } else { Ok(local) }
 }
 
 /// Normalizes the inside of a quoted string: without quotes if it needs none, otherwise with only the necessary
@@ -255,7 +255,7 @@ fn is_visible_non_ascii(c: char) -> bool {
 }
 
 /// Whether a character is white space or invisible.
-fn is_hidden(c: char) -> bool {
+fn is_space_or_invisible(c: char) -> bool {
     c.is_whitespace() || (!c.is_ascii() && !is_visible_non_ascii(c))
 }
 

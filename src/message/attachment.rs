@@ -27,10 +27,10 @@ impl fmt::Debug for Attachment {
 
 /// The longest name of a saved attachment, in bytes. File systems allow 255, and room is left for a number that makes
 /// the name unique.
-const MAX_SAVED_NAME: usize = 200;
+const MAX_SAVED_NAME_BYTES: usize = 200;
 
 /// The longest extension that a shortened name keeps, in bytes.
-const MAX_EXTENSION: usize = 20;
+const MAX_EXTENSION_BYTES: usize = 20;
 
 /// Returns a name under which an attachment can safely be saved. The name is not empty, not that of a hidden file, and
 /// not a path. It has no character that a common file system refuses, that controls a terminal, or that changes the
@@ -39,7 +39,7 @@ pub(crate) fn safe_filename(name: &str) -> String {
     let name = name.replace(is_unsafe_in_filename, "_");
     let name = name.trim_start_matches(['.', ' ', '-']).trim_end_matches(['.', ' ']);
     let (stem, extension) = split_extension(name);
-    match &stem[..stem.floor_char_boundary(MAX_SAVED_NAME - extension.len())] {
+    match &stem[..stem.floor_char_boundary(MAX_SAVED_NAME_BYTES - extension.len())] {
         "" => "attachment".to_owned(),
         stem => format!("{stem}{extension}"),
     }
@@ -52,10 +52,10 @@ fn is_unsafe_in_filename(c: char) -> bool {
 }
 
 /// Splits a file name before the dot of its extension. The second part is empty if there is no extension, or if it is
-/// longer than `MAX_EXTENSION`.
+/// longer than `MAX_EXTENSION_BYTES`.
 pub(crate) fn split_extension(name: &str) -> (&str, &str) {
     match name.rfind('.') {
-        Some(dot) if name.len() - dot <= MAX_EXTENSION => name.split_at(dot),
+        Some(dot) if name.len() - dot <= MAX_EXTENSION_BYTES => name.split_at(dot),
         _ => (name, ""),
     }
 }
@@ -64,11 +64,11 @@ pub(crate) fn split_extension(name: &str) -> (&str, &str) {
 pub(crate) const EMAIL_TYPE: &str = "message/rfc822";
 
 /// The longest media type including parameters, in bytes.
-const MAX_MEDIA_TYPE: usize = 500;
+const MAX_MEDIA_TYPE_BYTES: usize = 500;
 /// The longest type or subtype (RFC 6838, section 4.2).
-const MAX_NAME: usize = 127;
+const MAX_TYPE_NAME_BYTES: usize = 127;
 /// The longest parameter name. It leaves room on the header line for a part of the value.
-const MAX_ATTRIBUTE: usize = 32;
+const MAX_PARAMETER_NAME_BYTES: usize = 32;
 
 /// A media type (RFC 2045, section 5.1): `text/csv; charset=utf-8`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,12 +86,12 @@ impl MediaType {
     /// Parses type, subtype and parameters. Type, subtype and parameter names are converted to lowercase; comments and
     /// non-ASCII characters are refused.
     pub(crate) fn parse(text: &str) -> Result<Self, MediaTypeError> {
-        if text.len() > MAX_MEDIA_TYPE {
+        if text.len() > MAX_MEDIA_TYPE_BYTES {
             return Err(MediaTypeError);
         }
         let (essence, mut rest) = text.split_at(text.find(';').unwrap_or(text.len()));
         let (kind, subtype) = essence.trim_matches([' ', '\t']).split_once('/').ok_or(MediaTypeError)?;
-        if !is_token(kind) || !is_token(subtype) || kind.len().max(subtype.len()) > MAX_NAME {
+        if !is_token(kind) || !is_token(subtype) || kind.len().max(subtype.len()) > MAX_TYPE_NAME_BYTES {
             return Err(MediaTypeError);
         }
         let mut parameters = Vec::new();
@@ -164,7 +164,7 @@ fn parse_parameter(text: &str) -> Result<(Option<Parameter>, &str), MediaTypeErr
     }
     let (name, rest) = text.split_once('=').ok_or(MediaTypeError)?;
     let name = name.trim_matches([' ', '\t']);
-    if !is_token(name) || name.len() > MAX_ATTRIBUTE {
+    if !is_token(name) || name.len() > MAX_PARAMETER_NAME_BYTES {
         return Err(MediaTypeError);
     }
     let (value, rest) = match rest.strip_prefix('"') {

@@ -52,15 +52,15 @@ struct Budget(usize);
 
 impl Budget {
     /// The parser keeps a few hundred bytes for each part.
-    const PART: usize = 512;
+    const COST_PER_PART: usize = 512;
     /// The parser keeps this many bytes for each header field and each parameter, however short.
-    const FIELD: usize = 200;
+    const COST_PER_FIELD: usize = 200;
     /// Decoded content is kept in addition to the email.
-    const DECODED_BYTE: usize = 2;
+    const COST_PER_DECODED_BYTE: usize = 2;
 
     /// The budget grows with the size of the email: a normal one has at most a few parts per kilobyte, and closes them.
     fn for_email(email: &[u8]) -> Self {
-        Self(8 * email.len() + 8192 * Self::PART)
+        Self(8 * email.len() + 8192 * Self::COST_PER_PART)
     }
 
     fn spend_headers(&mut self, part: &[u8]) -> Result<(), Unreadable> {
@@ -68,7 +68,7 @@ impl Budget {
         let mut work = 0;
         for line in lines {
             let parameters = memchr::memchr_iter(b';', line).count();
-            work += line.len() + Self::FIELD * (1 + parameters);
+            work += line.len() + Self::COST_PER_FIELD * (1 + parameters);
         }
         self.spend(work)
     }
@@ -114,7 +114,7 @@ fn check_one(
     let mut levels: Vec<Level> = Vec::new();
     let mut at = 0;
     while outer_depth + levels.len() <= MAX_DEPTH {
-        budget.spend(Budget::PART)?;
+        budget.spend(Budget::COST_PER_PART)?;
         budget.spend_headers(&email[at..])?;
         let headers = parser.parse_headers(&email[at..]);
         at += body_offset(&email[at..], headers.as_ref());
@@ -136,7 +136,7 @@ fn check_one(
                 let delimiter = levels.iter().rev().find_map(|level| level.delimiter.as_ref());
                 let length = delimiter.and_then(|delimiter| memmem::find(&email[at..], delimiter));
                 let content = &email[at..][..length.unwrap_or(email.len() - at)];
-                budget.spend(Budget::DECODED_BYTE * content.len())?;
+                budget.spend(Budget::COST_PER_DECODED_BYTE * content.len())?;
                 if let Some(message) = decode(content) {
                     decoded.push((message.into(), outer_depth + levels.len() + 1));
                 }

@@ -8,7 +8,7 @@ use crate::byte_budget::{ByteBudget, ReservedBytes};
 
 /// Requests up to this size count as small. They may also use a reserved part of the budget, so that a few large
 /// requests cannot block them.
-const SMALL_BYTES: usize = 64 * 1024;
+const SMALL_REQUEST_BYTES: usize = 64 * 1024;
 
 /// This fraction of the budget (one eighth) is reserved for small requests.
 const SMALL_RESERVE_DIVISOR: usize = 8;
@@ -42,7 +42,7 @@ pub(crate) struct MemoryFull;
 impl MemoryBudget {
     /// Creates a budget of `limit` bytes.
     pub fn new(limit: usize) -> Self {
-        let content = Arc::new(Semaphore::new(permits(limit / 2) as usize));
+        let content = Arc::new(Semaphore::new(permits_for_bytes(limit / 2) as usize));
         Self(Arc::new(Limits { total: ByteBudget::new(limit), content }))
     }
 
@@ -53,7 +53,7 @@ impl MemoryBudget {
 
     /// Reserves memory for a response that is already built. Returns `None` if it is too small to count.
     pub(crate) fn reserve_answer(&self, bytes: usize) -> Result<Option<AnswerMemory>, MemoryFull> {
-        if bytes <= SMALL_BYTES {
+        if bytes <= SMALL_REQUEST_BYTES {
             return Ok(None);
         }
         let memory = self.reserve();
@@ -67,7 +67,7 @@ impl MemoryBudget {
     pub(crate) async fn reserve_content(&self, bytes: usize) -> Result<AnswerMemory, MemoryFull> {
         let bytes = bytes.min(self.limit() / 2);
         // The semaphore is never closed.
-        let permit = self.0.content.clone().acquire_many_owned(permits(bytes)).await.ok();
+        let permit = self.0.content.clone().acquire_many_owned(permits_for_bytes(bytes)).await.ok();
         let memory = self.reserve();
         memory.grow_by(bytes)?;
         Ok(AnswerMemory::new(memory, permit))
@@ -94,7 +94,7 @@ impl ReservedMemory {
 
     /// Adds `bytes` to the reservation.
     pub(crate) fn grow_by(&self, bytes: usize) -> Result<(), MemoryFull> {
-        let is_small = self.bytes() + bytes <= SMALL_BYTES;
+        let is_small = self.bytes() + bytes <= SMALL_REQUEST_BYTES;
         let limit = if is_small { self.budget.limit() } else { self.budget.max_per_request() };
         if self.reserved.try_grow_within(bytes, limit) { Ok(()) } else { Err(MemoryFull) }
     }
@@ -105,7 +105,7 @@ impl ReservedMemory {
     }
 }
 
-fn permits(bytes: usize) -> u32 {
+fn permits_for_bytes(bytes: usize) -> u32 {
     u32::try_from(bytes.div_ceil(PERMIT_BYTES)).unwrap_or(u32::MAX)
 }
 
@@ -129,30 +129,30 @@ mod tests {
 
     #[tokio::test]
     async fn content_waits_for_other_content_and_leaves_half_of_the_budget() {
-        let budget = MemoryBudget::new(80 * SMALL_BYTES);
+        let budget = MemoryBudget::new(80 * SMALL_REQUEST_BYTES);
         let oversized = budget.reserve_content(usize::MAX).await.expect("it goes alone");
         assert!(budget.reserve_content(1).now_or_never().is_none());
         let request = budget.reserve();
-        request.grow_by(30 * SMALL_BYTES).expect("there is room");
-        budget.reserve_answer(SMALL_BYTES + 1).expect_err("the rest is for small ones");
-        assert!(budget.reserve_answer(SMALL_BYTES).expect("it is small").is_none());
+        request.grow_by(30 * SMALL_REQUEST_BYTES).expect("there is room");
+        budget.reserve_answer(SMALL_REQUEST_BYTES + 1).expect_err("the rest is for small ones");
+        assert!(budget.reserve_answer(SMALL_REQUEST_BYTES).expect("it is small").is_none());
         drop(oversized);
-        request.grow_by(30 * SMALL_BYTES).expect("there is room again");
-        budget.reserve_content(11 * SMALL_BYTES).await.expect_err("a request has the memory");
-        budget.reserve_content(10 * SMALL_BYTES).await.expect("there is room");
+        request.grow_by(30 * SMALL_REQUEST_BYTES).expect("there is room again");
+        budget.reserve_content(11 * SMALL_REQUEST_BYTES).await.expect_err("a request has the memory");
+        budget.reserve_content(10 * SMALL_REQUEST_BYTES).await.expect("there is room");
     }
 
     #[test]
     fn large_requests_leave_room_for_small_ones() {
-        let budget = MemoryBudget::new(8 * SMALL_BYTES);
+        let budget = MemoryBudget::new(8 * SMALL_REQUEST_BYTES);
         let (large, other, small) = (budget.reserve(), budget.reserve(), budget.reserve());
-        large.grow_by(6 * SMALL_BYTES).expect("there is room");
-        other.grow_by(SMALL_BYTES).expect("there is room");
+        large.grow_by(6 * SMALL_REQUEST_BYTES).expect("there is room");
+        other.grow_by(SMALL_REQUEST_BYTES).expect("there is room");
         other.grow_by(1).expect_err("the rest is for small ones");
-        small.grow_by(SMALL_BYTES).expect("there is room for it");
+        small.grow_by(SMALL_REQUEST_BYTES).expect("there is room for it");
         small.grow_by(1).expect_err("all is taken");
         drop(large);
-        other.grow_by(SMALL_BYTES).expect("there is room again");
+        other.grow_by(SMALL_REQUEST_BYTES).expect("there is room again");
         drop((other, small));
         assert_eq!(budget.0.total.reserved(), 0);
     }

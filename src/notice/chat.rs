@@ -15,7 +15,7 @@ use crate::rfc3339;
 
 /// Once the text has this many bytes, no further problem is added. Even with the longest problem, the text then stays
 /// below the 16,383 characters at which Mattermost splits a post.
-const TEXT_SOFT_LIMIT: usize = 3_000;
+const TEXT_SOFT_LIMIT_BYTES: usize = 3_000;
 
 /// Builds the webhook's body. No field may be named `type`, `channel`, `priority` or `props`, since Mattermost
 /// interprets those.
@@ -50,7 +50,7 @@ fn text(notice: &Notice, entries: &[Entry<'_>], installation: &Installation) -> 
         text.push_str(&format!("\n\n{TEST_TEXT}"));
     }
     for (index, entry) in entries.iter().enumerate() {
-        if text.len() >= TEXT_SOFT_LIMIT {
+        if text.len() >= TEXT_SOFT_LIMIT_BYTES {
             text.push_str(&format!("\n\nAnd {} more: run `postrider problems`.", entries.len() - index));
             break;
         }

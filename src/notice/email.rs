@@ -81,7 +81,7 @@ impl NoticeSender {
         // The policy may have dropped duplicates and changed the spelling.
         email.to = message.email.to.iter().map(|mailbox| mailbox.address.as_str().to_owned()).collect();
         let shared = timeout(DATABASE_TIMEOUT, self.read_shared_state()).await.ok().and_then(Result::ok);
-        let candidates = usable(self.candidates(&settings, &email, &shared.unwrap_or_default()));
+        let candidates = providers_to_try(self.candidates(&settings, &email, &shared.unwrap_or_default()));
         if candidates.is_empty() {
             return Err("no provider of a chain is on and within reach of this process".to_owned());
         }
@@ -241,7 +241,7 @@ fn domain_of(address: &str) -> String {
 }
 
 /// Returns the providers to try, best first.
-fn usable(mut candidates: Vec<Candidate>) -> Vec<Candidate> {
+fn providers_to_try(mut candidates: Vec<Candidate>) -> Vec<Candidate> {
     if candidates.iter().any(|candidate| candidate.rank != Rank::Sandbox) {
         candidates.retain(|candidate| candidate.rank != Rank::Sandbox);
     }
@@ -264,7 +264,7 @@ mod tests {
             adapter: None,
             is_in_use: true,
         });
-        usable(candidates.collect()).into_iter().map(|candidate| candidate.name).collect()
+        providers_to_try(candidates.collect()).into_iter().map(|candidate| candidate.name).collect()
     }
 
     #[test]

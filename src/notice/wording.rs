@@ -13,12 +13,12 @@ use crate::{
 };
 
 /// The maximum length of a summary, a detail or a next step, in characters.
-const MAX_TEXT: usize = 600;
+const MAX_TEXT_CHARS: usize = 600;
 
 /// The maximum length of the summary in a subject, in characters.
-const MAX_SUBJECT_SUMMARY: usize = 120;
+const MAX_SUBJECT_SUMMARY_CHARS: usize = 120;
 
-const MASK: &str = "[address]";
+const ADDRESS_MASK: &str = "[address]";
 
 pub(super) const TEST_TEXT: &str = "This is a test. Notices about problems arrive here.";
 
@@ -113,7 +113,7 @@ pub(super) fn subject(notice: &Notice, installation: &Installation) -> String {
         [] => "Test notice".to_owned(),
         [first, others @ ..] => {
             let more = if others.is_empty() { String::new() } else { format!(" (and {} more)", others.len()) };
-            format!("{}: {}{more}", first.label(), shorten(&first.summary, MAX_SUBJECT_SUMMARY))
+            format!("{}: {}{more}", first.label(), shorten(&first.summary, MAX_SUBJECT_SUMMARY_CHARS))
         }
     };
     format!("[Postrider on {}] {headline}", installation.name)
@@ -150,9 +150,9 @@ pub(super) fn clean(text: &str) -> String {
             let start = words.iter().rposition(|earlier| earlier.contains('"'));
             words.truncate(start.unwrap_or(words.len()));
         }
-        words.push(MASK);
+        words.push(ADDRESS_MASK);
     }
-    shorten(&printable(&words.join(" ")), MAX_TEXT)
+    shorten(&printable(&words.join(" ")), MAX_TEXT_CHARS)
 }
 
 /// Whether a word may hold an address. A lone `@`, which some error messages quote, does not count.
@@ -160,8 +160,8 @@ fn has_address(word: &str) -> bool {
     may_hold_address(word) && word.contains(char::is_alphanumeric)
 }
 
-fn shorten(text: &str, max: usize) -> String {
-    match text.char_indices().nth(max) {
+fn shorten(text: &str, max_chars: usize) -> String {
+    match text.char_indices().nth(max_chars) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_owned(),
     }
@@ -193,7 +193,7 @@ mod tests {
         ] {
             assert_eq!(clean(text), expected);
         }
-        let long = clean(&format!("{} lovelace@example.org", "é".repeat(MAX_TEXT - 4)));
+        let long = clean(&format!("{} lovelace@example.org", "é".repeat(MAX_TEXT_CHARS - 4)));
         assert!(long.ends_with(" [ad…"), "an address is masked before it is cut");
     }
 

@@ -19,6 +19,7 @@ pub(crate) fn suppression_filter(address: &str, domain: &str, client: &str) -> R
     })
 }
 
+/// Validates the ID with which the entries of one import to the suppression list are tagged.
 pub(crate) fn import_id(field: &str, text: &str) -> Result<Option<String>, Error> {
     if text.len() > 64 || !text.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
         return Err(Error::invalid(field, "is not up to 64 letters and digits"));

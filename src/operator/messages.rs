@@ -21,10 +21,10 @@ const MAX_TERM_BYTES: usize = 1_000;
 /// The bytes of memory to reserve for each byte of content. The content, its MIME form and a response with both take
 /// five times the content's size. JSON and MIME escaping can take more, so the manual's memory estimate assumes three
 /// times the reservation.
-const RESERVED_PER_BYTE: usize = 5;
+const MEMORY_PER_CONTENT_BYTE: usize = 5;
 
 /// The "not found" error names the client whose messages were searched. Operators search the messages of all clients.
-const OWNER: &str = "any client";
+const ANY_CLIENT: &str = "any client";
 
 /// The text conditions of a message filter, as the operator entered them. An empty string means "not set".
 pub(crate) struct FilterText {
@@ -60,13 +60,13 @@ impl Operator {
 
     /// Returns the message with this ID, which may be an alias (a second ID for the message).
     pub(crate) async fn message(&self, id: MessageId) -> Result<MessageStatus, Error> {
-        Ok(self.statuses.find(id, None).await?.ok_or_else(|| self.statuses.not_found(id, OWNER))?)
+        Ok(self.statuses.find(id, None).await?.ok_or_else(|| self.statuses.not_found(id, ANY_CLIENT))?)
     }
 
     /// Returns how a message was accepted, with the idempotency key that its client chose.
     pub(crate) async fn acceptance(&self, message: &MessageStatus) -> Result<Acceptance, Error> {
         let acceptance = self.store.outbox.acceptance(message.id).await?;
-        let mut acceptance = acceptance.ok_or_else(|| self.statuses.not_found(message.id, OWNER))?;
+        let mut acceptance = acceptance.ok_or_else(|| self.statuses.not_found(message.id, ANY_CLIENT))?;
 
         // Return only keys that the client chose. Postrider generates the key of a copy, and may derive the key of a
         // MIME email. A derived key is a hash of the email, so it could confirm guesses of a sensitive body.
@@ -88,7 +88,7 @@ impl Operator {
         let status = self.message(id).await?;
         let memory = self.reserve_content(&[status.id]).await?;
         let contents = self.store.outbox.contents(&[status.id]).await?;
-        let (_, message) = contents.into_iter().next().ok_or_else(|| self.statuses.not_found(id, OWNER))?;
+        let (_, message) = contents.into_iter().next().ok_or_else(|| self.statuses.not_found(id, ANY_CLIENT))?;
         let content = match message {
             Err(StoreError::Erased) => return Ok((status, None)),
             Ok(message) if message.sensitive => {
@@ -103,7 +103,7 @@ impl Operator {
     /// Waits until there is memory to read the content of these messages.
     pub(super) async fn reserve_content(&self, ids: &[MessageId]) -> Result<AnswerMemory, Error> {
         let size_bytes: usize = self.store.outbox.content_sizes(ids).await?.into_iter().sum();
-        Ok(self.memory.reserve_content(size_bytes.saturating_mul(RESERVED_PER_BYTE)).await?)
+        Ok(self.memory.reserve_content(size_bytes.saturating_mul(MEMORY_PER_CONTENT_BYTE)).await?)
     }
 }
 

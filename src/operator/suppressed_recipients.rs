@@ -67,7 +67,8 @@ impl Operator {
     }
 
     /// Lets a client send to an address again, by removing the client's own entry and the entry for all clients. If
-    /// other clients have entries, those entries stay, and the address also stays on the providers' lists.
+    /// other clients have entries, those entries stay, and the address also stays on the providers' lists. With
+    /// `local_only`, the providers' own suppression lists are never changed.
     pub(crate) async fn unsuppress_for_client(
         &self,
         actor: &Actor,
@@ -85,11 +86,12 @@ impl Operator {
             return self.unsuppress_address(actor, request).await;
         }
         let mut count = 0;
-        for SuppressionEntry { client, .. } in applicable {
-            let only_for_all_clients = client.is_none();
-            let filter = SuppressionFilter { client, ..address_filter.clone() };
+        for SuppressionEntry { client: owner, .. } in applicable {
+            let only_for_all_clients = owner.is_none();
+            let filter = SuppressionFilter { client: owner, ..address_filter.clone() };
             let request = EntryRemoval { filter, only_for_all_clients, dry_run: false };
-            let (removed, _) = self.remove_matching_entries(actor, request, "").await?;
+            let first_page_token = "";
+            let (removed, _page) = self.remove_matching_entries(actor, request, first_page_token).await?;
             count += removed;
         }
         Ok(RemovedAddress { count, has_other_entries: true, providers: Vec::new() })

@@ -44,7 +44,8 @@ impl Operator {
     }
 }
 
-/// Parses a page token into the client and the position after which the page begins.
+/// Parses a page token into the client and the position after which the page begins. An empty token gives
+/// the start of the list.
 fn read_token(token: &str) -> Result<(&str, i64), Error> {
     if token.is_empty() {
         return Ok(("", 0));

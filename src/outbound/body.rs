@@ -33,17 +33,17 @@ impl MultipartForm {
     }
 
     pub(crate) fn field(self, name: &str, value: &str) -> Self {
-        let head = format!("--{}\r\nContent-Disposition: form-data; name=\"{}\"", self.boundary, escape(name));
-        self.push_part(format!("{head}\r\n\r\n{value}\r\n").into(), None)
+        let headers = format!("--{}\r\nContent-Disposition: form-data; name=\"{}\"", self.boundary, escape(name));
+        self.push_part(format!("{headers}\r\n\r\n{value}\r\n").into(), None)
     }
 
     /// Adds a file, which is sent as it is.
     pub(crate) fn file(self, name: &str, filename: &str, content_type: &str, content: Bytes) -> Self {
         let disposition = format!("form-data; name=\"{}\"; filename=\"{}\"", escape(name), escape(filename));
         let boundary = &self.boundary;
-        let head =
+        let headers =
             format!("--{boundary}\r\nContent-Disposition: {disposition}\r\nContent-Type: {content_type}\r\n\r\n");
-        self.push_part(head.into(), Some(content))
+        self.push_part(headers.into(), Some(content))
     }
 
     /// Ends the form. Returns the value of the Content-Type header, and the body.
@@ -54,8 +54,8 @@ impl MultipartForm {
         (content_type.expect("a boundary has only letters, digits and hyphens"), body)
     }
 
-    fn push_part(mut self, head: Bytes, content: Option<Bytes>) -> Self {
-        self.pieces.push(Piece::Plain(head));
+    fn push_part(mut self, headers: Bytes, content: Option<Bytes>) -> Self {
+        self.pieces.push(Piece::Plain(headers));
         if let Some(content) = content {
             self.pieces.extend([Piece::Plain(content), Piece::Plain(Bytes::from_static(b"\r\n"))]);
         }

@@ -13,7 +13,7 @@ use super::{
 use crate::message::{Attachment, EMAIL_TYPE, MAX_CONTENT_ID_BYTES, MediaType, is_content_id};
 
 /// The longest file name in bytes, as in most file systems.
-const MAX_FILENAME: usize = 255;
+const MAX_FILENAME_BYTES: usize = 255;
 
 const CHANGES_DIRECTION: &str = "has a character that changes the direction of text";
 
@@ -91,7 +91,7 @@ fn check_type_of_part(part: &DraftPart, rules: &AttachmentRules, violations: &mu
     let DraftPart { label, role, content, .. } = part;
     let allowed = &rules.allowed;
     if let PartRole::Encrypted(essence) = role
-        && !allowed.names(essence)
+        && !allowed.allows_by_name(essence)
     {
         return violations.add(label, format!("cannot be checked; {}", rules.advice(essence)));
     }
@@ -134,7 +134,7 @@ fn content_type(draft: &DraftAttachment, declared: Option<&MediaType>, checked: 
     if MediaType::parse(&complete).is_ok() { complete } else { essence.to_owned() }
 }
 
-/// Adds a violation for each finding of the check. `field` maps `content`, `filename` and `content_type` to the
+/// Adds a violation for each fault in `checked`. `field` maps `content`, `filename` and `content_type` to the
 /// field name in the violation.
 fn report(
     field: impl Fn(&str) -> String,
@@ -187,7 +187,7 @@ fn check_filename(field: &str, name: &str, violations: &mut Violations) {
     if name.is_empty() {
         violations.add(field, "is empty");
     }
-    check_bytes(field, name, MAX_FILENAME, violations);
+    check_bytes(field, name, MAX_FILENAME_BYTES, violations);
     if name.chars().any(is_bidi_control) {
         violations.add(field, CHANGES_DIRECTION);
     }

@@ -25,17 +25,17 @@ pub(super) fn check_bodies(text: Option<&str>, html: Option<&str>, violations: &
 pub(crate) const MAX_HEADERS: usize = 50;
 
 /// The longest header name: it must fit on one line with its colon.
-const MAX_NAME: usize = 76;
+const MAX_HEADER_NAME_BYTES: usize = 76;
 
 /// The longest value of a text header, in characters. Lists of message ids and URLs are limited only by the total.
-const MAX_VALUE: usize = 2_000;
+const MAX_HEADER_VALUE_CHARS: usize = 2_000;
 
 /// The maximum size of all names and values, in bytes: mail servers refuse messages with more than about 100 KB of
 /// headers.
 pub(crate) const MAX_HEADER_BYTES: usize = 32 * 1024;
 
 /// Headers that Postrider writes, that describe how a message was transported, or that change its recipients.
-const RESERVED: [&str; 24] = [
+const RESERVED_HEADERS: [&str; 24] = [
     "from",
     "to",
     "cc",
@@ -66,7 +66,8 @@ const RESERVED: [&str; 24] = [
 const RESERVED_PREFIXES: [&str; 5] = ["content-", "resent-", "arc-", "x-arc-", "x-postrider-"];
 
 /// Headers that providers treat as instructions, with which a caller could add recipients or change account settings.
-const INSTRUCTIONS: [&str; 5] = ["x-smtpapi", "x-msys-api", "x-mandrill-mailclass", "sender.ip", "idempotencykey"];
+const INSTRUCTION_HEADERS: [&str; 5] =
+    ["x-smtpapi", "x-msys-api", "x-mandrill-mailclass", "sender.ip", "idempotencykey"];
 
 /// Name prefixes of further headers that providers treat as instructions.
 const INSTRUCTION_PREFIXES: [&str; 9] =
@@ -74,7 +75,7 @@ const INSTRUCTION_PREFIXES: [&str; 9] =
 
 /// Whether the header of this name is an instruction to a provider.
 pub(crate) fn is_provider_instruction(name: &str) -> bool {
-    is_listed(name, &INSTRUCTIONS, &INSTRUCTION_PREFIXES)
+    is_listed(name, &INSTRUCTION_HEADERS, &INSTRUCTION_PREFIXES)
 }
 
 fn is_listed(name: &str, names: &[&str], prefixes: &[&str]) -> bool {
@@ -119,7 +120,7 @@ pub(super) fn parse(drafts: Vec<DraftHeader>, violations: &mut Violations) -> Ve
 /// Validates a header value, and returns it trimmed. Values of structured headers are normalized.
 fn parse_value(field: &str, name: &str, value: &str, violations: &mut Violations) -> String {
     let kind = HeaderKind::for_name(name);
-    let max_chars = if kind == HeaderKind::Text { MAX_VALUE } else { MAX_HEADER_BYTES };
+    let max_chars = if kind == HeaderKind::Text { MAX_HEADER_VALUE_CHARS } else { MAX_HEADER_BYTES };
     // A character has at most four bytes, so a value this long exceeds the limit in any case. Return early, because
     // each step below would copy it.
     if value.len() > 4 * MAX_HEADER_BYTES {
@@ -146,22 +147,22 @@ fn parse_value(field: &str, name: &str, value: &str, violations: &mut Violations
 fn check_name(field: &str, name: &str, violations: &mut Violations) {
     if name.is_empty() {
         violations.add(field, "is empty");
-    } else if name.len() > MAX_NAME {
-        violations.add(field, format!("has {} bytes; the limit is {MAX_NAME}", name.len()));
+    } else if name.len() > MAX_HEADER_NAME_BYTES {
+        violations.add(field, format!("has {} bytes; the limit is {MAX_HEADER_NAME_BYTES}", name.len()));
     } else if !name.bytes().all(|b| b.is_ascii_graphic() && b != b':') {
         // RFC 5322, section 3.6.8: ftext.
         violations.add(field, "has a character other than printable ASCII, or a space or a colon");
-    } else if is_listed(name, &RESERVED, &RESERVED_PREFIXES) || is_provider_instruction(name) {
+    } else if is_listed(name, &RESERVED_HEADERS, &RESERVED_PREFIXES) || is_provider_instruction(name) {
         violations.add(field, "is reserved for Postrider or a provider; a caller cannot set it");
     }
 }
 
 pub(super) const MAX_TAGS: usize = 10;
-const MAX_TAG: usize = 64;
+const MAX_TAG_CHARS: usize = 64;
 pub(super) const MAX_METADATA: usize = 50;
-const MAX_METADATA_KEY: usize = 64;
-const MAX_METADATA_VALUE: usize = 500;
-const MAX_DOCUMENT_TYPE: usize = 64;
+const MAX_METADATA_KEY_CHARS: usize = 64;
+const MAX_METADATA_VALUE_CHARS: usize = 500;
+const MAX_DOCUMENT_TYPE_BYTES: usize = 64;
 
 pub(super) fn check_tags(tags: &[String], violations: &mut Violations) {
     if tags.len() > MAX_TAGS {
@@ -173,7 +174,7 @@ pub(super) fn check_tags(tags: &[String], violations: &mut Violations) {
         if tag.is_empty() {
             violations.add(&field, "is empty");
         }
-        check_line(&field, tag, MAX_TAG, violations);
+        check_line(&field, tag, MAX_TAG_CHARS, violations);
     }
 }
 
@@ -185,18 +186,19 @@ pub(super) fn check_metadata(metadata: &BTreeMap<String, String>, violations: &m
     }
     for (key, value) in metadata {
         let chars = key.chars().count();
-        if chars == 0 || chars > MAX_METADATA_KEY || key.chars().any(is_control) {
-            let limits = format!("1 to {MAX_METADATA_KEY} characters without control characters");
+        if chars == 0 || chars > MAX_METADATA_KEY_CHARS || key.chars().any(is_control) {
+            let limits = format!("1 to {MAX_METADATA_KEY_CHARS} characters without control characters");
             violations.add(field, format!("has a key that is not {limits}"));
         }
-        check_line(&metadata_path(key), value, MAX_METADATA_VALUE, violations);
+        check_line(&metadata_path(key), value, MAX_METADATA_VALUE_CHARS, violations);
     }
 }
 
 /// The field path of a metadata value, for a violation. The key is the caller's text, so it is included only if it is
 /// short and plain.
 fn metadata_path(key: &str) -> String {
-    let plain = key.len() <= MAX_METADATA_KEY && key.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c));
+    let plain =
+        key.len() <= MAX_METADATA_KEY_CHARS && key.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c));
     if plain { format!("email.metadata[\"{key}\"]") } else { "email.metadata".to_owned() }
 }
 
@@ -205,11 +207,10 @@ fn metadata_path(key: &str) -> String {
 pub(super) fn check_document_type(document_type: &str, allowed: &HashSet<String>, violations: &mut Violations) {
     let field = "email.document_type";
     let has_valid_characters = document_type.bytes().all(|b| b.is_ascii_uppercase() || b.is_ascii_digit() || b == b'_');
-    if document_type.len() > MAX_DOCUMENT_TYPE || !has_valid_characters {
-        violations.add(field, format!("must be at most {MAX_DOCUMENT_TYPE} of A-Z, 0-9 and \"_\""));
+    if document_type.len() > MAX_DOCUMENT_TYPE_BYTES || !has_valid_characters {
+        violations.add(field, format!("must be at most {MAX_DOCUMENT_TYPE_BYTES} of A-Z, 0-9 and \"_\""));
     } else if !allowed.is_empty() && !allowed.contains(document_type) {
-        let problem = if document_type.is_empty() { "is required" } else { "is not one that the settings allow" };
-        violations
-            .add(field, format!("{problem}; there are {} document types in policy.document_types", allowed.len()));
+        let fault = if document_type.is_empty() { "is required" } else { "is not one that the settings allow" };
+        violations.add(field, format!("{fault}; there are {} document types in policy.document_types", allowed.len()));
     }
 }

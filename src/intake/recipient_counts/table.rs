@@ -6,18 +6,18 @@ use crate::message::MessageId;
 
 /// The table is set-associative: a hash selects a group, and an entry is evicted only if its group is full. So a lookup
 /// takes constant time, and the table has at most 131,072 entries in 8 MB.
-const GROUPS: usize = 16_384;
-const GROUP_ENTRIES: usize = 8;
+const GROUP_COUNT: usize = 16_384;
+const ENTRIES_PER_GROUP: usize = 8;
 
 const HOUR_MS: u64 = 60 * 60 * 1000;
 
 /// The ordinary rate: up to this many emails an hour to one address are not reported as a mail loop. If the client's
 /// limit is higher, that limit is used.
-const ORDINARY_PER_HOUR: u32 = 1_200;
+const ORDINARY_EMAILS_PER_HOUR: u32 = 1_200;
 
 /// The size of the leaky bucket that detects loops, as the time it needs to drain at the ordinary rate. That equals 200
 /// emails. Each email adds to the bucket, and a full bucket means a mail loop.
-const BURST_MS: u64 = 10 * 60 * 1000;
+const BUCKET_SIZE_MS: u64 = 10 * 60 * 1000;
 
 pub(super) struct RecipientTable {
     groups: Vec<Vec<RecipientEntry>>,
@@ -30,7 +30,7 @@ pub(super) struct RecipientEntry {
     /// The end of the one-hour window. A window begins with the first email after the previous window has ended.
     hour_ends_ms: u64,
     /// The time at which the leaky bucket is empty, if it drains at the ordinary rate.
-    drained_ms: u64,
+    empty_at_ms: u64,
     accepted: u32,
     refused: u32,
     /// Emails that were admitted under a limit, and whose commit has not ended.
@@ -40,7 +40,7 @@ pub(super) struct RecipientEntry {
 
 impl RecipientTable {
     pub(super) fn new() -> Self {
-        Self { groups: std::iter::repeat_with(Vec::new).take(GROUPS).collect() }
+        Self { groups: std::iter::repeat_with(Vec::new).take(GROUP_COUNT).collect() }
     }
 
     pub(super) fn find(&mut self, key: u64) -> Option<&mut RecipientEntry> {
@@ -54,9 +54,9 @@ impl RecipientTable {
         if let Some(index) = group.iter().position(|entry| entry.key == key) {
             return &mut group[index];
         }
-        if group.len() == GROUP_ENTRIES {
+        if group.len() == ENTRIES_PER_GROUP {
             // Among entries of equal weight, this picks the oldest.
-            let lightest = (0..GROUP_ENTRIES).min_by_key(|&index| group[index].weight(now_ms));
+            let lightest = (0..ENTRIES_PER_GROUP).min_by_key(|&index| group[index].weight(now_ms));
             group.remove(lightest.unwrap_or(0));
         }
         let index = group.len();
@@ -65,7 +65,7 @@ impl RecipientTable {
     }
 
     fn group(&mut self, key: u64) -> &mut Vec<RecipientEntry> {
-        &mut self.groups[(key % GROUPS as u64) as usize]
+        &mut self.groups[(key % GROUP_COUNT as u64) as usize]
     }
 }
 
@@ -90,10 +90,10 @@ impl RecipientEntry {
         self.accepted = self.accepted.saturating_add(1);
         self.last_message = Some(id);
 
-        let interval_ms = HOUR_MS / u64::from(limit.max(ORDINARY_PER_HOUR));
-        let level_ms = (self.level_ms(now_ms) + interval_ms).min(BURST_MS);
-        self.drained_ms = now_ms + level_ms;
-        level_ms == BURST_MS
+        let interval_ms = HOUR_MS / u64::from(limit.max(ORDINARY_EMAILS_PER_HOUR));
+        let level_ms = (self.level_ms(now_ms) + interval_ms).min(BUCKET_SIZE_MS);
+        self.empty_at_ms = now_ms + level_ms;
+        level_ms == BUCKET_SIZE_MS
     }
 
     /// Counts a refusal, and returns how many emails were refused in the current hour.
@@ -104,7 +104,7 @@ impl RecipientEntry {
 
     /// The level of the leaky bucket, as the time that it needs to drain.
     fn level_ms(&self, now_ms: u64) -> u64 {
-        self.drained_ms.saturating_sub(now_ms)
+        self.empty_at_ms.saturating_sub(now_ms)
     }
 
     /// The entry with the lowest weight is evicted first. Entries with a reservation rank highest; the others rank by
@@ -112,7 +112,7 @@ impl RecipientEntry {
     /// in a window that has just begun.
     fn weight(&self, now_ms: u64) -> (bool, u64) {
         let in_hour = if now_ms < self.hour_ends_ms { self.accepted.saturating_add(self.refused) } else { 0 };
-        let in_bucket = self.level_ms(now_ms) * u64::from(ORDINARY_PER_HOUR) / HOUR_MS;
+        let in_bucket = self.level_ms(now_ms) * u64::from(ORDINARY_EMAILS_PER_HOUR) / HOUR_MS;
         (self.reserved > 0, u64::from(in_hour) + in_bucket)
     }
 }
@@ -151,7 +151,7 @@ mod tests {
             table.find_or_add(looping, 0).add_accepted(id, 0, 0);
         }
         let later_ms = HOUR_MS / 2;
-        for key in 0..(2 * GROUPS * GROUP_ENTRIES) as u64 {
+        for key in 0..(2 * GROUP_COUNT * ENTRIES_PER_GROUP) as u64 {
             table.find_or_add(key, later_ms).add_accepted(id, 0, later_ms);
         }
         assert_eq!(table.find(looping).unwrap().accepted(later_ms), 3);

@@ -10,11 +10,11 @@ use wide::u8x32;
 
 /// The longest line of quoted-printable (RFC 2045, section 6.7), minus the two characters that are added if its first
 /// character must be escaped (see `has_unsafe_start`).
-const QUOTED_LINE: usize = 76 - 2;
+const QUOTED_LINE_BYTES: usize = 76 - 2;
 
 /// The length of a line of base64 (RFC 2045, section 6.8), and the bytes that it encodes.
-const BASE64_LINE: usize = 76;
-const BASE64_LINE_BYTES: usize = BASE64_LINE / 4 * 3;
+const BASE64_LINE_CHARS: usize = 76;
+const BASE64_INPUT_BYTES_PER_LINE: usize = BASE64_LINE_CHARS / 4 * 3;
 
 /// How many lines of base64 are encoded in one batch: enough for SIMD, few enough to fit into the CPU cache.
 const BASE64_LINES_PER_BLOCK: usize = 128;
@@ -37,12 +37,12 @@ pub(super) fn write_text(text: &str, out: &mut String) {
 /// Appends the bytes as lines of base64, without a final line end.
 pub(super) fn write_base64(bytes: &[u8], out: &mut String) {
     let (mut encoded, mut separator) = (String::new(), "");
-    for block in bytes.chunks(BASE64_LINES_PER_BLOCK * BASE64_LINE_BYTES) {
+    for block in bytes.chunks(BASE64_LINES_PER_BLOCK * BASE64_INPUT_BYTES_PER_LINE) {
         encoded.clear();
         base64_simd::STANDARD.encode_append(block, &mut encoded);
-        for start in (0..encoded.len()).step_by(BASE64_LINE) {
+        for start in (0..encoded.len()).step_by(BASE64_LINE_CHARS) {
             out.push_str(separator);
-            out.push_str(&encoded[start..encoded.len().min(start + BASE64_LINE)]);
+            out.push_str(&encoded[start..encoded.len().min(start + BASE64_LINE_CHARS)]);
             separator = "\r\n";
         }
     }
@@ -96,7 +96,7 @@ impl QuotedPrintable<'_> {
     /// Appends text that needs no escape, on as many lines as it takes. The last one may have `limit` characters.
     fn write_literal(&mut self, mut text: &str, limit: usize) {
         while self.column + text.len() > limit {
-            let (head, rest) = text.split_at(QUOTED_LINE - 1 - self.column);
+            let (head, rest) = text.split_at(QUOTED_LINE_BYTES - 1 - self.column);
             self.push(head);
             self.end_line("=\r\n");
             text = rest;
@@ -131,7 +131,7 @@ impl QuotedPrintable<'_> {
 
 /// The maximum length of the current line. Unless a line end follows, it leaves room for the "=" of a soft line break.
 fn line_limit(is_line_end_next: bool) -> usize {
-    QUOTED_LINE - usize::from(!is_line_end_next)
+    QUOTED_LINE_BYTES - usize::from(!is_line_end_next)
 }
 
 /// Counts the leading bytes that need no escape, which are tabs, and printable ASCII except "=".
@@ -204,7 +204,7 @@ mod tests {
             QuotedPrintable { out: &mut encoded, column: 0 }.write(&text);
             let lines = text.replace("\r\n", "\n").replace('\r', "\n").replace('\n', "\r\n");
             prop_assert_eq!(&with_crlf(&text), &lines);
-            let simple = encode_with_options(&lines, Options::default().line_length_limit(QUOTED_LINE));
+            let simple = encode_with_options(&lines, Options::default().line_length_limit(QUOTED_LINE_BYTES));
             let simple = format!("\n{simple}").replace("\n.", "\n=2E").replace("\nFrom ", "\n=46rom ");
             prop_assert_eq!(&encoded, &simple[1..]);
             // The strict decoder refuses lines that are too long.

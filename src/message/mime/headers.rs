@@ -15,10 +15,10 @@ const LINE_LENGTH: usize = 76;
 
 /// The longest single word in a caller's header that is left unencoded: with the header's name it still fits into a
 /// line of 998 characters. Programs may have to parse the word, so it is not encoded just to meet `LINE_LENGTH`.
-const MAX_RAW_WORD: usize = 900;
+const MAX_RAW_WORD_BYTES: usize = 900;
 
 /// The longest quoted display name. It must stay on one line, because many mail clients do not unfold quoted strings.
-const MAX_QUOTED: usize = 60;
+const MAX_QUOTED_NAME_BYTES: usize = 60;
 
 /// Appends a header whose value is written by `value`.
 pub(super) fn write(out: &mut String, name: &str, value: impl FnOnce(&mut EmailWriter<'_>) -> fmt::Result) {
@@ -85,7 +85,7 @@ fn write_value(w: &mut EmailWriter<'_>, name: &str, value: &str) -> fmt::Result 
     let normalized = kind.normalize(value);
     let value = normalized.as_deref().unwrap_or(value);
     match (kind, split_name(value)) {
-        (HeaderKind::Text, _) => write_unstructured(w, value, MAX_RAW_WORD),
+        (HeaderKind::Text, _) => write_unstructured(w, value, MAX_RAW_WORD_BYTES),
         _ if is_printable_ascii(value) && value.split(' ').all(|token| token.len() <= MAX_TOKEN_BYTES) => {
             w.folding().write_str(value)
         }
@@ -119,7 +119,7 @@ pub(super) fn write_filename(w: &mut EmailWriter<'_>, name: &str, filename: &str
     // The encoder would write any ASCII name as a quoted string. But some mail clients wrongly decode "=?…?=" inside
     // quotes, and they differ in how they handle backslashes. So the name is percent-encoded here, with three
     // characters per byte.
-    if !is_plain && filename.is_ascii() && 3 * filename.len() <= MAX_RAW_WORD {
+    if !is_plain && filename.is_ascii() && 3 * filename.len() <= MAX_RAW_WORD_BYTES {
         w.new_line()?;
         let escaped: String = filename.bytes().map(|b| format!("%{b:02X}")).collect();
         return write!(w, "{name}*=utf-8''{escaped}");
@@ -128,8 +128,8 @@ pub(super) fn write_filename(w: &mut EmailWriter<'_>, name: &str, filename: &str
 }
 
 /// Refuses control characters, which could end a header.
-pub(super) fn refuse_control(text: &str, what: &'static str) -> Result<(), MimeError> {
-    if text.chars().any(char::is_control) { Err(MimeError::Control(what)) } else { Ok(()) }
+pub(super) fn refuse_control(text: &str, field: &'static str) -> Result<(), MimeError> {
+    if text.chars().any(char::is_control) { Err(MimeError::Control(field)) } else { Ok(()) }
 }
 
 fn write_mailbox(w: &mut EmailWriter<'_>, mailbox: &Mailbox) -> fmt::Result {
@@ -139,7 +139,7 @@ fn write_mailbox(w: &mut EmailWriter<'_>, mailbox: &Mailbox) -> fmt::Result {
     };
     // A plain name is quoted here, because `email-encoding` would fold a quoted string in the middle, and would leave a
     // name with dots unquoted, which is invalid.
-    if needs_no_encoding(display) && display.len() <= MAX_QUOTED {
+    if needs_no_encoding(display) && display.len() <= MAX_QUOTED_NAME_BYTES {
         w.write_str(&quoted(display))?;
     } else {
         rfc2047::encode(display, w)?;
@@ -151,9 +151,9 @@ fn write_mailbox(w: &mut EmailWriter<'_>, mailbox: &Mailbox) -> fmt::Result {
     write!(w, "<{address}>")
 }
 
-fn write_unstructured(w: &mut EmailWriter<'_>, text: &str, max_word: usize) -> fmt::Result {
+fn write_unstructured(w: &mut EmailWriter<'_>, text: &str, max_word_bytes: usize) -> fmt::Result {
     // Not all mail clients preserve leading, trailing and repeated spaces when a line is folded.
-    if needs_no_encoding(text) && text.split(' ').all(|word| !word.is_empty() && word.len() <= max_word) {
+    if needs_no_encoding(text) && text.split(' ').all(|word| !word.is_empty() && word.len() <= max_word_bytes) {
         w.folding().write_str(text)
     } else {
         rfc2047::encode(text, w)

@@ -191,12 +191,13 @@ fn body_part<'a>(email: &'a Email, seed: &'a str) -> Part<'a> {
     // Without an HTML body, images are attached like other files.
     let (images, files): (Vec<&Attachment>, Vec<&Attachment>) =
         email.attachments.iter().partition(|attachment| email.html.is_some() && attachment.content_id.is_some());
-    let images = images.into_iter().map(|image| file(image, "inline", seed));
-    let files = files.into_iter().map(|attachment| file(attachment, "attachment", seed));
+    let images = images.into_iter().map(|image| file_part(image, "inline", seed));
+    let files = files.into_iter().map(|attachment| file_part(attachment, "attachment", seed));
 
-    let html = email.html.as_deref().map(|html| multipart("related", seed, once(text("html", html)).chain(images)));
+    let html =
+        email.html.as_deref().map(|html| multipart("related", seed, once(text_part("html", html)).chain(images)));
     let plain = email.text.as_deref().or(if html.is_none() { Some("") } else { None });
-    let body = multipart("alternative", seed, plain.map(|plain| text("plain", plain)).into_iter().chain(html));
+    let body = multipart("alternative", seed, plain.map(|plain| text_part("plain", plain)).into_iter().chain(html));
     multipart("mixed", seed, once(body).chain(files))
 }
 
@@ -226,7 +227,7 @@ fn multipart<'a>(kind: &'static str, seed: &'a str, parts: impl Iterator<Item = 
     })
 }
 
-fn text<'a>(subtype: &'static str, text: &'a str) -> Part<'a> {
+fn text_part<'a>(subtype: &'static str, text: &'a str) -> Part<'a> {
     Box::new(move |out| {
         out.push_str(&format!("Content-Type: text/{subtype}; charset=utf-8\r\n"));
         write_text(text, out);
@@ -234,7 +235,7 @@ fn text<'a>(subtype: &'static str, text: &'a str) -> Part<'a> {
     })
 }
 
-fn file<'a>(attachment: &'a Attachment, disposition: &'static str, seed: &'a str) -> Part<'a> {
+fn file_part<'a>(attachment: &'a Attachment, disposition: &'static str, seed: &'a str) -> Part<'a> {
     Box::new(move |out| {
         headers::refuse_control(&attachment.filename, "the name of an attachment")?;
         let media = MediaType::parse(&attachment.content_type).map_err(|_| MimeError::ContentType)?;

@@ -89,7 +89,7 @@ impl<'a> Path<'a> {
 
     fn strict(text: &'a str) -> Option<Self> {
         let (path, parameters) = split_unquoted(text.strip_prefix('<')?, '>')?;
-        let address = without_route(path)?;
+        let address = without_source_route(path)?;
         let is_valid_address = address.is_empty() || is_mailbox(address);
         let is_separated = parameters.is_empty() || parameters.starts_with(' ');
         if is_valid_address && is_separated { Some(Self { address, parameters }) } else { None }
@@ -102,7 +102,7 @@ impl<'a> Path<'a> {
             None => split_unquoted(text, ' ').filter(|(_, rest)| are_parameters(rest)).unwrap_or((text, "")),
         };
         if are_parameters(parameters) {
-            Self { address: without_route(path).unwrap_or(path), parameters }
+            Self { address: without_source_route(path).unwrap_or(path), parameters }
         } else {
             Self { address: text, parameters: "" }
         }
@@ -160,7 +160,7 @@ fn split_unquoted(text: &str, separator: char) -> Option<(&str, &str)> {
 
 /// Removes a source route, such as `@relay.example:`, which servers should ignore (RFC 5321, appendix C). Returns
 /// `None` if the route has no closing colon.
-fn without_route(path: &str) -> Option<&str> {
+fn without_source_route(path: &str) -> Option<&str> {
     match path.strip_prefix('@') {
         Some(route) => route.split_once(':').map(|(_, address)| address),
         None => Some(path),

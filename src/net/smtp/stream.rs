@@ -22,10 +22,10 @@ pub(super) const MAX_COMMAND_BYTES: usize = 12_288 + 2;
 
 /// The read size for commands. It is also how many bytes of replies may be buffered before a flush, and the capacity
 /// that the buffers of an idle connection shrink to.
-const COMMAND_CHUNK: usize = 1024;
+const COMMAND_CHUNK_BYTES: usize = 1024;
 
 /// How many bytes of data are read at a time.
-const DATA_CHUNK: usize = 32 * 1024;
+const DATA_CHUNK_BYTES: usize = 32 * 1024;
 
 /// A TCP stream, with or without TLS.
 pub(crate) trait Transport: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -93,7 +93,7 @@ impl SmtpStream {
                 written => drop(self.output.drain(..written)),
             }
         }
-        self.output.shrink_to(COMMAND_CHUNK);
+        self.output.shrink_to(COMMAND_CHUNK_BYTES);
         self.transport.flush().await
     }
 
@@ -107,7 +107,7 @@ impl SmtpStream {
     /// not UTF-8 become U+FFFD.
     pub(crate) async fn line(&mut self) -> io::Result<Result<String, LineError>> {
         // A client that only writes must not make the replies pile up.
-        if self.output.len() > COMMAND_CHUNK {
+        if self.output.len() > COMMAND_CHUNK_BYTES {
             self.flush().await?;
         }
         let mut searched = 0;
@@ -125,7 +125,7 @@ impl SmtpStream {
             searched = unread.len();
             self.flush().await?;
             self.drop_used_input();
-            read::<COMMAND_CHUNK, _>(&mut self.transport, |bytes| self.input.extend_from_slice(bytes)).await?;
+            read::<COMMAND_CHUNK_BYTES, _>(&mut self.transport, |bytes| self.input.extend_from_slice(bytes)).await?;
         }
     }
 
@@ -141,19 +141,20 @@ impl SmtpStream {
         self.flush().await?;
         // Bytes after the end of the data are pipelined commands, so they go into the input buffer.
         let mut decode = |bytes: &[u8]| decoder.decode(bytes, &mut sink).map(|rest| self.input.extend_from_slice(rest));
-        while read::<DATA_CHUNK, _>(&mut self.transport, &mut decode).await?.is_none() {}
+        // `decode` returns `None` until it has seen the end of the data.
+        while read::<DATA_CHUNK_BYTES, _>(&mut self.transport, &mut decode).await?.is_none() {}
         Ok(())
     }
 
     /// Reads and discards everything until the connection ends.
     pub(crate) async fn discard_input(&mut self) {
-        while read::<DATA_CHUNK, _>(&mut self.transport, |_| ()).await.is_ok() {}
+        while read::<DATA_CHUNK_BYTES, _>(&mut self.transport, |_| ()).await.is_ok() {}
     }
 
     fn drop_used_input(&mut self) {
         self.input.drain(..mem::take(&mut self.start));
         if self.input.is_empty() {
-            self.input.shrink_to(COMMAND_CHUNK);
+            self.input.shrink_to(COMMAND_CHUNK_BYTES);
         }
     }
 }

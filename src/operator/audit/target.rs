@@ -103,7 +103,7 @@ struct Conditions {
     parts: Vec<String>,
     address: Option<EmailAddress>,
     /// The values of the conditions that may contain personal data. The description leaves them out.
-    terms: Vec<String>,
+    private_values: Vec<String>,
 }
 
 impl Conditions {
@@ -116,7 +116,7 @@ impl Conditions {
 
     fn private(mut self, name: &str, value: Option<&str>) -> Self {
         if let Some(value) = value {
-            self.terms.push(format!("{name} {value}"));
+            self.private_values.push(format!("{name} {value}"));
             self.parts.push(format!("one {name}"));
         }
         self
@@ -141,7 +141,7 @@ impl Conditions {
     fn into_target(self, noun: &str) -> AuditTarget {
         let description =
             if self.parts.is_empty() { format!("all {noun}") } else { format!("{noun}: {}", self.parts.join(", ")) };
-        let terms = (!self.terms.is_empty()).then(|| self.terms.join(", "));
+        let terms = (!self.private_values.is_empty()).then(|| self.private_values.join(", "));
         AuditTarget { description, address: self.address, terms, messages: Vec::new() }
     }
 }

@@ -50,7 +50,7 @@ pub(super) async fn ended(operator: &Operator, snapshot: &Snapshot) -> Result<Ve
     resolved.lock().retain(|_, searched_at| searched_at.elapsed() < RESOLVED_CACHE_TTL);
     for ended in operator.store.cluster.ended_demotions(MAX_ENDED_DEMOTIONS).await? {
         let problem = undelivered_problem(&ended, snapshot.now);
-        if is_continued(&ended, &snapshot.providers) || resolved.lock().contains_key(&problem.key()) {
+        if is_covered_by_current_demotion(&ended, &snapshot.providers) || resolved.lock().contains_key(&problem.key()) {
             continue;
         }
         if has_email_to_resend(operator, &ended).await? {
@@ -89,7 +89,7 @@ fn demotion_problem(operator: &Operator, snapshot: &Snapshot, name: &str, demoti
 /// The problem's summary. It is in the past tense, because a demotion can outlast its cause: it ends only when trial
 /// emails are delivered.
 fn title(name: &str, demotion: &Demotion) -> String {
-    let emails = emails(demotion);
+    let emails = describe_emails(demotion);
     match demotion.reason {
         DemotionReason::Silent if demotion.scope.is_all() => {
             format!("Provider {name} accepted emails and reported nothing")
@@ -104,7 +104,7 @@ fn title(name: &str, demotion: &Demotion) -> String {
 fn undelivered_problem(ended: &EndedDemotion, now: OffsetDateTime) -> Problem {
     let EndedDemotion { provider, demotion, ended_at } = ended;
     let messages = affected_messages(provider, demotion, Some(*ended_at));
-    let summary = format!("{} were not delivered by provider {provider}", emails(demotion));
+    let summary = format!("{} were not delivered by provider {provider}", describe_emails(demotion));
     let next_step = resend_step(&messages);
     Problem {
         // The end time keeps the key unique: a provider can be demoted for the same scope several times a day.
@@ -134,7 +134,7 @@ fn resend_step(messages: &AffectedMessages) -> String {
 }
 
 /// Names the affected emails at the start of a sentence: "Emails", or "Emails to outlook.com".
-fn emails(demotion: &Demotion) -> String {
+fn describe_emails(demotion: &Demotion) -> String {
     if demotion.scope.is_all() { "Emails".to_owned() } else { wording::capitalized(&demotion.scope.to_string()) }
 }
 
@@ -162,7 +162,7 @@ fn affected_messages(provider: &str, demotion: &Demotion, ended_at: Option<Offse
 }
 
 /// Whether a current demotion covers the ended demotion. The current demotion's problem then lists the same emails.
-fn is_continued(ended: &EndedDemotion, providers: &[ProviderView]) -> bool {
+fn is_covered_by_current_demotion(ended: &EndedDemotion, providers: &[ProviderView]) -> bool {
     let Some(view) = providers.iter().find(|view| view.provider.name == ended.provider) else { return false };
     view.provider.demotions.iter().any(|current| {
         current.reason == ended.demotion.reason

@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// The statuses of failed messages, ordered by how likely a retry is to help.
-const FAILURES: [Status; 3] =
+const FAILED_STATUSES: [Status; 3] =
     [Status::FailedRetriesExhausted, Status::FailedOutcomeUnknown, Status::FailedNotRetryable];
 
 /// How long messages with an unknown outcome are listed as a problem. The time is limited because they cannot be
@@ -38,7 +38,7 @@ pub(super) async fn find(
     let yesterday = (now - Duration::DAY).to_utc().date();
     let counts = operator.store.outbox.counts_since(Some(yesterday)).await?;
     let mut problems: Vec<Problem> =
-        FAILURES.into_iter().flat_map(|status| failed_groups(backlog, status, now)).collect();
+        FAILED_STATUSES.into_iter().flat_map(|status| failed_groups(backlog, status, now)).collect();
 
     let sent_in_hour = last_hour.providers.values().flatten().map(|minute| minute.sent).sum();
     let sent_since_yesterday = status_count(&counts, Status::SuccessSent);

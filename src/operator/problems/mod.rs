@@ -34,13 +34,13 @@ pub(super) use demotions::ResolvedDemotions;
 pub(crate) use process::database_problem;
 
 /// The database counts as unavailable if it does not answer the first query in this time.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(4);
+const FIRST_QUERY_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The time limit for all other queries together. Problems found before it expires are still listed.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How many affected clients a problem lists by name. For the rest, it gives only their number.
-const NAMED_CLIENTS: usize = 5;
+const MAX_NAMED_CLIENTS: usize = 5;
 
 /// Keeps the text of a store error for the log. The operator's `Error` would drop it, to hide it from callers.
 type ReadError = Box<dyn std::error::Error + Send + Sync>;
@@ -83,9 +83,9 @@ impl Operator {
     /// Adds the problems found in the database. On failure, returns a problem that says why the list is incomplete, and
     /// the error text for the log.
     async fn read_problems(&self, problems: &mut Vec<Problem>) -> Result<(), (Box<Problem>, String)> {
-        let dispatchers = match timeout(ANSWER_TIMEOUT, self.store.cluster.dispatchers()).await {
+        let dispatchers = match timeout(FIRST_QUERY_TIMEOUT, self.store.cluster.dispatchers()).await {
             Ok(result) => result.map_err(|error| error.to_string()),
-            Err(_) => Err(format!("the database did not answer within {ANSWER_TIMEOUT:?}")),
+            Err(_) => Err(format!("the database did not answer within {FIRST_QUERY_TIMEOUT:?}")),
         };
         let dispatchers = dispatchers.map_err(|error| (Box::new(process::database_not_read()), error))?;
 
@@ -164,11 +164,11 @@ impl Snapshot {
     fn affected_clients(&self, chain: &str) -> String {
         let lanes = self.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == chain);
         let clients: BTreeSet<&str> = lanes.map(|lane| lane.client.as_str()).collect();
-        let names = clients.iter().copied().take(NAMED_CLIENTS).collect::<Vec<_>>().join(", ");
+        let names = clients.iter().copied().take(MAX_NAMED_CLIENTS).collect::<Vec<_>>().join(", ");
         match clients.len() {
             0 => String::new(),
-            1..=NAMED_CLIENTS => format!(" Affected clients: {names}."),
-            count => format!(" Affected clients: {names} and {} more.", count - NAMED_CLIENTS),
+            1..=MAX_NAMED_CLIENTS => format!(" Affected clients: {names}."),
+            count => format!(" Affected clients: {names} and {} more.", count - MAX_NAMED_CLIENTS),
         }
     }
 }

@@ -19,7 +19,7 @@ pub(crate) fn database_problem(state: DatabaseState, since: OffsetDateTime) -> O
     (state != DatabaseState::Healthy).then(|| Problem { since: Some(since), ..database(state) })
 }
 
-fn database(state: DatabaseState) -> Problem {
+fn problem_for_state(state: DatabaseState) -> Problem {
     let next_step = match state {
         DatabaseState::OutOfConnections => "Close other connections to PostgreSQL, or raise its max_connections.",
         DatabaseState::ReadOnly => "Promote the standby, or point database.url at the primary.",
@@ -35,7 +35,7 @@ fn database(state: DatabaseState) -> Problem {
 /// The problem to report if the first query for the list of problems fails. That query can notice an outage before the
 /// readiness check does.
 pub(super) fn database_not_read() -> Problem {
-    database(DatabaseState::Unreachable)
+    problem_for_state(DatabaseState::Unreachable)
 }
 
 pub(super) fn list_incomplete(cause: &str) -> Problem {

@@ -18,7 +18,7 @@ const LONG_CALL: Duration = Duration::seconds(30);
 /// A provider is slow if its median attempt takes longer than this.
 const SLOW_MEDIAN: Duration = Duration::seconds(10);
 /// A slow median is reported only if it is based on at least this many attempts.
-const SLOW_ATTEMPTS: u64 = 5;
+const MIN_ATTEMPTS_FOR_MEDIAN: u64 = 5;
 
 /// The window for the failure rate, in minutes. A slow median must also be this recent.
 const RECENT_MINUTES: usize = 5;
@@ -33,7 +33,7 @@ const MANY_BOUNCES: u32 = 20;
 /// bounces, the percentage refers to the number of emails that the provider has sent.
 const BOUNCE_PERCENT: u64 = 5;
 
-const HALF_OPEN: &str =
+const HALF_OPEN_REASON: &str =
     "its circuit is half-open: calls have failed or were slow, and the next ones will show whether it has recovered";
 
 /// Returns a problem for each provider that is off or does not work.
@@ -115,7 +115,7 @@ fn impaired_provider(operator: &Operator, snapshot: &Snapshot, view: &ProviderVi
 fn cause(view: &ProviderView) -> String {
     let reason = match view.provider.reason.as_str() {
         "" if view.state == Availability::Failing => None,
-        "" => Some(HALF_OPEN),
+        "" => Some(HALF_OPEN_REASON),
         reason => Some(reason),
     };
     let causes = reason.into_iter().chain(view.problem().map(|problem| problem.summary.as_str()));
@@ -153,7 +153,7 @@ fn slow_since(provider: &str, last_hour: &Statistics) -> Option<(OffsetDateTime,
     let &(latest, median) = slow.first()?;
     let &(first, _) = slow.last()?;
     let attempts: u64 = minutes[first..].iter().map(|minute| minute.sent + minute.failures).sum();
-    let is_slow = latest + RECENT_MINUTES >= minutes.len() && attempts >= SLOW_ATTEMPTS;
+    let is_slow = latest + RECENT_MINUTES >= minutes.len() && attempts >= MIN_ATTEMPTS_FOR_MEDIAN;
     is_slow.then(|| (last_hour.start + last_hour.step * first as u32, median))
 }
 

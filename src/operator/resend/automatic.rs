@@ -22,7 +22,7 @@ use crate::{
 
 /// In each run, a recipient domain may get this many copies, plus one for each recent copy sent since the domain last
 /// refused a copy. So the allowance doubles with each run, as long as no copy is refused.
-const FIRST_COPIES: u64 = 3;
+const BASE_COPIES_PER_RUN: u64 = 3;
 
 /// An email gets no copy if its first attempt is older than this.
 const MAX_AGE: Duration = Duration::from_hours(24);
@@ -63,7 +63,8 @@ impl Operator {
         }
 
         let providers = self.store.cluster.provider_states().await?;
-        let allowances = blocked.unrefused_copies.into_iter().map(|(domain, copies)| (domain, FIRST_COPIES + copies));
+        let allowances =
+            blocked.unrefused_copies.into_iter().map(|(domain, copies)| (domain, BASE_COPIES_PER_RUN + copies));
         let now = self.store.outbox.clock().now();
         let mut run = Run { settings, clients, providers, now, allowances: allowances.collect() };
         for (id, mut message) in blocked.messages {

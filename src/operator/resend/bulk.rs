@@ -24,11 +24,11 @@ use crate::{
 
 /// A page is handled in groups, and each group is stored in one commit. These are the limits for a group: the number of
 /// copies, and their content in bytes. A larger message is committed alone.
-const GROUP_MESSAGES: usize = 100;
-const GROUP_BYTES: usize = 2 << 20;
+const MAX_GROUP_MESSAGES: usize = 100;
+const MAX_GROUP_BYTES: usize = 2 << 20;
 
 /// After this time, a page ends as soon as its current group is done.
-const PAGE_TIME: Duration = Duration::from_secs(2);
+const PAGE_TIME_LIMIT: Duration = Duration::from_secs(2);
 
 const MAX_WARNINGS: usize = 10;
 
@@ -127,7 +127,7 @@ impl Operator {
         let mut handled = 0;
         while handled < ids.len() {
             let remaining = request.limit.map_or(u64::MAX, |limit| limit.saturating_sub(page.counts.sent));
-            if remaining == 0 || (handled > 0 && started_at.elapsed() > PAGE_TIME) {
+            if remaining == 0 || (handled > 0 && started_at.elapsed() > PAGE_TIME_LIMIT) {
                 page.next = ids[..handled].last().map(|id| PageCursor::from(*id));
                 break;
             }
@@ -274,11 +274,11 @@ fn is_off_or_draining(providers: &[ProviderStatus], name: &str) -> bool {
 
 /// How many of the messages with these sizes go into the next group: at most `max`, but at least one.
 fn group_length(sizes: &[usize], max: u64) -> usize {
-    let max = usize::try_from(max).unwrap_or(usize::MAX).min(GROUP_MESSAGES);
+    let max = usize::try_from(max).unwrap_or(usize::MAX).min(MAX_GROUP_MESSAGES);
     let mut bytes = 0;
     let fitting = sizes.iter().take(max).take_while(|size| {
         bytes += **size;
-        bytes <= GROUP_BYTES
+        bytes <= MAX_GROUP_BYTES
     });
     fitting.count().max(1)
 }
@@ -289,13 +289,13 @@ mod tests {
 
     #[test]
     fn a_group_is_limited_by_count_and_bytes_and_is_never_empty() {
-        let half = GROUP_BYTES / 2;
+        let half = MAX_GROUP_BYTES / 2;
         for (sizes, max, expected) in [
-            (&[1; 300][..], u64::MAX, GROUP_MESSAGES),
+            (&[1; 300][..], u64::MAX, MAX_GROUP_MESSAGES),
             (&[1; 300][..], 7, 7),
             (&[half, half, 1][..], u64::MAX, 2),
-            (&[GROUP_BYTES + 1, 1][..], u64::MAX, 1),
-            (&[1, GROUP_BYTES][..], u64::MAX, 1),
+            (&[MAX_GROUP_BYTES + 1, 1][..], u64::MAX, 1),
+            (&[1, MAX_GROUP_BYTES][..], u64::MAX, 1),
         ] {
             assert_eq!(group_length(sizes, max), expected, "{sizes:?}");
         }

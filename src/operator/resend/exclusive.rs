@@ -18,7 +18,7 @@ use crate::{
 
 /// How many addresses one suppression query looks up. It is half a page, because each address can have two entries: the
 /// client's own, and one for all clients.
-const SUPPRESSION_LOOKUPS: usize = MAX_PAGE_SIZE / 2;
+const ADDRESSES_PER_LOOKUP: usize = MAX_PAGE_SIZE / 2;
 
 /// A first message, and the recipients for whom a copy is requested. Some of them may still be skipped.
 #[derive(Clone)]
@@ -138,7 +138,7 @@ impl Operator {
         }
         let mut suppressed = Suppressed::new();
         for (client, addresses) in &by_client {
-            for addresses in addresses.chunks(SUPPRESSION_LOOKUPS) {
+            for addresses in addresses.chunks(ADDRESSES_PER_LOOKUP) {
                 for entry in self.find_suppressions(client, addresses).await? {
                     suppressed.insert((client.clone(), entry.address));
                 }
@@ -173,6 +173,7 @@ impl Operator {
             if let Ok(copy) = copy
                 && !resend.dry_run
             {
+                // The empty key yields a random one. `CopyKind::Exclusive` is what prevents a second copy.
                 let new = NewMessage { idempotency: Some(copy_idempotency_key(first, "", None)), ..copy };
                 copies.push(NewCopy {
                     new,

@@ -204,7 +204,8 @@ impl Operator {
         let ResendResult { plan: ResendPlan { recipients, warnings, .. }, suppressions, .. } = resent;
         for address in recipients.iter() {
             if suppressions.iter().any(|entry| entry.address == address.key()) {
-                let removed = self.unsuppress_for_client(actor, client, address, false).await?;
+                let local_only = false;
+                let removed = self.unsuppress_for_client(actor, client, address, local_only).await?;
                 for (provider, cause) in removed.failures() {
                     warnings.push(format!("provider {provider} may still have the address: {cause}"));
                 }

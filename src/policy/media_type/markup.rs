@@ -13,7 +13,7 @@ pub(super) const HTML: &str = "text/html";
 const SVG: &str = "image/svg+xml";
 const XML: &str = "application/xml";
 /// XML documents of Office, which Office opens directly.
-const OFFICE: &str = "application/x-mso-xml";
+const OFFICE_XML: &str = "application/x-mso-xml";
 
 /// Browsers treat a file as HTML if it begins with one of these tags.
 const HTML_TAGS: [&str; 16] = [
@@ -36,7 +36,7 @@ const HTML_TAGS: [&str; 16] = [
 ];
 
 /// All HTML elements, including obsolete ones, to distinguish a page from XML data that begins the same way.
-const ELEMENTS: &str = " a abbr acronym address applet area article aside audio b base basefont bdi bdo big blink \
+const HTML_ELEMENTS: &str = " a abbr acronym address applet area article aside audio b base basefont bdi bdo big blink \
     blockquote body br button canvas caption center cite code col colgroup data datalist dd del details dfn dialog dir \
     div dl dt em embed fieldset figcaption figure font footer form frame frameset h1 h2 h3 h4 h5 h6 head header hgroup \
     hr html i iframe img input ins kbd label legend li link main map mark marquee menu meta meter nav nobr noframes \
@@ -58,7 +58,7 @@ pub(super) fn detect(text: &str) -> Option<&'static str> {
         return (has_comment || has_markup(text)).then_some(HTML);
     }
     if document.is_office {
-        Some(OFFICE)
+        Some(OFFICE_XML)
     } else if document.root.eq_ignore_ascii_case("svg") {
         Some(SVG)
     } else if document.can_run_code() {
@@ -194,7 +194,7 @@ impl Document {
         if self.root.is_empty() {
             self.root = name.to_owned();
         }
-        self.has_non_html_element |= !ELEMENTS.contains(&format!(" {} ", name.to_ascii_lowercase()));
+        self.has_non_html_element |= !HTML_ELEMENTS.contains(&format!(" {} ", name.to_ascii_lowercase()));
         self.has_script |= SCRIPTING_ELEMENTS.iter().any(|known| name.eq_ignore_ascii_case(known));
         // The reader's checks for duplicate attributes take quadratic time, so they are off.
         for attribute in element.attributes().with_checks(false).flatten() {

@@ -93,7 +93,7 @@ impl AllowedTypes {
     }
 
     /// Whether the settings allow this type by name or by `*/*`, and not merely by a wildcard such as `image/*`.
-    pub(super) fn names(&self, essence: &str) -> bool {
+    pub(super) fn allows_by_name(&self, essence: &str) -> bool {
         self.all || self.names.contains(essence)
     }
 
@@ -102,11 +102,11 @@ impl AllowedTypes {
         let kind = essence.split_once('/').map_or("", |(kind, _)| kind);
         // A format that is written in XML or JSON says so by a suffix (RFC 6839).
         let has_named_syntax = match essence.rsplit_once('+') {
-            Some((_, "xml")) => self.names("application/xml"),
-            Some((_, "json")) => self.names("application/json"),
+            Some((_, "xml")) => self.allows_by_name("application/xml"),
+            Some((_, "json")) => self.allows_by_name("application/json"),
             _ => false,
         };
-        self.names(essence) || (!is_executable(essence) && (self.kinds.contains(kind) || has_named_syntax))
+        self.allows_by_name(essence) || (!is_executable(essence) && (self.kinds.contains(kind) || has_named_syntax))
     }
 }
 
@@ -147,7 +147,7 @@ fn detect_binary(content: &[u8]) -> Option<&'static str> {
         return Some(archive::detect(content));
     }
     if content.starts_with(OLE) {
-        return Some(ole(content));
+        return Some(detect_ole(content));
     }
     // ISO images have their magic number after the first 16 sectors.
     if content.get(0x8001..).is_some_and(|sector| sector.starts_with(b"CD001")) {
@@ -156,7 +156,7 @@ fn detect_binary(content: &[u8]) -> Option<&'static str> {
     infer::get(content).map(|detected| detected.mime_type()).filter(|media| *media != ASN1)
 }
 
-fn ole(content: &[u8]) -> &'static str {
+fn detect_ole(content: &[u8]) -> &'static str {
     if has_macros(content) {
         return "application/vnd.ms-office.vbaproject";
     }
@@ -404,12 +404,12 @@ fn has_program_name(declared: &MediaType, content: &[u8], allowed: &AllowedTypes
 fn resolve_type<'a>(detected: Detected, filename: &str, declared: Option<&'a str>, allowed: &AllowedTypes) -> &'a str {
     let declared_ole = declared.filter(|essence| OLE_EXTENSIONS.iter().any(|(_, media)| media == essence));
     let declared = declared.filter(|essence| !is_recognizable(essence));
-    // The content cannot confirm a type that only the caller claims, so the settings must allow it by name.
-    let is_named = |essence: &&str| allowed.names(essence);
-    let claimed_type = || declared.or_else(|| type_by_extension(&BINARY_EXTENSIONS, filename)).filter(is_named);
+    // The content cannot confirm a type that only the caller states, so the settings must allow it by name.
+    let is_named = |essence: &&str| allowed.allows_by_name(essence);
+    let stated_type = || declared.or_else(|| type_by_extension(&BINARY_EXTENSIONS, filename)).filter(is_named);
     match detected {
         Detected::Known(archive::ZIP) => {
-            claimed_type().filter(|essence| can_be_archive(essence)).unwrap_or(archive::ZIP)
+            stated_type().filter(|essence| can_be_archive(essence)).unwrap_or(archive::ZIP)
         }
         Detected::Known(OLE_STORAGE) => declared_ole
             .or_else(|| type_by_extension(&OLE_EXTENSIONS, filename))
@@ -420,7 +420,7 @@ fn resolve_type<'a>(detected: Detected, filename: &str, declared: Option<&'a str
             let declared = declared.filter(|essence| allowed.covers(essence) || is_executable(essence));
             declared.or_else(|| type_by_extension(&TEXT_EXTENSIONS, filename)).unwrap_or(PLAIN_TEXT)
         }
-        Detected::Unknown => claimed_type().unwrap_or(OCTET_STREAM),
+        Detected::Unknown => stated_type().unwrap_or(OCTET_STREAM),
     }
 }
 
