@@ -166,11 +166,11 @@ mod tests {
         let mailbox = |address: &str| v1::Mailbox { address: address.into(), name: "A".into() };
         let request = v1::SendEmailRequest {
             email: Some(v1::Email {
-                from: Some(parse_mailbox("from@example.com")),
-                to: vec![parse_mailbox("to@example.com")],
-                cc: vec![parse_mailbox("cc@example.com")],
-                bcc: vec![parse_mailbox("bcc@example.com")],
-                reply_to: vec![parse_mailbox("reply@example.com")],
+                from: Some(mailbox("from@example.com")),
+                to: vec![mailbox("to@example.com")],
+                cc: vec![mailbox("cc@example.com")],
+                bcc: vec![mailbox("bcc@example.com")],
+                reply_to: vec![mailbox("reply@example.com")],
                 subject: "Subject".into(),
                 text: "Text".into(),
                 html: "<p>".into(),

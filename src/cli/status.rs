@@ -177,7 +177,7 @@ pub(super) fn to_text(response: &GetStatusResponse) -> String {
 
 /// Formats a table with a title. Each item of `rows` has the cells of a row, and extra lines to print below that row.
 /// Returns no lines if there are no rows.
-fn section<const N: usize>(
+fn table_section<const N: usize>(
     title: &str,
     headers: [&str; N],
     rows: impl Iterator<Item = ([String; N], impl Iterator<Item = String>)>,

@@ -7,7 +7,7 @@ use url::Url;
 
 use super::{
     Settings, WebhookSecret,
-    addresses::{address, check_url, is_public},
+    addresses::{check_url, is_public, parse_ip},
     credentials::check_file,
     read_ca_certificates,
     reader::{DAY, HOUR, MINUTE, SECOND, SettingsProblems, YEAR, millis, section},
@@ -52,7 +52,7 @@ impl Webhook {
     /// Whether the URL's host is an IP address that these settings forbid. A host name is not checked here, but later
     /// when it is resolved.
     pub(crate) fn has_forbidden_address(&self) -> bool {
-        let host = self.url.as_ref().and_then(|url| address(Url::parse(url).ok()?.host_str()?));
+        let host = self.url.as_ref().and_then(|url| parse_ip(Url::parse(url).ok()?.host_str()?));
         !self.allow_private_addresses && host.is_some_and(|host| !is_public(host))
     }
 }
