@@ -210,7 +210,7 @@ impl Operator {
         let (entries, skipped, invalid) = (&file.entries, file.skipped, file.invalid);
         if invalid > 0 && !request.skip_invalid {
             let mut violations = Violations::default();
-            for problem in file.problems {
+            for problem in file.row_errors {
                 violations.add("csv", problem);
             }
             return Err(Error::Invalid(violations));

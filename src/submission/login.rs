@@ -47,30 +47,30 @@ impl Identity {
     /// would be sent as a different client than the sender expects.
     pub(super) fn log_in(&mut self, password: &[u8], clients: &ClientDirectory) -> Result<(), ErrorReply> {
         *self = Self { credential: Credential::Key(KeyHash::from_key(password.trim_ascii())), last_client: None };
-        self.sender(clients).map(drop)
+        self.authorize(clients).map(drop)
     }
 
     /// Returns the client for a new email, and counts the email as one call against its rate limit.
     pub(super) fn begin_email(&mut self, clients: &ClientDirectory) -> Result<ClientId, ErrorReply> {
-        let client = self.sender(clients)?;
+        let client = self.authorize(clients)?;
         if let Some(client) = client {
             client.count_call().map_err(Refusal::from)?;
         }
-        Ok(ClientId::new(name(client)))
+        Ok(ClientId::new(client_name(client)))
     }
 
     /// Checks that the client who began an email may still send it, since the settings may have been reloaded
     /// meanwhile. The error is temporary (421), so that the client keeps the email.
-    pub(super) fn confirm(&mut self, client: &ClientId, clients: &ClientDirectory) -> Result<(), ErrorReply> {
-        match self.sender(clients) {
-            Ok(sender) if name(sender) == client.as_str() => Ok(()),
+    pub(super) fn confirm_client(&mut self, client: &ClientId, clients: &ClientDirectory) -> Result<(), ErrorReply> {
+        match self.authorize(clients) {
+            Ok(authorized) if client_name(authorized) == client.as_str() => Ok(()),
             _ => Err(ErrorReply::login_revoked()),
         }
     }
 
     /// Returns the authorized client, or `None` if the settings have no clients. A refused credential is cleared, so
     /// that the session can log in again.
-    fn sender<'a>(&mut self, clients: &'a ClientDirectory) -> Result<Option<&'a KnownClient>, ErrorReply> {
+    fn authorize<'a>(&mut self, clients: &'a ClientDirectory) -> Result<Option<&'a KnownClient>, ErrorReply> {
         if clients.is_empty() {
             return Ok(None);
         }
@@ -89,6 +89,6 @@ impl Identity {
     }
 }
 
-fn name(client: Option<&KnownClient>) -> &str {
+fn client_name(client: Option<&KnownClient>) -> &str {
     client.map_or(DEFAULT_CLIENT, |client| client.name.as_str())
 }

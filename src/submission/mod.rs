@@ -39,7 +39,7 @@ pub struct SubmissionServer {
     call_timeout: Duration,
     handshake_timeout: Duration,
     /// Limits log lines about refused logins, so that guessing keys cannot fill the log.
-    log_lines: DefaultDirectRateLimiter,
+    login_log_limiter: DefaultDirectRateLimiter,
 }
 
 impl SubmissionServer {
@@ -62,7 +62,7 @@ impl SubmissionServer {
             idle_timeout: submission.idle_timeout,
             call_timeout: server.call_timeout,
             handshake_timeout: server.handshake_timeout,
-            log_lines: RateLimiter::direct(Quota::per_second(NonZeroU32::MIN)),
+            login_log_limiter: RateLimiter::direct(Quota::per_second(NonZeroU32::MIN)),
             intake,
             clients,
             memory,

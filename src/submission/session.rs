@@ -129,11 +129,11 @@ impl Session {
     pub(super) async fn refuse(mut self) {
         // A client connects in order to send an email, so record this as a refused email.
         self.stage = Stage::Email;
-        let end = self.open().await.err().unwrap_or(SessionEnd::Full);
+        let end = self.handshake_if_implicit_tls().await.err().unwrap_or(SessionEnd::Full);
         self.close(end).await;
     }
 
-    async fn open(&mut self) -> Result<(), SessionEnd> {
+    async fn handshake_if_implicit_tls(&mut self) -> Result<(), SessionEnd> {
         match self.connection.encryption {
             Encryption::None => Ok(()),
             Encryption::Tls => self.handshake().await,
@@ -141,7 +141,7 @@ impl Session {
     }
 
     async fn run(&mut self) -> SessionEnd {
-        if let Err(end) = self.open().await {
+        if let Err(end) = self.handshake_if_implicit_tls().await {
             return end;
         }
         self.stream.reply(format_args!("220 {} ESMTP Postrider", self.server.hostname));
@@ -194,7 +194,7 @@ impl Session {
     fn reply_refused(&mut self, refusal: &ErrorReply) {
         let from = self.connection.address;
         self.failed_logins += u8::from(refusal.is_failed_login());
-        if refusal.is_failed_login() && self.server.log_lines.check().is_ok() {
+        if refusal.is_failed_login() && self.server.login_log_limiter.check().is_ok() {
             tracing::warn!(%from, reason = refusal.message, "an SMTP login was refused");
         } else {
             tracing::debug!(%from, code = refusal.code(), reason = refusal.reason, "an SMTP client was refused");
@@ -229,7 +229,7 @@ impl Session {
         let line = match until_stop(&self.connection.stop, line).await? {
             Ok(line) => line,
             Err(error @ LineError::Malformed) => return Err(ErrorReply::invalid("500 5.5.2", error).into()),
-            Err(error @ LineError::TooLong) => return self.end_with(&ErrorReply::invalid("500 5.5.2", error)),
+            Err(error @ LineError::TooLong) => return self.refuse_and_end(&ErrorReply::invalid("500 5.5.2", error)),
         };
         let Command { verb, arguments } = Command::parse(&line);
         match verb {
@@ -263,13 +263,15 @@ impl Session {
                 return Err(SessionEnd::Replied.into());
             }
             // A malicious web page can make a browser send an HTTP request with SMTP commands in its body.
-            Verb::Http => return self.end_with(&ErrorReply::invalid("500 5.5.1", "this port speaks SMTP, not HTTP")),
+            Verb::Http => {
+                return self.refuse_and_end(&ErrorReply::invalid("500 5.5.1", "this port speaks SMTP, not HTTP"));
+            }
             Verb::Unknown => return Err(ErrorReply::invalid("500 5.5.1", "unknown command").into()),
         }
         Ok(())
     }
 
-    fn end_with(&mut self, refusal: &ErrorReply) -> Result<(), Failure> {
+    fn refuse_and_end(&mut self, refusal: &ErrorReply) -> Result<(), Failure> {
         self.reply_refused(refusal);
         Err(SessionEnd::Replied.into())
     }
@@ -301,7 +303,7 @@ impl Session {
         self.server.tls.is_some() && self.connection.encryption == Encryption::None
     }
 
-    fn check_tls(&self) -> Result<(), ErrorReply> {
+    fn ensure_tls_if_required(&self) -> Result<(), ErrorReply> {
         if self.server.requires_tls && self.offers_tls() { Err(ErrorReply::tls_missing()) } else { Ok(()) }
     }
 
@@ -333,7 +335,7 @@ impl Session {
     }
 
     async fn log_in(&mut self, arguments: &str) -> Result<(), Failure> {
-        self.check_tls()?;
+        self.ensure_tls_if_required()?;
         if self.identity.has_key() || self.transaction.is_some() {
             return Err(ErrorReply::out_of_order("AUTH is not allowed after a login, or within an email").into());
         }
@@ -357,7 +359,7 @@ impl Session {
 // The mail transaction: MAIL, RCPT, DATA (RFC 5321, section 3.3).
 impl Session {
     fn mail(&mut self, arguments: &str) -> Result<(), ErrorReply> {
-        self.check_tls()?;
+        self.ensure_tls_if_required()?;
         if self.transaction.is_some() {
             return Err(ErrorReply::out_of_order("an email has begun already; send RSET first"));
         }
@@ -396,7 +398,7 @@ impl Session {
 
     async fn pass_to_intake(&mut self, transaction: Transaction) -> Result<MessageId, ErrorReply> {
         let client = transaction.client.clone();
-        self.identity.confirm(&client, &self.server.clients.get())?;
+        self.identity.confirm_client(&client, &self.server.clients.get())?;
         let ReceivedEmail { request, memory } = transaction.finish()?;
         let trace = telemetry::context_for_new_message(&HeaderMap::new());
         let caller = Caller { client, correlation_id: telemetry::trace_id(&trace).map(str::to_owned), trace };

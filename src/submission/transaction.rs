@@ -21,7 +21,7 @@ use crate::{
 const COPIES_IN_MEMORY: usize = 4;
 
 /// The memory that is counted for each recipient in addition to the length of its address.
-const RECIPIENT_BYTES: usize = 64;
+const RECIPIENT_OVERHEAD_BYTES: usize = 64;
 
 /// Returns the size of the largest email that fits into the memory budget.
 pub(super) fn max_email_bytes(memory: &MemoryBudget) -> usize {
@@ -34,7 +34,7 @@ pub(super) struct Transaction {
     policy: Arc<Policy>,
     max_bytes: usize,
     /// How many bytes of DATA have arrived, including bytes that were discarded because the email is refused.
-    bytes: usize,
+    received_bytes: usize,
     has_recipients: bool,
     email: Result<ReceivedEmail, Refusal>,
 }
@@ -62,7 +62,7 @@ impl Transaction {
             policy: server.intake.rules().get().policies.for_client(&client).clone(),
             client,
             max_bytes,
-            bytes: 0,
+            received_bytes: 0,
             has_recipients: false,
             email: Ok(ReceivedEmail { request, memory: server.memory.reserve() }),
         })
@@ -93,8 +93,8 @@ impl Transaction {
 
     /// Adds a piece of the data.
     pub(super) fn add_data(&mut self, piece: &[u8]) {
-        self.bytes = self.bytes.saturating_add(piece.len());
-        if self.bytes > self.max_bytes {
+        self.received_bytes = self.received_bytes.saturating_add(piece.len());
+        if self.received_bytes > self.max_bytes {
             // This also replaces an earlier temporary refusal, since a retry could not succeed.
             self.email = Err(Refusal::TooLarge { limit_bytes: self.max_bytes });
         } else {
@@ -107,7 +107,9 @@ impl Transaction {
     pub(super) fn finish(self) -> Result<ReceivedEmail, Refusal> {
         let email = self.email?;
         // Capped at the limit for one request, so that the largest email still fits when its recipients are added.
-        email.memory.grow_to((email.memory.bytes() * COPIES_IN_MEMORY).min(email.memory.budget().max_per_request()))?;
+        let needed_bytes = email.memory.bytes() * COPIES_IN_MEMORY;
+        let max_bytes = email.memory.budget().max_per_request();
+        email.memory.grow_to(needed_bytes.min(max_bytes))?;
         Ok(email)
     }
 
@@ -131,7 +133,7 @@ impl ReceivedEmail {
             let description = format!("names more recipients than the limit of {max} (policy.max_recipients)");
             return Err(Refusal::Invalid(Violations::one("RCPT TO", description)));
         }
-        self.memory.grow_by(address.as_str().len() + RECIPIENT_BYTES)?;
+        self.memory.grow_by(address.as_str().len() + RECIPIENT_OVERHEAD_BYTES)?;
         self.request.recipients.push(address);
         Ok(())
     }

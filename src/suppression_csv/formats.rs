@@ -141,14 +141,14 @@ static FORMATS: [ExportFormat; 11] = [
 ];
 
 /// Exports whose columns look like a list of customers or sign-ups, each with advice on the `--reason` that imports it.
-const AMBIGUOUS: [(&[&str], &str); 4] = [
+const AMBIGUOUS_EXPORTS: [(&[&str], &str); 4] = [
     (&["email", "created"], "SendGrid's unsubscribes, use --reason unsubscribe"),
     (&["email", "created", "ip"], "SendGrid's spam reports, use --reason complaint"),
     (&["address", "createdat", "count"], "Mailgun's complaints, use --reason complaint"),
     (&["email", "origin", "createdat", "id", "object"], "Resend's suppressions, use --reason manual"),
 ];
 
-static OTHER: ExportFormat = ExportFormat {
+static UNRECOGNIZED_FORMAT: ExportFormat = ExportFormat {
     name: "a list of addresses",
     kind: FileKind::Other,
     required: &[],
@@ -159,7 +159,7 @@ static OTHER: ExportFormat = ExportFormat {
 impl ExportFormat {
     pub(super) fn detect(table: &CsvTable) -> &'static Self {
         let sample: Vec<Row> = table.rows().take(SAMPLE_ROWS).collect();
-        FORMATS.iter().find(|format| format.matches(table, &sample)).unwrap_or(&OTHER)
+        FORMATS.iter().find(|format| format.matches(table, &sample)).unwrap_or(&UNRECOGNIZED_FORMAT)
     }
 
     fn matches(&self, table: &CsvTable, sample: &[Row]) -> bool {
@@ -178,7 +178,7 @@ impl ExportFormat {
 
 /// The advice to append to an error if the file may be an ambiguous export: "; if it has …". Otherwise it is empty.
 pub(super) fn advice(table: &CsvTable) -> String {
-    for (names, advice) in AMBIGUOUS {
+    for (names, advice) in AMBIGUOUS_EXPORTS {
         // The first two columns are required.
         if table.columns.has(&names[..2]) && table.columns.are_among(names) {
             return format!("; if it has {advice}");

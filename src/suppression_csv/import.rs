@@ -8,7 +8,7 @@ use super::{
     columns::{Column, RowAction},
     export::unescape_inside,
     formats::{ExportFormat, FileKind, advice},
-    replies::{Replies, ReplyClass},
+    replies::{ReplyCache, ReplyClass},
     table::{CsvTable, Row},
     times::{self, DateOrder},
 };
@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// How many invalid rows are described.
-const MAX_LISTED_PROBLEMS: usize = 20;
+const MAX_LISTED_ERRORS: usize = 20;
 
 /// The maximum length of a code, and of a provider's name, in characters.
 const MAX_NAME_CHARS: usize = 100;
@@ -50,7 +50,7 @@ pub(crate) struct Import<Entries = Vec<SuppressionEntry>> {
     /// How many rows cannot be read.
     pub invalid: u64,
     /// The line, column and cause of the first invalid rows. The texts do not quote the file.
-    pub problems: Vec<String>,
+    pub row_errors: Vec<String>,
 }
 
 impl<Entries: Default + Extend<SuppressionEntry>> Import<Entries> {
@@ -68,11 +68,11 @@ impl<Entries: Default + Extend<SuppressionEntry>> Import<Entries> {
                     import.entries.extend([entry]);
                 }
                 Ok(None) => import.skipped += 1,
-                Err(problem) if row.is_unclosed => return Err(format!("cannot be read: {problem}")),
-                Err(problem) => {
+                Err(error) if row.is_unclosed => return Err(format!("cannot be read: {error}")),
+                Err(error) => {
                     import.invalid += 1;
-                    if import.problems.len() < MAX_LISTED_PROBLEMS {
-                        import.problems.push(problem);
+                    if import.row_errors.len() < MAX_LISTED_ERRORS {
+                        import.row_errors.push(error);
                     }
                 }
             }
@@ -102,13 +102,14 @@ pub(crate) fn named_entries(bytes: &[u8]) -> Result<Vec<NamedEntry>, String> {
     let kind = ExportFormat::detect(&table).kind;
     let reader = RowReader::new(&table, kind, ImportOptions::default(), OffsetDateTime::UNIX_EPOCH);
     let entries: Result<Vec<NamedEntry>, String> = table.rows().map(|row| reader.named_entry(&row)).collect();
-    entries.map_err(|problem| format!("cannot be read: {problem}"))
+    entries.map_err(|error| format!("cannot be read: {error}"))
 }
 
 fn infer_date_order(table: &CsvTable) -> Option<DateOrder> {
     table.rows().find_map(|row| {
         let time = table.cell(&row, Column::CreatedAt);
         // Brevo's log has dates such as 01-02-2026.
+        // "sttext" is a column that identifies that log.
         let is_brevo_date = table.columns.has(&["sttext"]) && time.contains('-');
         times::order_of(time).or(is_brevo_date.then_some(DateOrder::DayFirst))
     })
@@ -125,7 +126,7 @@ struct RowReader<'a> {
     date_order: OnceCell<Option<DateOrder>>,
     /// Whether any row has a reason. This is also found lazily.
     has_reasons: OnceCell<bool>,
-    replies: Replies,
+    replies: ReplyCache,
 }
 
 impl<'a> RowReader<'a> {
@@ -141,7 +142,7 @@ impl<'a> RowReader<'a> {
             advice,
             date_order: OnceCell::new(),
             has_reasons: OnceCell::new(),
-            replies: Replies::default(),
+            replies: ReplyCache::default(),
         }
     }
 
@@ -149,18 +150,18 @@ impl<'a> RowReader<'a> {
     fn entry(&mut self, row: &Row) -> Result<Option<SuppressionEntry>, String> {
         let address = self.address(row)?;
         let RowAction::Suppress(reason) = self.action(row)? else { return Ok(None) };
-        let created_at = self.parse(row, Column::CreatedAt, |text| times::read(text, || self.date_order()))?;
+        let created_at = self.parse(row, Column::CreatedAt, |text| times::parse_time(text, || self.date_order()))?;
         let mut entry = SuppressionEntry {
             client: self.options.client.clone(),
-            code: self.line(self.table.cell(row, Column::Code), MAX_NAME_CHARS),
-            detail: self.line(self.detail(row), Verdict::DETAIL_LIMIT),
+            code: self.one_line_text(self.table.cell(row, Column::Code), MAX_NAME_CHARS),
+            detail: self.one_line_text(self.detail(row), Verdict::DETAIL_LIMIT),
             ..SuppressionEntry::new(&address, reason, created_at.unwrap_or(self.now))
         };
         // In other providers' files, columns with these names mean something else.
         if self.kind == FileKind::Postrider {
-            let provider = self.line(self.table.cell(row, Column::Provider), MAX_NAME_CHARS);
+            let provider = self.one_line_text(self.table.cell(row, Column::Provider), MAX_NAME_CHARS);
             entry.provider = if provider.is_empty() { None } else { Some(ProviderName::new(&provider)) };
-            entry.client = self.parse(row, Column::Client, client)?.or(entry.client);
+            entry.client = self.parse(row, Column::Client, parse_client)?.or(entry.client);
             entry.message_id = self.parse(row, Column::MessageId, str::parse)?;
         }
         Ok(Some(entry))
@@ -171,7 +172,7 @@ impl<'a> RowReader<'a> {
         if self.kind != FileKind::Postrider {
             return Ok(NamedEntry { address, client: None });
         }
-        let name = self.parse(row, Column::Client, client)?.map(|id| id.to_string()).unwrap_or_default();
+        let name = self.parse(row, Column::Client, parse_client)?.map(|id| id.to_string()).unwrap_or_default();
         Ok(NamedEntry { address, client: Some(name) })
     }
 
@@ -180,12 +181,12 @@ impl<'a> RowReader<'a> {
     }
 
     fn address(&self, row: &Row) -> Result<EmailAddress, String> {
-        self.check_shape(row)?;
-        let address = self.parse(row, Column::Address, |text| address(&self.unescaped(text)))?;
-        address.ok_or_else(|| self.problem(row, Column::Address, "the address is empty"))
+        self.validate_shape(row)?;
+        let address = self.parse(row, Column::Address, |text| parse_address(&self.unescaped(text)))?;
+        address.ok_or_else(|| self.cell_error(row, Column::Address, "the address is empty"))
     }
 
-    fn line(&self, cell: &str, limit: usize) -> String {
+    fn one_line_text(&self, cell: &str, limit: usize) -> String {
         one_line(&self.unescaped(cell), limit)
     }
 
@@ -193,7 +194,7 @@ impl<'a> RowReader<'a> {
         if self.kind == FileKind::Postrider { unescape_inside(cell) } else { cell.into() }
     }
 
-    fn check_shape(&self, row: &Row) -> Result<(), String> {
+    fn validate_shape(&self, row: &Row) -> Result<(), String> {
         let (line, columns) = (row.line, self.table.columns.len());
         if row.is_unclosed {
             return Err(format!("line {line}: a quotation mark is not closed"));
@@ -212,12 +213,14 @@ impl<'a> RowReader<'a> {
         const BOUNCE: RowAction = RowAction::Suppress(SuppressionReason::Bounce);
         let action = match self.stated_action(row) {
             Some(action) => action,
-            None if matches!(self.kind, FileKind::Bounces | FileKind::BouncesOrBlocks) => return Ok(self.bounce(row)),
+            None if matches!(self.kind, FileKind::Bounces | FileKind::BouncesOrBlocks) => {
+                return Ok(self.bounce_action(row));
+            }
             None => RowAction::Suppress(self.assumed_reason(row)?),
         };
         // Providers list full mailboxes and blocks as hard bounces too.
         let has_another_cause =
-            action == BOUNCE && self.kind != FileKind::Postrider && self.reply(row).names_another_cause;
+            action == BOUNCE && self.kind != FileKind::Postrider && self.classify_reply(row).names_another_cause;
         Ok(if has_another_cause { RowAction::Skip } else { action })
     }
 
@@ -252,7 +255,7 @@ impl<'a> RowReader<'a> {
             }
             _ => return Ok(SuppressionReason::Manual),
         };
-        Err(self.problem(row, column, format_args!("{cause}{}", self.advice)))
+        Err(self.cell_error(row, column, format_args!("{cause}{}", self.advice)))
     }
 
     fn has_reasons(&self) -> bool {
@@ -260,8 +263,8 @@ impl<'a> RowReader<'a> {
     }
 
     /// Classifies a bounce by the reply of the receiving server.
-    fn bounce(&mut self, row: &Row) -> RowAction {
-        let ReplyClass { bounce, names_another_cause } = self.reply(row);
+    fn bounce_action(&mut self, row: &Row) -> RowAction {
+        let ReplyClass { bounce, names_another_cause } = self.classify_reply(row);
         let reason = match bounce.reason {
             _ if !bounce.permanent => None,
             BounceReason::NoSuchAddress => Some(SuppressionReason::Bounce),
@@ -276,7 +279,7 @@ impl<'a> RowReader<'a> {
         }
     }
 
-    fn reply(&mut self, row: &Row) -> ReplyClass {
+    fn classify_reply(&mut self, row: &Row) -> ReplyClass {
         let (code, reply) = (self.table.cell(row, Column::Code), self.detail(row));
         self.replies.classify(code, reply, bare_address(self.table.cell(row, Column::Address)))
     }
@@ -298,16 +301,16 @@ impl<'a> RowReader<'a> {
     ) -> Result<Option<T>, String> {
         match self.table.cell(row, column) {
             "" => Ok(None),
-            text => parse(text).map(Some).map_err(|cause| self.problem(row, column, cause)),
+            text => parse(text).map(Some).map_err(|cause| self.cell_error(row, column, cause)),
         }
     }
 
-    fn problem(&self, row: &Row, column: Column, cause: impl Display) -> String {
+    fn cell_error(&self, row: &Row, column: Column, cause: impl Display) -> String {
         format!("line {}, column {}: {cause}", row.line, self.table.columns.index(column).unwrap_or_default() + 1)
     }
 }
 
-fn address(text: &str) -> Result<EmailAddress, String> {
+fn parse_address(text: &str) -> Result<EmailAddress, String> {
     EmailAddress::parse(bare_address(text)).map_err(|error| format!("the address {error}"))
 }
 
@@ -317,6 +320,6 @@ fn bare_address(text: &str) -> &str {
     bracketed.or(text.strip_prefix("mailto:")).unwrap_or(text)
 }
 
-fn client(name: &str) -> Result<ClientId, &'static str> {
+fn parse_client(name: &str) -> Result<ClientId, &'static str> {
     if is_client_name(name) { Ok(ClientId::new(name)) } else { Err("expected the name of a client") }
 }

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The maximum number of cached replies. A full cache is cleared.
-const CAPACITY: usize = 50_000;
+const MAX_CACHED_REPLIES: usize = 50_000;
 
 /// The classification of a reply.
 #[derive(Clone, Copy)]
@@ -21,18 +21,18 @@ pub(super) struct ReplyClass {
     pub(super) names_another_cause: bool,
 }
 
-/// A cache of classified replies. The key is the code, the reply's [`pattern`] and its [`named_parts`].
+/// A cache of classified replies. The key is the code, the reply's [`pattern`] and its [`quoted_address_parts`].
 #[derive(Default)]
-pub(super) struct Replies(HashMap<[String; 3], ReplyClass>);
+pub(super) struct ReplyCache(HashMap<[String; 3], ReplyClass>);
 
-impl Replies {
+impl ReplyCache {
     /// Classifies a reply, or takes the result from the cache. `address` is the row's address as the file writes it.
     pub(super) fn classify(&mut self, code: &str, reply: &str, address: &str) -> ReplyClass {
-        if self.0.len() == CAPACITY {
+        if self.0.len() == MAX_CACHED_REPLIES {
             self.0.clear();
         }
         let pattern = pattern(reply, address);
-        let named = named_parts(&pattern, address);
+        let named = quoted_address_parts(&pattern, address);
         *self.0.entry([code.to_owned(), pattern, named]).or_insert_with(|| {
             let recipient = EmailAddress::parse(address).ok();
             ReplyClass {
@@ -45,7 +45,7 @@ impl Replies {
 
 /// Returns the mailbox and the domain of the address, each only if the pattern still contains it. They are part of the
 /// cache key, because "Domain example.org not found" means something else for an address at another domain.
-fn named_parts(pattern: &str, address: &str) -> String {
+fn quoted_address_parts(pattern: &str, address: &str) -> String {
     let (pattern, address) = (pattern.to_lowercase(), address.to_lowercase());
     // The reply may write an internationalized domain in its other form (Unicode or Punycode), so use the whole
     // address.
@@ -66,7 +66,7 @@ pub(super) fn pattern(reply: &str, address: &str) -> String {
         {
             pattern.extend([before, "@", after]);
         } else {
-            pattern.push_str(if is_id(word) { "#" } else { word });
+            pattern.push_str(if is_session_id(word) { "#" } else { word });
         }
         pattern.push(' ');
     }
@@ -75,7 +75,7 @@ pub(super) fn pattern(reply: &str, address: &str) -> String {
 
 /// Whether a word looks like a session ID: letters and digits alternate in it, and no part of it is an ordinary word. A
 /// server's error code, such as "S2017062302", does not match, because its letters are all at one end.
-fn is_id(word: &str) -> bool {
+fn is_session_id(word: &str) -> bool {
     let parts = word.split(|c: char| !c.is_alphanumeric());
     word.len() >= 12 && parts.clone().any(alternates_letters_and_digits) && !parts.clone().any(is_word)
 }

@@ -18,7 +18,7 @@ const SEPARATORS: [u8; 4] = *b",;\t|";
 const MAX_HEADER_ROW: usize = 20;
 
 /// The magic numbers of .xlsx and .ods files (ZIP), and of .xls files (OLE).
-const WORKBOOKS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
+const WORKBOOK_SIGNATURES: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
 
 /// A CSV file whose columns are known.
 pub(super) struct CsvTable {
@@ -44,7 +44,8 @@ impl CsvTable {
         let text = decode(bytes)?;
         // Choose the separator that gives the most columns. In a tie, the first in `SEPARATORS` wins: `max_by_key`
         // returns the last maximum, hence `rev`.
-        let layouts = SEPARATORS.into_iter().rev().filter_map(|separator| Some((separator, header(&text, separator)?)));
+        let layouts =
+            SEPARATORS.into_iter().rev().filter_map(|separator| Some((separator, find_header(&text, separator)?)));
         match layouts.max_by_key(|(_, (_, columns))| columns.len()) {
             Some((separator, (header_line, columns))) => Ok(Self { text, separator, header_line, columns }),
             None if text.trim().is_empty() => Err("is empty".to_owned()),
@@ -75,7 +76,7 @@ impl Row {
 }
 
 fn decode(bytes: &[u8]) -> Result<String, String> {
-    if WORKBOOKS.iter().any(|start| bytes.starts_with(start)) {
+    if WORKBOOK_SIGNATURES.iter().any(|start| bytes.starts_with(start)) {
         return Err("is a workbook or an archive; save it as CSV".to_owned());
     }
     let text = match config::decode_text(bytes.to_vec()) {
@@ -87,7 +88,7 @@ fn decode(bytes: &[u8]) -> Result<String, String> {
 }
 
 /// Returns the line number of the header and its columns; `None` if no address column is found with this separator.
-fn header(text: &str, separator: u8) -> Option<(u64, Columns)> {
+fn find_header(text: &str, separator: u8) -> Option<(u64, Columns)> {
     let first = rows(text, separator).find(|row| !row.cells.as_slice().starts_with("sep="))?;
     if first.cells().next().is_some_and(|cell| EmailAddress::parse(cell).is_ok()) {
         return Some((first.line - 1, Columns::without_header()));
@@ -105,9 +106,9 @@ fn rows(text: &str, separator: u8) -> impl Iterator<Item = Row> {
             return None;
         }
 
-        let source = &bytes[start.byte() as usize..reader.position().byte() as usize];
-        let empty_lines = source.iter().take_while(|byte| **byte == b'\n').count();
-        let is_unclosed = cells.as_slice().contains('\n') && memchr::memchr_iter(b'"', source).count() % 2 == 1;
+        let raw_row = &bytes[start.byte() as usize..reader.position().byte() as usize];
+        let empty_lines = raw_row.iter().take_while(|byte| **byte == b'\n').count();
+        let is_unclosed = cells.as_slice().contains('\n') && memchr::memchr_iter(b'"', raw_row).count() % 2 == 1;
         Some(Row { line: start.line() + empty_lines as u64, is_unclosed, cells })
     });
     rows.filter(|row| row.cells().any(|cell| !cell.is_empty()))

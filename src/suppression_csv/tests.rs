@@ -61,7 +61,7 @@ fn exports_of_providers_are_read() {
     for (file, reasons, skipped) in EXPORTS {
         let import = read(file);
         let found: Vec<_> = import.entries.iter().map(|entry| entry.reason.as_str()).collect();
-        assert_eq!((found.join(" ").as_str(), import.skipped, import.problems), (reasons, skipped, vec![]), "{file}");
+        assert_eq!((found.join(" ").as_str(), import.skipped, import.row_errors), (reasons, skipped, vec![]), "{file}");
         assert_eq!((import.entries[0].address.as_str(), import.entries[0].created_at), ("a@x.example", THEN), "{file}");
     }
 }
@@ -92,22 +92,22 @@ fn local_times_are_read() {
                  March 14, 2026, 16:30 (UTC-05:00)|46095,8958333|1,7735238E+09|1,773,523,800|1773523800000|\
                  2026-03-14 21:30:00 +0000 UTC";
     for text in times.split('|') {
-        assert_eq!(times::read(text, || None), Ok(THEN), "{text}");
+        assert_eq!(times::parse_time(text, || None), Ok(THEN), "{text}");
     }
     for text in ["1.7E+09", "1,7e+09", "1.7E+12"] {
-        assert_eq!(times::read(text, || None), Ok(datetime!(2023-11-14 22:13:20 UTC)), "{text}");
+        assert_eq!(times::parse_time(text, || None), Ok(datetime!(2023-11-14 22:13:20 UTC)), "{text}");
     }
     for text in
         ["yesterday", "1.2E+03", "31.02.2026", "NaN", "1e300", "é:é", "2026-03-14 25:00", "9999-12-31T23:59:59-10:00"]
     {
-        assert!(times::read(text, || None).is_err(), "{text}");
+        assert!(times::parse_time(text, || None).is_err(), "{text}");
     }
 }
 
 #[test]
 fn an_ambiguous_date_is_decided_by_another_row_or_by_the_option() {
     let file = "email,date,reason\na@x.example,01/02/2026\n";
-    assert!(read(file).problems[0].starts_with("line 2, column 2: the date may begin with the day or the month"));
+    assert!(read(file).row_errors[0].starts_with("line 2, column 2: the date may begin with the day or the month"));
     assert_eq!(read(format!("{file}b@x.example,01/13/2026")).entries[0].created_at, datetime!(2026-01-02 0:00 UTC));
     let options = ImportOptions { date_order: Some(DateOrder::DayFirst), ..Default::default() };
     let import = <Import>::read(file.as_bytes(), options, NOW).unwrap();
@@ -122,7 +122,7 @@ fn errors_name_line_and_column() {
         "line 4, column 1: unknown reason; set reason (--reason) for such rows",
         "line 5, column 3: the row has more cells than the header",
     ];
-    assert_eq!(import.problems, expected);
+    assert_eq!(import.row_errors, expected);
     for (file, cause) in [
         ("", "is empty"),
         ("PK\x03\x04", "is a workbook"),
@@ -173,7 +173,7 @@ fn an_empty_reason_beside_filled_ones_needs_the_option() {
     let file = "email,reason\na@x.example,\nb@x.example,bounce\n";
     let import = read(file);
     assert_eq!((import.found, import.invalid), (1, 1));
-    assert!(import.problems[0].starts_with("line 2, column 2: the reason is empty"), "{:?}", import.problems);
+    assert!(import.row_errors[0].starts_with("line 2, column 2: the reason is empty"), "{:?}", import.row_errors);
     let options = ImportOptions { reason: Some(SuppressionReason::Manual), ..Default::default() };
     assert_eq!(<Import>::read(file.as_bytes(), options, NOW).unwrap().found, 2);
     assert_eq!(read("email,reason\na@x.example,\nb@x.example,\n").found, 2);
@@ -187,7 +187,7 @@ fn several_addresses_in_a_row_are_refused() {
         ("email\na@x.example,b@x.example\n", 2),
     ] {
         let options = ImportOptions { reason: Some(SuppressionReason::Manual), ..Default::default() };
-        let problems = <Import>::read(file.as_bytes(), options, NOW).unwrap().problems;
+        let problems = <Import>::read(file.as_bytes(), options, NOW).unwrap().row_errors;
         assert_eq!(problems, [format!("line {line}: the row has several addresses; put each on a line of its own")]);
     }
 }
@@ -219,7 +219,7 @@ fn a_file_that_only_resembles_an_export_needs_a_reason() {
     ] {
         let import = read(file);
         assert_eq!((import.format, import.found, import.skipped), ("a list of addresses", 0, 0), "{file}");
-        assert!(import.problems[0].contains("set reason (--reason)"), "{file}");
+        assert!(import.row_errors[0].contains("set reason (--reason)"), "{file}");
         let options = ImportOptions { reason: Some(SuppressionReason::Manual), ..Default::default() };
         assert_eq!(<Import>::read(file.as_bytes(), options, NOW).unwrap().found, 1, "{file}");
     }
@@ -233,7 +233,7 @@ fn the_refusal_of_an_ambiguous_export_names_the_reason_that_imports_it() {
         ("address,created_at\na@x.example,2026-03-14\n", "complaints, use --reason complaint"),
         ("id,email,origin,created_at\n1,a@x.example,manual,2026-03-14\n", "suppressions, use --reason manual"),
     ] {
-        assert!(read(file).problems[0].ends_with(advice), "{file}");
+        assert!(read(file).row_errors[0].ends_with(advice), "{file}");
     }
     for file in ["a@x.example\n", "Email,\na@x.example,\n", "email,origin,source_id\na@x.example,manual,\n"] {
         assert_eq!(read(file).entries[0].reason, SuppressionReason::Manual, "{file}");
@@ -257,12 +257,12 @@ fn a_day_of_the_week_is_not_taken_for_the_month() {
     let dates = "mar. 13 oct. 2026|mardi 13 octobre 2026|martes, 13 de octubre de 2026|mar 13 ott 2026|\
                  terça-feira, 13 de outubro de 2026|Di., 13. Okt. 2026|Tuesday, October 13th, 2026";
     for text in dates.split('|') {
-        assert_eq!(times::read(text, || None), Ok(datetime!(2026-10-13 0:00 UTC)), "{text}");
+        assert_eq!(times::parse_time(text, || None), Ok(datetime!(2026-10-13 0:00 UTC)), "{text}");
     }
-    assert_eq!(times::read("mar. 15 déc. 2026", || None), Ok(datetime!(2026-12-15 0:00 UTC)));
-    assert_eq!(times::read("mar. 10 mars 2026", || None), Ok(datetime!(2026-03-10 0:00 UTC)));
+    assert_eq!(times::parse_time("mar. 15 déc. 2026", || None), Ok(datetime!(2026-12-15 0:00 UTC)));
+    assert_eq!(times::parse_time("mar. 10 mars 2026", || None), Ok(datetime!(2026-03-10 0:00 UTC)));
     for text in ["mar. 13 paź 2026", "13. marraskuuta 2026", "13 oct. 2026 mar.", "mar. 13 10 2026", "13 jui 2026"] {
-        assert!(times::read(text, || None).is_err(), "{text}");
+        assert!(times::parse_time(text, || None).is_err(), "{text}");
     }
 }
 
@@ -297,7 +297,7 @@ fn any_generated_file_is_read_or_refused() {
         }
         let named = named_entries(&file);
         let Ok(import) = <Import>::read(&file, ImportOptions::default(), NOW) else { return Ok(()) };
-        prop_assert_eq!(import.problems.is_empty(), import.invalid == 0);
+        prop_assert_eq!(import.row_errors.is_empty(), import.invalid == 0);
         for entry in &import.entries {
             let is_named = |named: &Vec<NamedEntry>| named.iter().any(|each| each.address == entry.address);
             prop_assert!(named.as_ref().map_or(true, is_named));

@@ -232,12 +232,12 @@ const EXPORTER_WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Selects only Postrider's own spans for export. Spans of the exporter's connection would cause more spans with each
 /// export, and spans of libraries may contain private data that Postrider's spans leave out.
-pub(super) fn exported() -> Targets {
+pub(super) fn exported_spans_filter() -> Targets {
     Targets::new().with_target("postrider", Level::INFO)
 }
 
 /// Drops the line that the `object_store` crate logs for each retry. Postrider logs a failed request once.
-pub(super) fn without_retries() -> Targets {
+pub(super) fn store_retries_filter() -> Targets {
     Targets::new().with_default(Level::TRACE).with_target("object_store", Level::WARN)
 }
 

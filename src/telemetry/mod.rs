@@ -47,7 +47,7 @@ use tracing_subscriber::{
 use self::{
     export::{Exporters, Pipeline},
     export_settings::ExportSettings,
-    log::{LogFormatter, RateLimitFilter, SpanFields, exported, without_retries},
+    log::{LogFormatter, RateLimitFilter, SpanFields, exported_spans_filter, store_retries_filter},
 };
 use crate::config::{self, LogFormat};
 pub(crate) use export::{TelemetryGuard, has_metric_readers};
@@ -124,7 +124,7 @@ fn init_with(
     web: &config::Web,
     output: BoxMakeWriter,
 ) -> Result<TelemetryGuard, InitError> {
-    let filter = filter(settings)?;
+    let filter = log_filter(settings)?;
     let mut export = ExportSettings::read(web, |name| env::var(name).ok());
     let pipeline = export.is_enabled().then(|| Pipeline::start(&mut export));
     let spans = pipeline.as_ref().and_then(|pipeline| pipeline.spans.as_ref());
@@ -136,14 +136,14 @@ fn init_with(
             .with_threads(false)
             .with_location(false)
             .with_target(false)
-            .with_filter(exported())
+            .with_filter(exported_spans_filter())
     });
     let is_exported = traces.is_some();
     let (filter, level) = reload::Layer::new(filter);
     tracing_subscriber::registry()
         .with(
             log_layer(settings.log_format, output)
-                .with_filter(filter.and(RateLimitFilter::default()).and(without_retries())),
+                .with_filter(filter.and(RateLimitFilter::default()).and(store_retries_filter())),
         )
         .with(traces)
         .try_init()
@@ -161,7 +161,7 @@ static LOG_FILTER: OnceLock<reload::Handle<EnvFilter, Registry>> = OnceLock::new
 
 /// Changes the log level to that of the settings. If the filter is invalid, the previous one stays active.
 pub(crate) fn change_level(settings: &config::Telemetry) -> Result<(), InitError> {
-    let new_filter = filter(settings)?;
+    let new_filter = log_filter(settings)?;
     let log_level = new_filter.to_string();
     if let Some(level) = LOG_FILTER.get()
         && let Err(error) = level.reload(new_filter)
@@ -175,14 +175,14 @@ pub(crate) fn change_level(settings: &config::Telemetry) -> Result<(), InitError
 /// Checks the log filter, which `RUST_LOG` overrides, and returns the warnings that [`init`] would log. Exports
 /// nothing.
 pub(crate) fn check(settings: &config::Telemetry, web: &config::Web) -> Result<Vec<String>, InitError> {
-    filter(settings)?;
+    log_filter(settings)?;
     let mut export = ExportSettings::read(web, |name| env::var(name).ok());
     drop(Exporters::new(&mut export));
     Ok(export.warnings)
 }
 
 /// The filter from `RUST_LOG` if that is set, else from the setting.
-fn filter(settings: &config::Telemetry) -> Result<EnvFilter, InitError> {
+fn log_filter(settings: &config::Telemetry) -> Result<EnvFilter, InitError> {
     let (name, value) = match env::var("RUST_LOG") {
         Ok(value) if !value.is_empty() => ("RUST_LOG", value),
         _ => ("telemetry.log_level", settings.log_level.clone()),

@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// The longest `tracestate` that is accepted. The W3C standard asks vendors to propagate at least this many characters.
-const TRACESTATE_LIMIT: usize = 512;
+const MAX_TRACESTATE_BYTES: usize = 512;
 
 static IS_PROPAGATED: AtomicBool = AtomicBool::new(true);
 
@@ -50,13 +50,13 @@ pub fn context_for_new_message(headers: &HeaderMap) -> TraceContext {
         Some(context) => to_stored_context(&context),
         None => generate_context(),
     };
-    call.record("trace_id", logged_trace(&context));
+    call.record("trace_id", trace_id_for_log(&context));
     context
 }
 
 /// Returns the trace ID to record as a span field, so that log lines show it. Returns `None` if spans are exported,
 /// since the log formatter then reads the ID from the span's OpenTelemetry context.
-fn logged_trace(context: &TraceContext) -> Option<&str> {
+fn trace_id_for_log(context: &TraceContext) -> Option<&str> {
     if is_exported() { None } else { trace_id(context) }
 }
 
@@ -86,7 +86,7 @@ fn span_context(span: &Span) -> Option<SpanContext> {
 fn parse(context: &TraceContext) -> Option<SpanContext> {
     let (trace, span, flags) = split_traceparent(&context.traceparent)?;
     let state = match context.tracestate.len() {
-        1..=TRACESTATE_LIMIT => TraceState::from_str(&context.tracestate).unwrap_or_default(),
+        1..=MAX_TRACESTATE_BYTES => TraceState::from_str(&context.tracestate).unwrap_or_default(),
         _ => TraceState::default(),
     };
     let context = SpanContext::new(
@@ -114,7 +114,7 @@ fn is_hex(text: &str, digits: usize) -> bool {
 }
 
 /// The header `traceparent` for a context.
-fn header(context: &SpanContext) -> String {
+fn format_traceparent(context: &SpanContext) -> String {
     format!(
         "00-{}-{}-{:02x}",
         context.trace_id(),
@@ -124,11 +124,11 @@ fn header(context: &SpanContext) -> String {
 }
 
 fn to_stored_context(context: &SpanContext) -> TraceContext {
-    TraceContext { traceparent: header(context), tracestate: context.trace_state().header() }
+    TraceContext { traceparent: format_traceparent(context), tracestate: context.trace_state().header() }
 }
 
-/// Generates a context that belongs to no span. It has the sampled flag, so that a gateway that honours the flag
-/// records the trace.
+/// Generates a context that belongs to no span. It has the sampled flag, so that downstream services that honour
+/// the flag record the trace.
 fn generate_context() -> TraceContext {
     let (trace, span) = (rand::random::<u128>().max(1), rand::random::<u64>().max(1));
     TraceContext { traceparent: format!("00-{trace:032x}-{span:016x}-01"), tracestate: String::new() }
@@ -154,7 +154,7 @@ pub fn server_span(system: &'static str, method: &str, headers: &HeaderMap) -> S
         trace_id = field::Empty,
     );
     if let Some(caller) = caller_context(headers) {
-        span.record("trace_id", logged_trace(&to_stored_context(&caller)));
+        span.record("trace_id", trace_id_for_log(&to_stored_context(&caller)));
         set_remote_parent(&span, caller);
     }
     span
@@ -196,7 +196,7 @@ pub fn round_span(message: &Message, chain: &str) -> Span {
         messaging.message.id = %message.id,
         postrider.correlation_id = message.correlation_id,
         postrider.client = message.client.as_str(),
-        trace_id = logged_trace(&message.trace),
+        trace_id = trace_id_for_log(&message.trace),
     );
     continue_trace(&span, message);
     span
@@ -216,7 +216,7 @@ pub fn attempt_span(message: &Message, provider: &ProviderName) -> Span {
         postrider.provider = provider.as_str(),
         outcome = field::Empty,
         code = field::Empty,
-        trace_id = logged_trace(&message.trace),
+        trace_id = trace_id_for_log(&message.trace),
     );
     if has_no_parent {
         continue_trace(&span, message);
@@ -239,7 +239,8 @@ pub fn record_skips(span: &Span, skipped: &[Skip]) {
     }
 }
 
-/// Adds an event to the current attempt: the provider answered at this stage with this code.
+/// Adds an event to the current attempt: the provider replied with this code. `stage` names the event: it is a step of
+/// the SMTP dialogue, or `http.response`.
 pub(crate) fn record_provider_reply(stage: &'static str, code: u16) {
     if is_exported() {
         Span::current().add_event(stage, vec![KeyValue::new("code", i64::from(code))]);
@@ -293,7 +294,7 @@ pub fn traceparent(span: &Span, message: &Message) -> String {
         return String::new();
     }
     match span_context(span) {
-        Some(context) => header(&context),
+        Some(context) => format_traceparent(&context),
         None => message.trace.traceparent.clone(),
     }
 }

@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 const NUMBER: &str = env!("CARGO_PKG_VERSION");
 
 /// How much of a commit's hash is shown.
-const DIGITS: usize = 12;
+const COMMIT_DIGITS: usize = 12;
 
 static TEXT: OnceLock<String> = OnceLock::new();
 
@@ -21,7 +21,7 @@ pub(crate) fn text() -> &'static str {
 }
 
 fn describe(commit: &str) -> String {
-    if commit.is_empty() { NUMBER.to_owned() } else { format!("{NUMBER} ({commit:.DIGITS$})") }
+    if commit.is_empty() { NUMBER.to_owned() } else { format!("{NUMBER} ({commit:.COMMIT_DIGITS$})") }
 }
 
 #[cfg(test)]

@@ -99,7 +99,8 @@ impl HttpHandler for WebPort {
     }
 }
 
-/// Answers `/readyz`. The first line says whether the process is ready, and each further line names a problem.
+/// Answers `/readyz`. The first line says whether the process is ready, and each further line gives a reason or
+/// a warning.
 async fn readiness(State(handle): State<LifecycleHandle>, RawQuery(query): RawQuery) -> (StatusCode, String) {
     let lifecycle = handle.0.lock().lifecycle;
     let is_ready = match query.as_deref() {

@@ -31,9 +31,9 @@ pub(super) struct Throttle {
     outages: u32,
     /// How many events were refused since the last success.
     refusals: u32,
-    /// How often the backoff between probes was started. Each time doubles the next delay.
-    probes: u32,
-    next_probe: Instant,
+    /// How many times the backoff between probes was started. Each time doubles the next delay.
+    backoff_doublings: u32,
+    next_probe_at: Instant,
     /// The end of the cooldown that the endpoint asked for with `Retry-After`.
     cooldown_until: Instant,
 }
@@ -47,8 +47,8 @@ impl Throttle {
             failures: 0,
             outages: 0,
             refusals: 0,
-            probes: 0,
-            next_probe: now,
+            backoff_doublings: 0,
+            next_probe_at: now,
             cooldown_until: now,
         }
     }
@@ -62,7 +62,7 @@ impl Throttle {
         if now < self.cooldown_until {
             0
         } else if self.is_failing() {
-            usize::from(now >= self.next_probe)
+            usize::from(now >= self.next_probe_at)
         } else {
             self.concurrency
         }
@@ -87,7 +87,7 @@ impl Throttle {
     fn reset_failures(&mut self) {
         self.failures = 0;
         self.outages = 0;
-        self.probes = 0;
+        self.backoff_doublings = 0;
     }
 
     pub(super) fn record_failure(&mut self, kind: PostFailureKind, retry_after: Duration, now: Instant) {
@@ -104,9 +104,9 @@ impl Throttle {
 
         self.failures = self.failures.saturating_add(1);
         // Failures of requests that were already in flight when the backoff began do not extend it.
-        if self.is_failing() && now >= self.next_probe {
-            self.next_probe = now + doubled(self.first_delay, self.probes).min(self.max_delay);
-            self.probes = self.probes.saturating_add(1);
+        if self.is_failing() && now >= self.next_probe_at {
+            self.next_probe_at = now + doubled(self.first_delay, self.backoff_doublings).min(self.max_delay);
+            self.backoff_doublings = self.backoff_doublings.saturating_add(1);
         }
     }
 }

@@ -24,7 +24,7 @@ const MAX_RETRY_AFTER: Duration = Duration::from_hours(1);
 /// The time limit of [`post_json`].
 const POST_TIMEOUT: Duration = Duration::from_secs(15);
 
-const NOT_PUBLIC: &str = "the host has no public address, and allow_private_addresses is not set";
+const NOT_PUBLIC_ERROR: &str = "the host has no public address, and allow_private_addresses is not set";
 
 /// Where the events of one client are posted.
 pub(super) struct WebhookEndpoint {
@@ -74,7 +74,7 @@ impl WebhookEndpoint {
         let url = Url::parse(settings.url.as_deref().unwrap_or_default()).map_err(|error| format!("url: {error}"))?;
         // An IP address in the URL bypasses the resolver, so it has to be checked here.
         if settings.has_forbidden_address() {
-            return Err(NOT_PUBLIC.to_owned());
+            return Err(NOT_PUBLIC_ERROR.to_owned());
         }
         let secrets = settings.secret.iter().chain(&settings.previous_secret);
         let secrets = secrets.map(|secret| WebhookSecret::parse(secret.expose_secret())).collect::<Result<_, _>>()?;
@@ -98,7 +98,7 @@ impl WebhookEndpoint {
             return Ok(());
         }
         Err(PostFailure {
-            error: describe(status),
+            error: describe_status(status),
             retry_after: retry_after.min(MAX_RETRY_AFTER),
             kind: PostFailureKind::from_status(status.as_u16()),
         })
@@ -127,14 +127,14 @@ pub(crate) async fn post_json(url: &str, body: String) -> Result<(), String> {
     let request = http.post(url).header(CONTENT_TYPE, "application/json").body(body);
     let failure = match timeout_at(Instant::now() + POST_TIMEOUT, request.send()).await {
         Ok(Ok(response)) if response.status().is_success() => return Ok(()),
-        Ok(Ok(response)) => return Err(describe(response.status())),
+        Ok(Ok(response)) => return Err(describe_status(response.status())),
         Ok(Err(error)) => RequestFailure::from_reqwest(&error.without_url()),
         Err(_) => RequestFailure::Timeout,
     };
     Err(PostFailure::from(failure).error)
 }
 
-fn describe(status: StatusCode) -> String {
+fn describe_status(status: StatusCode) -> String {
     let note = if status.is_redirection() { " (redirects are not followed)" } else { "" };
     format!("HTTP {}{note}", status.as_u16())
 }
@@ -162,7 +162,7 @@ impl Resolve for PublicResolver {
             let addresses = tokio::net::lookup_host((name.as_str(), 0)).await?;
             let public: Vec<SocketAddr> = addresses.filter(|address| config::is_public(address.ip())).collect();
             if public.is_empty() {
-                return Err(NOT_PUBLIC.into());
+                return Err(NOT_PUBLIC_ERROR.into());
             }
             Ok(Box::new(public.into_iter()) as Addrs)
         })

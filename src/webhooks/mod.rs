@@ -29,7 +29,7 @@ use worker::Worker;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The delay after a database statement has failed.
-const DATABASE_DELAY: Duration = Duration::from_secs(2);
+const DATABASE_RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// Why a webhook cannot be built from its settings.
 #[derive(Debug, thiserror::Error)]
@@ -215,7 +215,7 @@ async fn run_periodically<Job: Future<Output = Result<(), StoreError>>>(interval
     loop {
         if let Err(error) = job().await {
             log_failure(&error);
-            sleep(DATABASE_DELAY).await;
+            sleep(DATABASE_RETRY_DELAY).await;
         }
         sleep(interval).await;
     }

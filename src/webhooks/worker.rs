@@ -10,7 +10,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    DATABASE_DELAY,
+    DATABASE_RETRY_DELAY,
     backoff::{Throttle, retry_delay},
     endpoint::{PostFailure, PostFailureKind, WebhookEndpoint},
     log_failure,
@@ -71,7 +71,7 @@ impl Worker {
             // Nothing more is claimed until the outcomes are stored.
             while let Err(error) = self.settle(&outcomes, &throttle).await {
                 log_failure(&error);
-                sleep(DATABASE_DELAY).await;
+                sleep(DATABASE_RETRY_DELAY).await;
             }
             if !stop.is_cancelled() {
                 self.start_requests(&throttle, &mut requests).await;

@@ -61,7 +61,7 @@ struct MissingIndex {
     /// Whether the index exists but is invalid, because its build was interrupted or is still running.
     is_invalid: bool,
     /// Whether any process is building an index on that partition.
-    is_busy: bool,
+    is_building: bool,
 }
 
 impl Outbox {
@@ -71,7 +71,7 @@ impl Outbox {
         loop {
             let missing = self.missing_indexes().await?;
             let Some(next) = missing.first() else { return Ok(()) };
-            if missing.iter().any(|index| index.is_busy) {
+            if missing.iter().any(|index| index.is_building) {
                 return Ok(());
             }
 
@@ -124,7 +124,7 @@ impl Outbox {
         let missing = rows.into_iter().filter_map(|row| {
             let index = INDEXES.iter().find(|index| index.name == row.name)?;
             let day = Day::parse(index.parent, &row.table)?;
-            Some(MissingIndex { index, day, is_invalid: row.is_invalid, is_busy: row.is_busy })
+            Some(MissingIndex { index, day, is_invalid: row.is_invalid, is_building: row.is_busy })
         });
         Ok(missing.collect())
     }

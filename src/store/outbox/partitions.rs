@@ -40,7 +40,7 @@ const INLINE_COLUMNS: [&str; 11] = [
 /// How long a DDL statement waits for a lock before it gives up, so that the sessions queued behind it can go on.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// How often the creation of a day's partitions is tried if it fails to get a lock.
+/// How many times the creation of a day's partitions is tried if it fails to get a lock.
 const MAX_TRIES: u32 = 20;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -125,7 +125,7 @@ impl Outbox {
     pub async fn create_partitions_of(&self, day: Date) -> Result<bool, StoreError> {
         let mut tries = 1;
         loop {
-            match create(&self.database, day.into()).await {
+            match create_day_partitions(&self.database, day.into()).await {
                 // The codes mean "lock not available" and "deadlock detected".
                 Err(error) if tries < MAX_TRIES && has_code(&error, &["55P03", "40P01"]) => tries += 1,
                 result => return Ok(result?),
@@ -171,7 +171,7 @@ impl Outbox {
 }
 
 /// Creates the partitions of a day in one transaction; `false` if they existed.
-async fn create(database: &Database, day: Day) -> sqlx::Result<bool> {
+async fn create_day_partitions(database: &Database, day: Day) -> sqlx::Result<bool> {
     let mut tx =
         database.general_pool.begin(&format!("set local lock_timeout = {};", LOCK_TIMEOUT.as_millis())).await?;
     sqlx::query!("select pg_advisory_xact_lock($1)", transaction::TABLES).execute(&mut tx).await?;

@@ -20,7 +20,7 @@ use crate::{
 const MIN_DELTAS: i64 = 1000;
 
 /// The maximum number of deltas that one transaction compacts.
-const BATCH: i64 = 10_000;
+const MAX_DELTAS_PER_TRANSACTION: i64 = 10_000;
 
 impl Outbox {
     /// Replaces deltas by their sums if there are many, and returns how many it compacted. Any number of processes may
@@ -81,7 +81,9 @@ async fn compact(database: &Runner) -> sqlx::Result<u64> {
     if !has_lock {
         return Ok(0);
     }
-    let compacted = sqlx::query_file_scalar!("src/store/outbox/compact_tally.sql", BATCH).fetch_one(&mut tx).await?;
+    let compacted = sqlx::query_file_scalar!("src/store/outbox/compact_tally.sql", MAX_DELTAS_PER_TRANSACTION)
+        .fetch_one(&mut tx)
+        .await?;
     tx.commit().await?;
     Ok(u64::try_from(compacted).unwrap_or(0))
 }

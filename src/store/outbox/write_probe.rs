@@ -1,5 +1,5 @@
 //! Checks whether emails can be accepted, even when none arrive, by storing one and removing it in the same
-//! transaction.
+//! transaction. This is called a write probe; it sends nothing.
 
 use std::{sync::Arc, time::Duration};
 

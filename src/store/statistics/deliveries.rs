@@ -12,12 +12,12 @@ use crate::{
 };
 
 /// The length of the period in days, including today (UTC).
-const DAYS: i64 = 7;
+const PERIOD_DAYS: i64 = 7;
 
 /// The length of an interval, in minutes.
-pub(super) const STEP: i64 = 60;
+pub(super) const STEP_MINUTES: i64 = 60;
 
-pub(super) const KEPT_MINUTES: i64 = DAYS * 24 * 60;
+pub(super) const KEPT_MINUTES: i64 = PERIOD_DAYS * 24 * 60;
 
 /// Recipients that were accepted, and the events that were reported.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -49,7 +49,7 @@ pub struct DeliveryStatistics {
 
 impl DeliveryStatistics {
     /// The length of an interval of `hours`.
-    pub(crate) const STEP: Duration = Duration::from_mins(STEP.unsigned_abs());
+    pub(crate) const STEP: Duration = Duration::from_mins(STEP_MINUTES.unsigned_abs());
 }
 
 impl DeliveryCounts {
@@ -96,9 +96,9 @@ impl StatisticsStore {
         let rows = self.database.general_pool.with_retries("statistics", statement).await?;
         let start = first_of_last_seven_days(now).start();
         let first = minute_of(start);
-        let last = minute_of(now) / STEP * STEP;
+        let last = minute_of(now) / STEP_MINUTES * STEP_MINUTES;
         let counted_from = rows.first().map_or(last, |row| row.minute).clamp(first, last);
-        let mut hours = vec![DeliveryCounts::default(); ((last - first) / STEP) as usize + 1];
+        let mut hours = vec![DeliveryCounts::default(); ((last - first) / STEP_MINUTES) as usize + 1];
         let mut providers: BTreeMap<String, DeliveryCounts> = BTreeMap::new();
         for row in rows.into_iter().filter(|row| (first..=last).contains(&row.minute)) {
             let counts = DeliveryCounts {
@@ -107,7 +107,7 @@ impl StatisticsStore {
                 bounced: unsigned(row.bounced),
                 complained: unsigned(row.complained),
             };
-            hours[((row.minute - first) / STEP) as usize].add(counts);
+            hours[((row.minute - first) / STEP_MINUTES) as usize].add(counts);
             providers.entry(row.provider).or_default().add(counts);
         }
         let counted_since = OffsetDateTime::UNIX_EPOCH + time::Duration::minutes(counted_from);
@@ -117,5 +117,5 @@ impl StatisticsStore {
 
 /// The first of the 7 days that end with today (UTC).
 pub(in crate::store) fn first_of_last_seven_days(now: OffsetDateTime) -> Day {
-    Day::from_time(now).plus(1 - DAYS)
+    Day::from_time(now).plus(1 - PERIOD_DAYS)
 }

@@ -24,13 +24,13 @@ pub(super) use deliveries::first_of_last_seven_days;
 pub use writer::StatisticsWriter;
 
 /// The interval lengths (steps) for which counts are stored, in minutes. A longer period is read with a longer step.
-const STEPS: [i64; 3] = [1, 5, LONGEST_STEP];
-const LONGEST_STEP: i64 = 20;
+const STEPS: [i64; 3] = [1, 5, LONGEST_STEP_MINUTES];
+const LONGEST_STEP_MINUTES: i64 = 20;
 
 /// The maximum number of completed intervals in one read.
 const MAX_INTERVALS: i64 = 72;
 const KEPT_INTERVALS: i64 = MAX_INTERVALS + 3;
-const KEPT_MINUTES: i64 = KEPT_INTERVALS * LONGEST_STEP;
+const KEPT_MINUTES: i64 = KEPT_INTERVALS * LONGEST_STEP_MINUTES;
 
 /// Counts for intervals of equal length. Each list has an entry for every interval; the last one is still in progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -176,7 +176,7 @@ struct Period {
 impl Period {
     fn new(hours: u32, now: OffsetDateTime) -> Self {
         let minutes = i64::from(hours.clamp(1, Statistics::MAX_HOURS)) * 60;
-        let step = STEPS.into_iter().find(|step| minutes <= step * MAX_INTERVALS).unwrap_or(LONGEST_STEP);
+        let step = STEPS.into_iter().find(|step| minutes <= step * MAX_INTERVALS).unwrap_or(LONGEST_STEP_MINUTES);
         let last = minute_of(now) / step * step;
         Self { first: last - minutes, last, step }
     }

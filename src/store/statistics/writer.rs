@@ -89,7 +89,7 @@ fn delivery_rows(minutes: &Minutes) -> serde_json::Value {
     let mut rows: BTreeMap<_, DeliveryCounts> = BTreeMap::new();
     for (minute, counts) in minutes {
         for (provider, counts) in &counts.providers {
-            let hour = minute / deliveries::STEP * deliveries::STEP;
+            let hour = minute / deliveries::STEP_MINUTES * deliveries::STEP_MINUTES;
             rows.entry((hour, provider.as_str())).or_default().add(counts.deliveries);
         }
     }

@@ -69,7 +69,7 @@ pub(crate) fn read_suppressed(message: &Message, reasons: &[String]) -> Option<S
     if !message.email.recipients().all(|(_, mailbox)| has_ascii_case_only(&mailbox.address)) {
         return None;
     }
-    Some(recipients(message, reasons))
+    Some(suppressed_recipients(message, reasons))
 }
 
 /// Whether lowercasing only the ASCII letters of an address gives its key.
@@ -82,7 +82,7 @@ fn column(entries: &[SuppressionEntry], text: fn(&SuppressionEntry) -> &str) -> 
     entries.iter().map(text).collect()
 }
 
-fn recipients(message: &Message, reasons: &[String]) -> SuppressedRecipients {
+fn suppressed_recipients(message: &Message, reasons: &[String]) -> SuppressedRecipients {
     let listed = message.email.recipients().zip(reasons).filter(|(_, reason)| !reason.is_empty());
     SuppressedRecipients(listed.map(|((index, _), reason)| (index, read_reason(reason))).collect())
 }
@@ -107,7 +107,7 @@ impl SuppressionList {
             sqlx::query_scalar!(r#"select reason as "reason!" from suppression_reasons($1, $2)"#, client, &keys)
                 .fetch_all(&self.database.hot_path_pool)
         };
-        Ok(recipients(message, &self.database.hot_path_pool.with_retries("suppression", statement).await?))
+        Ok(suppressed_recipients(message, &self.database.hot_path_pool.with_retries("suppression", statement).await?))
     }
 
     /// Adds entries, and returns how many were added. An existing entry for the same address and client keeps its

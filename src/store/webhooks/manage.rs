@@ -29,7 +29,7 @@ pub(crate) struct FailedWebhook {
 }
 
 /// How many failed webhooks are counted at most. A dead endpoint can leave millions.
-const COUNT_LIMIT: i64 = 10_000;
+const MAX_COUNTED: i64 = 10_000;
 
 /// How many webhooks have failed.
 #[derive(Clone, Copy, Debug)]
@@ -62,14 +62,14 @@ impl WebhookQueue {
                 ) as failed
                 "#,
                 client.map(ClientId::as_str),
-                COUNT_LIMIT
+                MAX_COUNTED
             )
             .fetch_one(&self.database.general_pool)
         };
         let row = self.database.general_pool.with_retries("webhook_list", statement).await?;
         Ok(row.since.map(|since| FailedWebhookCount {
             count: row.count.unsigned_abs(),
-            has_more: row.count == COUNT_LIMIT,
+            has_more: row.count == MAX_COUNTED,
             given_up: row.given_up.unsigned_abs(),
             since,
         }))

@@ -7,16 +7,20 @@ use opentelemetry::{
     metrics::{Counter, Histogram},
 };
 
-use super::{CALL_BUCKETS, counter, gauge, seconds};
+use super::{CALL_BUCKETS, counter, duration_histogram, gauge};
 
 static REQUESTS: LazyLock<Histogram<f64>> = LazyLock::new(|| {
-    seconds("postrider.content_store.request.duration", "How long requests take, with their retries.", CALL_BUCKETS)
+    duration_histogram(
+        "postrider.content_store.request.duration",
+        "How long requests take, with their retries.",
+        CALL_BUCKETS,
+    )
 });
 
-static TRANSFERRED: LazyLock<Counter<u64>> =
+static TRANSFERRED_BYTES: LazyLock<Counter<u64>> =
     LazyLock::new(|| counter("postrider.content_store.transferred", "Bytes that were written and read.", "By"));
 
-static MISSED: LazyLock<Counter<u64>> = LazyLock::new(|| {
+static CONTENT_FAILURES: LazyLock<Counter<u64>> = LazyLock::new(|| {
     let description = "Times that the content of a message could not be written to the store or read from it.";
     counter("postrider.content_store.missed", description, "{message}")
 });
@@ -25,7 +29,7 @@ static MISSED: LazyLock<Counter<u64>> = LazyLock::new(|| {
 pub(crate) fn observe_content_store(is_up: impl Fn() -> Option<bool> + Send + Sync + 'static) {
     // The counters start at zero, or the first failures would not show as an increase.
     for action in ["kept_in_database", "refused", "postponed"] {
-        MISSED.add(0, &[KeyValue::new("action", action)]);
+        CONTENT_FAILURES.add(0, &[KeyValue::new("action", action)]);
     }
     let description = "1 if the last check of the store has passed and no requests are paused.";
     gauge("postrider.content_store.up", description, "{store}", move || is_up().map(u64::from));
@@ -36,7 +40,7 @@ pub(crate) fn record_content_request(operation: &'static str, duration: Duration
     let mut attributes = vec![KeyValue::new("operation", operation)];
     match outcome {
         Ok(0) => {}
-        Ok(bytes) => TRANSFERRED.add(bytes, &attributes),
+        Ok(bytes) => TRANSFERRED_BYTES.add(bytes, &attributes),
         Err(kind) => attributes.push(KeyValue::new("error.type", kind)),
     }
     REQUESTS.record(duration.as_secs_f64(), &attributes);
@@ -44,5 +48,5 @@ pub(crate) fn record_content_request(operation: &'static str, duration: Duration
 
 /// Counts a message whose content could not be written or read. `action` says what Postrider did instead.
 pub(crate) fn count_content_failure(action: &'static str) {
-    MISSED.add(1, &[KeyValue::new("action", action)]);
+    CONTENT_FAILURES.add(1, &[KeyValue::new("action", action)]);
 }

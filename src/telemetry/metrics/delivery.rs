@@ -10,14 +10,17 @@ use opentelemetry::{
     metrics::{Counter, Histogram},
 };
 
-use super::{ATTEMPT_BUCKETS, CALL_BUCKETS, MESSAGE_BUCKETS, counter, gauge, gauge_by, seconds, sizes};
+use super::{
+    ATTEMPT_BUCKETS, CALL_BUCKETS, MESSAGE_BUCKETS, counter, duration_histogram, gauge, gauge_by, size_histogram,
+};
 use crate::{
     delivery::{Outcome, ProviderName},
     message::Priority,
 };
 
-static CALLS: LazyLock<Histogram<f64>> =
-    LazyLock::new(|| seconds("rpc.server.call.duration", "How long calls take, by method and answer.", CALL_BUCKETS));
+static CALLS: LazyLock<Histogram<f64>> = LazyLock::new(|| {
+    duration_histogram("rpc.server.call.duration", "How long calls take, by method and answer.", CALL_BUCKETS)
+});
 
 /// Records the duration of a call exactly once. If it is dropped before `end`, the call counts as cancelled by the
 /// caller.
@@ -66,15 +69,15 @@ impl Drop for CallTimer {
     }
 }
 
-static FLUSHES: LazyLock<Histogram<u64>> =
-    LazyLock::new(|| sizes("postrider.intake.flush.size", "Messages that one commit accepts."));
+static GROUP_COMMITS: LazyLock<Histogram<u64>> =
+    LazyLock::new(|| size_histogram("postrider.intake.flush.size", "Messages that one commit accepts."));
 
 static CLAIMS: LazyLock<Histogram<u64>> = LazyLock::new(|| {
-    sizes("postrider.dispatch.claim.size", "Messages that one claim takes; none where it found nothing.")
+    size_histogram("postrider.dispatch.claim.size", "Messages that one claim takes; none where it found nothing.")
 });
 
 static SETTLES: LazyLock<Histogram<u64>> =
-    LazyLock::new(|| sizes("postrider.dispatch.settle.size", "Outcomes that are written together."));
+    LazyLock::new(|| size_histogram("postrider.dispatch.settle.size", "Outcomes that are written together."));
 
 static LEASES_LOST: LazyLock<Counter<u64>> = LazyLock::new(|| {
     let description = "Messages that another process took over while they were being sent.";
@@ -88,12 +91,12 @@ static LATE_OUTCOMES: LazyLock<Counter<u64>> = LazyLock::new(|| {
 
 static MESSAGES: LazyLock<Histogram<f64>> = LazyLock::new(|| {
     let description = "The time from when a message is due until it is sent.";
-    seconds("postrider.message.duration", description, MESSAGE_BUCKETS)
+    duration_histogram("postrider.message.duration", description, MESSAGE_BUCKETS)
 });
 
 /// Counts the messages that one commit accepted.
 pub(crate) fn count_group_commit(messages: usize) {
-    FLUSHES.record(messages as u64, &[]);
+    GROUP_COMMITS.record(messages as u64, &[]);
 }
 
 /// Counts the messages that one claim took.
@@ -133,7 +136,7 @@ pub(crate) fn observe_send_slots(total: usize, in_use: impl Fn() -> usize + Send
 
 static ATTEMPTS: LazyLock<Histogram<f64>> = LazyLock::new(|| {
     let description = "How long providers take, by class of outcome.";
-    seconds("postrider.provider.attempt.duration", description, ATTEMPT_BUCKETS)
+    duration_histogram("postrider.provider.attempt.duration", description, ATTEMPT_BUCKETS)
 });
 
 static CIRCUIT_CHANGES: LazyLock<Counter<u64>> = LazyLock::new(|| {

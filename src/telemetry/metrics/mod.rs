@@ -77,12 +77,12 @@ fn meter() -> &'static Meter {
     &METER
 }
 
-fn seconds(name: &'static str, description: &'static str, boundaries: &[f64]) -> Histogram<f64> {
+fn duration_histogram(name: &'static str, description: &'static str, boundaries: &[f64]) -> Histogram<f64> {
     let histogram = meter().f64_histogram(name).with_description(description).with_unit("s");
     histogram.with_boundaries(boundaries.to_vec()).build()
 }
 
-fn sizes(name: &'static str, description: &'static str) -> Histogram<u64> {
+fn size_histogram(name: &'static str, description: &'static str) -> Histogram<u64> {
     let histogram = meter().u64_histogram(name).with_description(description).with_unit("{message}");
     histogram.with_boundaries(SIZE_BUCKETS.to_vec()).build()
 }

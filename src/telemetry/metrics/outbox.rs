@@ -9,7 +9,7 @@ use std::{
 use opentelemetry::{KeyValue, metrics::Histogram};
 use parking_lot::RwLock;
 
-use super::{CALL_BUCKETS, gauge, gauge_by, meter, seconds};
+use super::{CALL_BUCKETS, duration_histogram, gauge, gauge_by, meter};
 use crate::{delivery::Status, message::Priority};
 
 /// How long the counts of waiting messages stay valid. A stale value is worse than none: it suggests that nothing
@@ -19,16 +19,16 @@ const STALE_AFTER: Duration = Duration::from_secs(5 * 60);
 /// The latest values of the outbox gauges. Clones share them. A value that was never set is not exported. The counts of
 /// waiting and unreported messages are exported only until they are five minutes old.
 #[derive(Clone, Debug, Default)]
-pub struct OutboxGauges(Arc<RwLock<Values>>);
+pub struct OutboxGauges(Arc<RwLock<GaugeValues>>);
 
 #[derive(Debug, Default)]
-struct Values {
+struct GaugeValues {
     waiting: Option<Waiting>,
     dispatchers: Option<u64>,
     days_ahead: Option<u64>,
     days_postponed: Option<u64>,
-    overdue: Option<u64>,
-    oldest: Option<u64>,
+    overdue_for_removal: Option<u64>,
+    oldest_day_age_seconds: Option<u64>,
     cleaned_up_at: Option<u64>,
     /// The unreported messages of each provider, and when they were counted.
     unreported: Option<(Vec<UnreportedMessages>, Instant)>,
@@ -52,7 +52,7 @@ struct Waiting {
     counted_at: Instant,
 }
 
-impl Values {
+impl GaugeValues {
     fn waiting(&self) -> Option<&Waiting> {
         self.waiting.as_ref().filter(|waiting| waiting.counted_at.elapsed() < STALE_AFTER)
     }
@@ -72,7 +72,7 @@ impl OutboxGauges {
         let gauges = Self::default();
         gauges.observe_messages();
         gauges.observe_unreported();
-        let register = |name, description, unit, value: fn(&Values) -> Option<u64>| {
+        let register = |name, description, unit, value: fn(&GaugeValues) -> Option<u64>| {
             let values = gauges.clone();
             gauge(name, description, unit, move || value(&values.read()));
         };
@@ -86,9 +86,9 @@ impl OutboxGauges {
         let description = "Expired days that are kept because most of their messages are still needed.";
         register("postrider.outbox.days_postponed", description, "{day}", |values| values.days_postponed);
         let description = "Finished messages that are overdue for removal because a transaction holds their day.";
-        register("postrider.outbox.retention.overdue", description, "{message}", |values| values.overdue);
+        register("postrider.outbox.retention.overdue", description, "{message}", |values| values.overdue_for_removal);
         let description = "How long ago the oldest day that is kept began.";
-        register("postrider.outbox.retention.oldest", description, "s", |values| values.oldest);
+        register("postrider.outbox.retention.oldest", description, "s", |values| values.oldest_day_age_seconds);
         let description = "When the last successful clean-up ended, in seconds since 1970.";
         register("postrider.outbox.retention.last_run", description, "s", |values| values.cleaned_up_at);
         gauges
@@ -161,8 +161,8 @@ impl OutboxGauges {
     /// Sets how many finished messages are overdue for removal, and the age of the oldest day.
     pub(crate) fn set_retention_backlog(&self, overdue: u64, oldest: Duration) {
         self.write(|values| {
-            values.overdue = Some(overdue);
-            values.oldest = Some(oldest.as_secs());
+            values.overdue_for_removal = Some(overdue);
+            values.oldest_day_age_seconds = Some(oldest.as_secs());
         });
     }
 
@@ -171,18 +171,18 @@ impl OutboxGauges {
         self.write(|values| values.cleaned_up_at = Some(at.as_secs()));
     }
 
-    fn read(&self) -> parking_lot::RwLockReadGuard<'_, Values> {
+    fn read(&self) -> parking_lot::RwLockReadGuard<'_, GaugeValues> {
         self.0.read()
     }
 
-    fn write(&self, change: impl FnOnce(&mut Values)) {
+    fn write(&self, change: impl FnOnce(&mut GaugeValues)) {
         change(&mut self.0.write());
     }
 }
 
 static STATEMENTS: LazyLock<Histogram<f64>> = LazyLock::new(|| {
     let description = "How long statements take, by what they do, the wait for a connection included.";
-    seconds("db.client.operation.duration", description, CALL_BUCKETS)
+    duration_histogram("db.client.operation.duration", description, CALL_BUCKETS)
 });
 
 /// Records the duration of an SQL statement under the name `operation`. `error` is the kind of error if it failed, and

@@ -5,7 +5,7 @@
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::history::{column, recipients};
+use super::history::{column, recipient_indexes};
 use crate::store::{
     ClaimRequest, ClaimResult, ClaimedMessage, HistoryKind, LaneClaim, LaneId, LaneResult, Lease, Outbox, Remaining,
     StoreError,
@@ -394,7 +394,7 @@ impl ClaimRow {
             provider: ProviderName::new(&self.provider.ok_or_else(missing_column)?),
             try_first: self.ask_first.ok_or_else(missing_column)?,
             is_start_recorded: self.is_start_recorded.ok_or_else(missing_column)?,
-            open: self.open_recipients.as_deref().map(recipients),
+            open: self.open_recipients.as_deref().map(recipient_indexes),
             state: DeliveryState {
                 untried: self.attempts == Some(0),
                 rounds: count_or_zero(self.rounds),

@@ -115,7 +115,7 @@ macro_rules! query_with_attempts {
 pub(super) use query_with_attempts;
 
 /// Returns the recipients that were accepted in these attempts.
-pub(in crate::store) fn accepted(attempts: &[Attempt]) -> impl Iterator<Item = RecipientIndex> {
+pub(in crate::store) fn accepted_recipients(attempts: &[Attempt]) -> impl Iterator<Item = RecipientIndex> {
     attempts
         .iter()
         .flat_map(|attempt| &attempt.outcome.verdicts)
@@ -133,7 +133,7 @@ pub(in crate::store) fn join_indexes(recipients: impl IntoIterator<Item = Recipi
     recipients.into_iter().map(|recipient| recipient.0.to_string()).collect::<Vec<_>>().join(",")
 }
 
-pub(in crate::store) fn recipients(numbers: &[i16]) -> Vec<RecipientIndex> {
+pub(in crate::store) fn recipient_indexes(numbers: &[i16]) -> Vec<RecipientIndex> {
     numbers.iter().map(|&number| RecipientIndex(u16::try_from(number).unwrap_or(u16::MAX))).collect()
 }
 
@@ -186,7 +186,7 @@ impl VerdictColumns<'_> {
         let [code, detail] = [self.code, self.detail].map(Option::unwrap_or_default);
         let verdict = Verdict::new(parse_class(class)?, parse_scope(scope)?, code, detail);
         let offered = match self.offered {
-            Some(offered) => recipients(offered),
+            Some(offered) => recipient_indexes(offered),
             None => (0..u16::try_from(recipient_count).unwrap_or(0)).map(RecipientIndex).collect(),
         };
         Ok(offered.into_iter().map(|recipient| (recipient, verdict.clone())).collect())

@@ -67,7 +67,7 @@ impl Outbox {
         let mut columns = AttemptColumns::default();
         columns.push_all(*lease, round, finished);
         let open_indexes = history::join_indexes(open.iter().copied());
-        let accepted = history::accepted(finished).next().is_some();
+        let accepted = history::accepted_recipients(finished).next().is_some();
         let unknown_since = delivery::unknown_since(finished);
         let (id, token) = (lease.id.as_uuid(), lease.token);
         let query = || {

@@ -17,18 +17,18 @@ pub(in crate::store) struct OverdueLog(Arc<Mutex<Counts>>);
 #[derive(Debug, Default)]
 struct Counts {
     /// Messages that were never tried, and get a first try instead of being given up.
-    tried: usize,
+    never_tried: usize,
     given_up: usize,
 }
 
 impl OverdueLog {
-    pub(in crate::store) fn record(&self, tried: usize, given_up: usize) {
-        if tried + given_up == 0 {
+    pub(in crate::store) fn record(&self, never_tried: usize, given_up: usize) {
+        if never_tried + given_up == 0 {
             return;
         }
         let mut counts = self.0.lock();
-        let is_first = counts.tried + counts.given_up == 0;
-        counts.tried += tried;
+        let is_first = counts.never_tried + counts.given_up == 0;
+        counts.never_tried += never_tried;
         counts.given_up += given_up;
         drop(counts);
         if is_first {
@@ -41,11 +41,11 @@ impl OverdueLog {
     }
 
     pub(in crate::store) fn log_counts(&self) {
-        let Counts { tried, given_up } = std::mem::take(&mut *self.0.lock());
-        if tried > 0 {
+        let Counts { never_tried, given_up } = std::mem::take(&mut *self.0.lock());
+        if never_tried > 0 {
             tracing::warn!(
                 target: LOG_TARGET,
-                messages = tried,
+                messages = never_tried,
                 "messages that were never tried have waited longer than retry.longest_wait; they get a try now"
             );
         }

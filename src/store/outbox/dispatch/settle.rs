@@ -74,6 +74,7 @@ impl Outbox {
     /// only what was committed before it began, so a retry would write everything twice if the first try were still
     /// running on a server that has not noticed the lost connection.
     pub(in crate::store) async fn begin_with_message_locks(&self, ids: &[Uuid]) -> sqlx::Result<Tx> {
+        // The transaction needs no settings of its own.
         let mut tx = self.database.general_pool.begin("").await?;
         lock_messages(&mut tx, ids).await?;
         Ok(tx)
@@ -138,7 +139,8 @@ impl Outbox {
 
     async fn add_late(&self, late: &[&Settlement]) -> Result<Vec<(Lease, SettleResult)>, StoreError> {
         let ids = column(late, |settlement| settlement.lease.id.as_uuid());
-        let accepted = column(late, |settlement| history::join_indexes(history::accepted(&settlement.attempts)));
+        let accepted =
+            column(late, |settlement| history::join_indexes(history::accepted_recipients(&settlement.attempts)));
         let columns = AttemptColumns::new(late);
         let (min_id, max_id) = id_range(&ids);
         let statement = || async {

@@ -32,7 +32,7 @@ struct UnconfirmedClaim {
     /// When the claim was sent, by the database's clock.
     sent_at: OffsetDateTime,
     lease: Duration,
-    check_at: Instant,
+    look_up_at: Instant,
     delay: Duration,
 }
 
@@ -53,13 +53,13 @@ impl UnconfirmedClaims {
 
     /// Remembers a claim by its tokens, which no other claim may use.
     pub(in crate::store) fn record(&self, lanes: Vec<i32>, tokens: Vec<i64>, sent_at: OffsetDateTime, lease: Duration) {
-        let (check_at, delay) = (Instant::now(), FIRST_DELAY);
-        self.0.lock().push(UnconfirmedClaim { lanes, tokens, sent_at, lease, check_at, delay });
+        let (look_up_at, delay) = (Instant::now(), FIRST_DELAY);
+        self.0.lock().push(UnconfirmedClaim { lanes, tokens, sent_at, lease, look_up_at, delay });
     }
 
     fn take_due(&self) -> Option<UnconfirmedClaim> {
         let mut claims = self.0.lock();
-        let due = claims.iter().position(|claim| claim.check_at <= Instant::now())?;
+        let due = claims.iter().position(|claim| claim.look_up_at <= Instant::now())?;
         Some(claims.swap_remove(due))
     }
 }
@@ -67,7 +67,7 @@ impl UnconfirmedClaims {
 impl Outbox {
     /// When to call [`Outbox::release_unconfirmed`] next; `None` if there is no unconfirmed claim.
     pub fn next_unconfirmed_lookup(&self) -> Option<Instant> {
-        self.unconfirmed.0.lock().iter().map(|claim| claim.check_at).min()
+        self.unconfirmed.0.lock().iter().map(|claim| claim.look_up_at).min()
     }
 
     /// Releases messages that this process has claimed without knowing it, because the reply was lost. Returns how many
@@ -77,12 +77,12 @@ impl Outbox {
         while let Some(mut claim) = self.unconfirmed.take_due() {
             let result = self.release_claim(&claim).await;
             // If there was no connection, nothing was looked up.
-            let is_checked = match &result {
+            let was_looked_up = match &result {
                 Ok(_) => true,
                 Err(error) => is_timeout(error),
             };
-            if is_checked {
-                claim.check_at = Instant::now() + claim.delay;
+            if was_looked_up {
+                claim.look_up_at = Instant::now() + claim.delay;
                 claim.delay *= 2;
             }
             // Stop once the backoff exceeds the lease: the messages are then reclaimed because their leases expire.

@@ -228,7 +228,7 @@ impl FailedGroup {
 pub(crate) struct BacklogCache {
     outbox: Outbox,
     /// Held during a count, so that only one runs at a time.
-    counting: Arc<tokio::sync::Mutex<()>>,
+    count_lock: Arc<tokio::sync::Mutex<()>>,
     cached: Arc<Mutex<Cached>>,
 }
 
@@ -252,7 +252,7 @@ impl Cached {
 
 impl BacklogCache {
     pub(crate) fn new(outbox: Outbox) -> Self {
-        Self { outbox, counting: Arc::default(), cached: Arc::default() }
+        Self { outbox, count_lock: Arc::default(), cached: Arc::default() }
     }
 
     /// The current count, or the previous one while a slow count runs. Runs at most one SQL statement.
@@ -269,7 +269,7 @@ impl BacklogCache {
     }
 
     async fn current(&self) -> Result<Arc<Backlog>, StoreError> {
-        let counting = self.counting.clone().lock_owned().await;
+        let count_lock = self.count_lock.clone().lock_owned().await;
         let previous = self.cached.lock().clone();
         let started_at = Instant::now();
         if previous.is_valid_at(started_at)
@@ -281,7 +281,7 @@ impl BacklogCache {
         // The count runs in its own task, so that later pages get the result even if this one stops waiting.
         let cache = self.clone();
         let count = tokio::spawn(async move {
-            let _counting = counting;
+            let _counting = count_lock;
             let backlog = Arc::new(cache.count().await?);
 
             let mut cached = cache.cached.lock();

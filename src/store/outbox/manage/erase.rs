@@ -21,10 +21,10 @@ use crate::{
 };
 
 /// The maximum number of messages that one statement examines.
-const WINDOW: usize = 2_000;
+const MAX_EXAMINED: usize = 2_000;
 
 /// The maximum number of messages that one transaction erases.
-const BATCH: usize = 500;
+const MAX_ERASED_PER_TRANSACTION: usize = 500;
 
 /// Planner settings that force index lookups, whatever Postgres estimates the size of a table to be.
 const FORCE_INDEX_LOOKUPS: &str =
@@ -115,7 +115,7 @@ impl Outbox {
             .with_retries("erase", || self.find_candidates(address, min_id, below))
             .await?;
 
-        let has_more = candidates.examined == WINDOW;
+        let has_more = candidates.examined == MAX_EXAMINED;
         let end = if has_more { candidates.last.unwrap_or(min_id) } else { min_id };
         let mut erased = ErasureResult {
             examined: candidates.examined,
@@ -130,7 +130,7 @@ impl Outbox {
         for id in &candidates.linked {
             batches.push((Day::from_id(*id), std::slice::from_ref(id)));
         }
-        for ids in candidates.to_erase.chunks(BATCH) {
+        for ids in candidates.to_erase.chunks(MAX_ERASED_PER_TRANSACTION) {
             batches.push((day, ids));
         }
         for (day, ids) in batches {
@@ -173,7 +173,7 @@ impl Outbox {
             "src/store/outbox/manage/erase_candidates.sql",
             min_id,
             below,
-            i64::try_from(WINDOW).unwrap_or(i64::MAX),
+            i64::try_from(MAX_EXAMINED).unwrap_or(i64::MAX),
             pattern.exact(),
             address.domain().as_bytes(),
             pattern.in_content(),

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The maximum number of messages that one statement moves.
-const BATCH: i64 = 1000;
+const MAX_MOVED_PER_STATEMENT: i64 = 1000;
 
 impl Outbox {
     /// Moves messages of chains that no sending process has in its settings to the default chain, with the same
@@ -99,13 +99,13 @@ impl Outbox {
                 "#,
                     from.as_i32(),
                     to.as_i32(),
-                    BATCH
+                    MAX_MOVED_PER_STATEMENT
                 )
                 .execute(&self.database.slow_query_pool)
             };
             let moved = self.database.slow_query_pool.with_retries("adopt", statement).await?.rows_affected();
             total += moved;
-            if moved < BATCH.unsigned_abs() {
+            if moved < MAX_MOVED_PER_STATEMENT.unsigned_abs() {
                 return Ok(total);
             }
         }

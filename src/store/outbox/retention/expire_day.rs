@@ -102,6 +102,7 @@ async fn is_empty(connection: &mut PgConnection, table: &str) -> sqlx::Result<bo
     let sql = format!("select not exists (select from {table})");
     match sqlx::raw_sql(AssertSqlSafe(sql)).fetch_one(connection).await {
         Ok(row) => sqlx::Row::try_get(&row, 0),
+        // No such table.
         Err(error) if has_code(&error, &["42P01"]) => Ok(true),
         Err(error) => Err(error),
     }
@@ -113,7 +114,7 @@ async fn execute(connection: &mut PgConnection, sql: String) -> sqlx::Result<()>
 
 /// The settings of the transaction that empties a day. The lock timeout is short because other sessions queue behind
 /// it. Index lookups are forced because the planner's statistics of an emptied partition are out of date.
-const SETTINGS: &str = "set local lock_timeout = '200ms'; set local enable_seqscan = off; \
+const EMPTY_DAY_SETTINGS: &str = "set local lock_timeout = '200ms'; set local enable_seqscan = off; \
                         set local enable_hashjoin = off; set local enable_mergejoin = off;";
 
 /// The timeout of each statement that runs while the day's partitions are locked exclusively.
@@ -123,19 +124,19 @@ const STEP_TIMEOUT: &str = "set local statement_timeout = '5s'";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::store) enum ExpiryResult {
     /// The partitions were emptied, and this many messages were removed.
-    Dropped(u64),
+    Emptied(u64),
     /// None of the day's messages was past retention.
-    Nothing,
+    NothingToRemove,
     /// Another process is emptying a day.
-    Busy,
+    HeldByAnotherProcess,
     /// Other sessions kept using the day's partitions, so the lock was not granted.
     LockTimedOut,
     /// Most of the messages must be kept, or so many that putting them back would block other sessions for too long.
     Postponed {
         /// How many messages have to be kept, as far as they were counted.
-        staying: i64,
+        kept: i64,
         /// How many messages the day has.
-        all: i64,
+        total: i64,
     },
 }
 
@@ -143,50 +144,50 @@ impl Outbox {
     /// Removes the messages of a day that were finished before `cutoff_day`. Postpones the day if the messages that
     /// must be kept are both more than half of its messages and more than `batch`. Runs one transaction, which blocks
     /// other sessions only for a limited time.
-    pub(in crate::store) async fn expire_day(
+    pub(in crate::store) async fn empty_day(
         &self,
         day: Day,
         cutoff_day: Day,
         batch: u32,
     ) -> sqlx::Result<ExpiryResult> {
-        let mut tx = self.database.slow_query_pool.begin(SETTINGS).await?;
-        match expire_day(&mut tx, day, cutoff_day, batch).await {
+        let mut tx = self.database.slow_query_pool.begin(EMPTY_DAY_SETTINGS).await?;
+        match empty_day(&mut tx, day, cutoff_day, batch).await {
             Ok(result) => tx.commit().await.map(|()| result),
             // Lock not available, or a deadlock.
             Err(error) if has_code(&error, &["55P03", "40P01"]) => Ok(ExpiryResult::LockTimedOut),
             // Another process has dropped the partitions.
-            Err(error) if has_code(&error, &["42P01"]) => Ok(ExpiryResult::Nothing),
+            Err(error) if has_code(&error, &["42P01"]) => Ok(ExpiryResult::NothingToRemove),
             Err(error) => Err(error),
         }
     }
 
     pub(in crate::store) async fn count_finished(&self, day: Day) -> sqlx::Result<u64> {
-        let (all, pending) = tally_of(&self.database.slow_query_pool, day).await?;
-        Ok(u64::try_from(all - pending).unwrap_or(0))
+        let (total, pending) = tally_of(&self.database.slow_query_pool, day).await?;
+        Ok(u64::try_from(total - pending).unwrap_or(0))
     }
 }
 
-async fn expire_day(tx: &mut Tx, day: Day, cutoff_day: Day, batch: u32) -> sqlx::Result<ExpiryResult> {
+async fn empty_day(tx: &mut Tx, day: Day, cutoff_day: Day, batch: u32) -> sqlx::Result<ExpiryResult> {
     let has_lock =
         sqlx::query_scalar!(r#"select pg_try_advisory_xact_lock($1) as "has_lock!""#, transaction::EMPTY_DAY)
             .fetch_one(&mut *tx)
             .await?;
     if !has_lock {
-        return Ok(ExpiryResult::Busy);
+        return Ok(ExpiryResult::HeldByAnotherProcess);
     }
     if !has_any_past_retention(tx, day, cutoff_day).await? {
-        return Ok(ExpiryResult::Nothing);
+        return Ok(ExpiryResult::NothingToRemove);
     }
-    let (all, staying) = count_staying(tx, day, cutoff_day).await?;
-    if staying > i64::from(batch) && staying > all / 2 {
-        return Ok(ExpiryResult::Postponed { staying, all });
+    let (total, kept) = count_kept(tx, day, cutoff_day).await?;
+    if kept > i64::from(batch) && kept > total / 2 {
+        return Ok(ExpiryResult::Postponed { kept, total });
     }
     sqlx::query!("select pg_advisory_xact_lock($1)", content_lock_key(day)).execute(&mut *tx).await?;
     run_template(tx, day, cutoff_day, include_str!("copy.sql")).await?;
     match empty_partitions(tx, day, cutoff_day).await {
-        Ok(dropped) => Ok(ExpiryResult::Dropped(dropped)),
+        Ok(removed) => Ok(ExpiryResult::Emptied(removed)),
         // The statement timed out: more rows had to be put back than expected.
-        Err(error) if has_code(&error, &["57014"]) => Ok(ExpiryResult::Postponed { staying, all }),
+        Err(error) if has_code(&error, &["57014"]) => Ok(ExpiryResult::Postponed { kept, total }),
         Err(error) => Err(error),
     }
 }
@@ -198,8 +199,8 @@ async fn empty_partitions(tx: &mut Tx, day: Day, cutoff_day: Day) -> sqlx::Resul
     let lock = format!("lock table only {messages}, only {events} in access exclusive mode; {STEP_TIMEOUT}");
     sqlx::raw_sql(AssertSqlSafe(lock)).execute(&mut *tx).await?;
     let rows = run_template(tx, day, cutoff_day, include_str!("expire_day.sql")).await?;
-    let dropped: i64 = rows.last().ok_or(sqlx::Error::RowNotFound)?.try_get("dropped")?;
-    Ok(u64::try_from(dropped).unwrap_or(0))
+    let removed: i64 = rows.last().ok_or(sqlx::Error::RowNotFound)?.try_get("dropped")?;
+    Ok(u64::try_from(removed).unwrap_or(0))
 }
 
 /// Whether a message of the day was finished before `cutoff_day`.
@@ -210,17 +211,17 @@ async fn has_any_past_retention(tx: &mut Tx, day: Day, cutoff_day: Day) -> sqlx:
 
 /// Returns how many messages the day has, and how many of them must be kept. Counting the recently finished messages
 /// stops once their number exceeds the day's total, which already shows that most must be kept.
-async fn count_staying(tx: &mut Tx, day: Day, cutoff_day: Day) -> sqlx::Result<(i64, i64)> {
-    let (all, pending) = tally_of(&mut *tx, day).await?;
+async fn count_kept(tx: &mut Tx, day: Day, cutoff_day: Day) -> sqlx::Result<(i64, i64)> {
+    let (total, pending) = tally_of(&mut *tx, day).await?;
     let sql =
         format!("select count(*) from (select from {} where finished_at >= $1 limit $2) as recent", day.table("event"));
     let recent: i64 = sqlx::query_scalar(AssertSqlSafe(sql))
         .bind(cutoff_day.start())
-        .bind(all.max(0) + 1)
+        .bind(total.max(0) + 1)
         .persistent(false)
         .fetch_one(tx)
         .await?;
-    Ok((all, pending + recent))
+    Ok((total, pending + recent))
 }
 
 /// How many messages of the day there are, and how many of them are not finished.

@@ -30,7 +30,8 @@ const LOG_TARGET: &str = "postrider::outbox::retention";
 pub struct RetentionJob {
     outbox: Outbox,
     settings: config::Retention,
-    /// The days whose expired data was completely removed, each with the cutoff day (`cutoff_day`) that was used.
+    /// The days whose expired data was completely removed, each with the cutoff day that was used. Days before the
+    /// cutoff day are past retention.
     processed: BTreeMap<Day, Day>,
     /// Like `processed`, for the days whose unneeded objects were deleted from the content store.
     swept: BTreeMap<Day, Day>,
@@ -38,7 +39,8 @@ pub struct RetentionJob {
     postponed: BTreeSet<Day>,
     /// The days that were skipped because other sessions were using their partitions. Each is logged once.
     locked: BTreeSet<Day>,
-    /// The warning that this database is a copy or has one (see `ownership.rs`). It is logged once.
+    /// The warning that this database and a clone of it (a restored backup, for example) use the same content store.
+    /// It is logged once.
     clone_warning: Option<&'static str>,
     /// The oldest day that had a partition at the last run.
     oldest: Option<Day>,
@@ -60,7 +62,7 @@ pub struct RetentionBacklog {
 pub struct RetentionResult {
     /// How many messages were removed because they were finished long enough ago.
     pub finished: u64,
-    /// How many failed messages were removed because nobody dealt with them in time.
+    /// How many failed messages were removed because nobody dealt with them within `retention.unresolved`.
     pub unresolved: u64,
     /// How many days are postponed because most of their messages have to be kept.
     pub days_postponed: usize,
@@ -118,7 +120,7 @@ impl RetentionJob {
         }
         // More messages pass retention only at midnight, so a processed day is skipped until then. But if failed
         // messages were removed, a day may have become empty, so all days are processed again.
-        self.processed.retain(|_, applied| *applied == cutoff_day && removed.unresolved == 0);
+        self.processed.retain(|_, cutoff_used| *cutoff_used == cutoff_day && removed.unresolved == 0);
 
         days.retain(|day, _| !self.processed.contains_key(day));
         for (day, tables) in days {
@@ -128,8 +130,8 @@ impl RetentionJob {
     }
 
     /// Reports what is still stored after the last run. Messages count as overdue only if their day could not be
-    /// locked. On the other days, the remaining messages finished too recently, are unfinished, or belong to a
-    /// postponed day.
+    /// locked. Messages of other days are kept on purpose: they are unfinished, they finished recently, or their day
+    /// is postponed.
     pub async fn backlog(&self) -> Result<RetentionBacklog, StoreError> {
         let mut overdue = 0;
         for day in &self.locked {
@@ -154,15 +156,17 @@ impl RetentionJob {
     /// Removes a day's data that is past retention, and returns the number of removed messages.
     async fn process_day(&mut self, day: Day, cutoff_day: Day, tables: &[Partition]) -> Result<u64, StoreError> {
         let result = if Partition::are_attached(tables, day) {
-            self.outbox.expire_day(day, cutoff_day, self.settings.batch).await?
+            self.outbox.empty_day(day, cutoff_day, self.settings.batch).await?
         } else {
-            ExpiryResult::Nothing
+            ExpiryResult::NothingToRemove
         };
-        self.log_reason(day, result);
-        let dropped = match result {
-            ExpiryResult::Dropped(dropped) => dropped,
-            ExpiryResult::Nothing => 0,
-            ExpiryResult::Busy | ExpiryResult::LockTimedOut | ExpiryResult::Postponed { .. } => return Ok(0),
+        self.log_if_kept(day, result);
+        let removed = match result {
+            ExpiryResult::Emptied(removed) => removed,
+            ExpiryResult::NothingToRemove => 0,
+            ExpiryResult::HeldByAnotherProcess | ExpiryResult::LockTimedOut | ExpiryResult::Postponed { .. } => {
+                return Ok(0);
+            }
         };
         // This also runs if another process emptied the day, because that process may not have removed the keys.
         self.outbox.remove_keys(day, self.settings.batch).await?;
@@ -171,24 +175,24 @@ impl RetentionJob {
         if !self.outbox.drop_if_empty(day, tables).await? {
             self.processed.insert(day, cutoff_day);
         }
-        Ok(dropped)
+        Ok(removed)
     }
 
     /// Logs why a day is kept, once each time the reason starts to apply.
-    fn log_reason(&mut self, day: Day, result: ExpiryResult) {
+    fn log_if_kept(&mut self, day: Day, result: ExpiryResult) {
         let table = day.table("message");
         if result != ExpiryResult::LockTimedOut {
             self.locked.remove(&day);
         } else if self.locked.insert(day) {
             tracing::warn!(target: LOG_TARGET, table, "partition kept: other sessions are using it; will retry");
         }
-        let ExpiryResult::Postponed { staying, all } = result else {
+        let ExpiryResult::Postponed { kept, total } = result else {
             self.postponed.remove(&day);
             return;
         };
         if self.postponed.insert(day) {
             tracing::warn!(
-                target: LOG_TARGET, table, staying, all,
+                target: LOG_TARGET, table, staying = kept, all = total,
                 "partition kept: most of its messages are still needed; will retry"
             );
         }

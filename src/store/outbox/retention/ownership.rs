@@ -1,10 +1,10 @@
-//! Decides whether this database may delete objects in its folder of the content store. A copy of the database has the
+//! Decides whether this database may delete objects in its folder of the content store. A clone of the database has the
 //! same folder, but does not know which objects the original needs.
 //!
-//! A copy restored from a dump can detect that it is a copy. A copy of the server's files cannot, because it looks like
-//! a promoted standby. So before each sweep (see `sweep.rs`), the owner stores a random ID, called a mark, both in the
-//! database and in the folder. A mark in the folder that is missing from the database shows that another database is
-//! running. Neither database can tell which is the original, so both stop deleting.
+//! A clone restored from a dump can detect that it is a clone. A clone made from the server's files cannot, because it
+//! looks like a promoted standby. So before each sweep (the deletion of unneeded objects), the owner stores a random
+//! ID, called a mark, both in the database and in the folder. A mark in the folder that is missing from the database
+//! shows that another database is running. Neither database can tell which is the original, so both stop deleting.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ use crate::{
 const LOG_TARGET: &str = "postrider::outbox::retention";
 
 /// How long a server deletes nothing after it was started or promoted, in addition to one `retention.interval`. If it
-/// is a copy, the original writes a mark during that time.
+/// is a clone, the original writes a mark during that time.
 const WAIT_ON_NEW_SERVER: Duration = Duration::from_secs(60 * 60);
 
 /// How long the mark of another database blocks deletion. That database may be a former primary whose last commit the
@@ -29,7 +29,7 @@ const MARK_LIFETIME: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 impl RetentionJob {
     /// Writes a mark to the folder if this database owns it, and returns whether this database may delete objects. Logs
-    /// a warning once if this database is a copy, or if a copy of it is running.
+    /// a warning once if this database is a clone, or if a clone of it is running.
     pub(super) async fn may_sweep(&mut self, store: &ContentStore) -> Result<bool, StoreError> {
         let database = &self.outbox.database.general_pool;
         let wait = WAIT_ON_NEW_SERVER + self.settings.interval;
@@ -59,7 +59,7 @@ impl RetentionJob {
         Ok(folder.was_unowned || folder.has_waited)
     }
 
-    /// The warning of the last sweep, if it deleted nothing because this database is a copy or a copy of it is running.
+    /// The warning of the last sweep, if it deleted nothing because this database is a clone or has a running clone.
     pub(crate) fn clone_warning(&self) -> Option<&'static str> {
         self.clone_warning
     }
@@ -76,7 +76,7 @@ impl Outbox {
     async fn mark_folder(&self, store: &ContentStore) -> Result<Vec<Mark>, StoreError> {
         let database = &self.database.general_pool;
         let id = store.new_object();
-        // Record the mark before writing it, so that no other process of this database mistakes it for a copy's.
+        // Record the mark before writing it, so that no other process of this database mistakes it for a clone's.
         let record =
             || sqlx::query!("insert into content_mark (id) values ($1) on conflict do nothing", id).execute(database);
         database.with_retries("remove", record).await?;

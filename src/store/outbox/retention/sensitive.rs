@@ -11,7 +11,7 @@ use crate::store::{
 };
 
 /// The maximum number of messages in one transaction, which takes a lock for each.
-const BATCH: i64 = 200;
+const BATCH_MESSAGES: i64 = 200;
 
 /// A batch ends once its content reaches this size, because the whole batch is held in memory.
 const BATCH_BYTES: i64 = 8 * 1024 * 1024;
@@ -22,8 +22,12 @@ impl Outbox {
         let (database, mut removed) = (&self.database.slow_query_pool, 0);
         loop {
             let statement = || {
-                sqlx::query_file_scalar!("src/store/outbox/retention/sensitive_finished.sql", BATCH, BATCH_BYTES)
-                    .fetch_all(database)
+                sqlx::query_file_scalar!(
+                    "src/store/outbox/retention/sensitive_finished.sql",
+                    BATCH_MESSAGES,
+                    BATCH_BYTES
+                )
+                .fetch_all(database)
             };
             let ids = database.with_retries("spent", statement).await?;
             if ids.is_empty() {

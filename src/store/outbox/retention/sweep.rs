@@ -19,12 +19,13 @@ impl RetentionJob {
     /// revisits each such day daily, since its failed messages are removed later.
     pub async fn sweep(&mut self) -> Result<u64, StoreError> {
         let Some(store) = self.outbox.content_store().cloned() else { return Ok(0) };
+        // A clone of the database may use the same content store, and still need objects that this one does not.
         if !self.may_sweep(&store).await? {
             return Ok(0);
         }
         let Some(now) = self.ran_at else { return Ok(0) };
         let cutoff_day = Day::from_time(now - self.settings.finished);
-        self.swept.retain(|_, applied| *applied == cutoff_day);
+        self.swept.retain(|_, cutoff_used| *cutoff_used == cutoff_day);
         let days = store.days().await?.into_iter().map(Day::from);
         let mut days: Vec<Day> = days.filter(|day| *day < cutoff_day && !self.swept.contains_key(day)).collect();
         if !days.is_empty() {
@@ -33,7 +34,7 @@ impl RetentionJob {
             let tables = self.outbox.list_partitions().await?;
             days.retain(|day| self.processed.contains_key(day) || tables.iter().all(|table| table.day != *day));
         }
-        let (mut deleted, mut failure) = (0, None);
+        let (mut deleted, mut first_error) = (0, None);
         for day in days {
             let sweep = async {
                 let needed = self.outbox.objects_of(day, self.settings.batch).await?;
@@ -45,10 +46,10 @@ impl RetentionJob {
                     self.swept.insert(day, cutoff_day);
                 }
                 // An error for one day must not stop the sweep of the other days.
-                Err(error) => failure = failure.or(Some(error)),
+                Err(error) => first_error = first_error.or(Some(error)),
             }
         }
-        failure.map_or(Ok(deleted), Err)
+        first_error.map_or(Ok(deleted), Err)
     }
 }
 
@@ -59,11 +60,18 @@ impl Outbox {
         let mut objects = HashSet::new();
         loop {
             let statement = || async {
-                // Wait while the day is being emptied, because the rows that are put back would not be visible.
+                // Emptying a day removes all its rows and reinserts those that are kept. The lock waits for that to
+                // end. Otherwise the kept rows could be missed, and their objects deleted.
                 let mut tx = self.begin_with_content_locks([day]).await?;
-                let packed = ContentKind::Fields.packed_version();
-                let rows =
-                    sqlx::query_file!("src/store/outbox/retention/locations.sql", from, to, packed, i64::from(batch));
+                // Only packed content can have its body in the content store.
+                let min_packed_version = ContentKind::Fields.packed_version();
+                let rows = sqlx::query_file!(
+                    "src/store/outbox/retention/locations.sql",
+                    from,
+                    to,
+                    min_packed_version,
+                    i64::from(batch)
+                );
                 let rows = rows.fetch_all(&mut tx).await?;
                 tx.commit().await.map(|()| rows)
             };

@@ -6,7 +6,7 @@ use uuid::Uuid;
 use crate::message::MessageId;
 
 /// The prefix of a token that points into the exact matches.
-const EXACT: &str = "exact-";
+const EXACT_PREFIX: &str = "exact-";
 
 /// The phases in which a list returns its messages. Each phase has the newest messages first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,14 +39,14 @@ impl PageCursor {
     /// Formats the cursor for use in a link.
     pub fn token(self) -> String {
         match self.phase {
-            Phase::Exact => format!("{EXACT}{}", self.below),
+            Phase::Exact => format!("{EXACT_PREFIX}{}", self.below),
             Phase::Remaining => self.below.to_string(),
         }
     }
 
     /// Parses a [`token`](Self::token). A message ID is also a valid token.
     pub fn parse(token: &str) -> Option<Self> {
-        let (phase, id) = match token.strip_prefix(EXACT) {
+        let (phase, id) = match token.strip_prefix(EXACT_PREFIX) {
             Some(id) => (Phase::Exact, id),
             None => (Phase::Remaining, token),
         };

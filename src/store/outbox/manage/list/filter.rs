@@ -149,6 +149,7 @@ impl Filter {
     pub(super) fn ids(&self) -> (Uuid, Uuid) {
         (
             self.accepted_after.map_or(Uuid::nil(), |time| first_id_at(time, 0)),
+            // An id has only whole milliseconds, so the millisecond of the time itself must be included.
             self.accepted_before.map_or(Uuid::max(), |time| first_id_at(time, 1)),
         )
     }

@@ -26,7 +26,7 @@ pub(crate) use self::search::SearchText;
 pub(crate) use self::summaries::Summary;
 use self::{
     summaries::{Criteria, Subjects},
-    window::{Bounds, Lookup, WINDOW},
+    window::{Bounds, Lookup, MAX_WINDOW_WORK},
 };
 use crate::{
     message::MessageId,
@@ -34,17 +34,17 @@ use crate::{
 };
 
 /// The maximum number of messages that are examined for one page. If few of them match, the page is short.
-const MAX_EXAMINED: usize = 20_000;
+const MAX_PAGE_WORK: usize = 20_000;
 
 /// One lookup in a day's indexes counts as much work as examining this many messages.
 const LOOKUP_WORK: usize = 50;
 
 /// After this time a page ends with its current window, but only once it has done a full window's work. This lets one
 /// call search a small outbox completely, even on a busy machine.
-const PAGE_TIME: Duration = Duration::from_millis(300);
+const PAGE_TIME_LIMIT: Duration = Duration::from_millis(300);
 
 /// A page ends after so many bytes of addresses, subjects and replies, well below the 4 MiB that gRPC clients accept.
-const PAGE_BYTES: usize = 1 << 20;
+const MAX_PAGE_BYTES: usize = 1 << 20;
 
 /// Selects the messages to list. A message must match every condition that is set.
 #[derive(Clone, Default)]
@@ -131,7 +131,7 @@ impl Outbox {
                     _ => day.ids(),
                 };
                 let bounds = Bounds { min_id: min_id.max(first), below: below.min(next), size: limit + 1 };
-                if let ControlFlow::Break(next) = self.fill(&mut page, criteria, lookup, bounds).await? {
+                if let ControlFlow::Break(next) = self.fill_page(&mut page, criteria, lookup, bounds).await? {
                     return Ok(page.finish(Some(next)));
                 }
             }
@@ -148,7 +148,7 @@ impl Outbox {
     }
 
     /// Adds the matches of one day to the page. Breaks with where to continue if the page ends.
-    async fn fill(
+    async fn fill_page(
         &self,
         page: &mut PageBuilder,
         criteria: Criteria<'_>,
@@ -159,7 +159,7 @@ impl Outbox {
             if page.is_budget_used_up() {
                 return Ok(ControlFlow::Break(PageCursor { phase: criteria.phase, below: bounds.below }));
             }
-            bounds.size = bounds.size.min(WINDOW).min(MAX_EXAMINED - page.work);
+            bounds.size = bounds.size.min(MAX_WINDOW_WORK).min(MAX_PAGE_WORK - page.work);
             let found = match lookup {
                 Some(lookup) => self.find_by_index(lookup, bounds).await?,
                 None => None,
@@ -230,7 +230,7 @@ struct PageBuilder {
     has_exact_matches: bool,
     limit: usize,
     bytes: usize,
-    /// The work done so far, in the unit of [`WINDOW`].
+    /// The work done so far, in the unit of [`MAX_WINDOW_WORK`].
     work: usize,
     started_at: Instant,
 }
@@ -250,7 +250,7 @@ impl PageBuilder {
 
     /// Adds a message, or breaks with where to continue if the page is full.
     fn add(&mut self, phase: Phase, message: Summary) -> ControlFlow<PageCursor> {
-        let is_full = self.messages.len() == self.limit || self.bytes > PAGE_BYTES;
+        let is_full = self.messages.len() == self.limit || self.bytes > MAX_PAGE_BYTES;
         if is_full && let Some(end) = self.end {
             return ControlFlow::Break(end);
         }
@@ -275,6 +275,6 @@ impl PageBuilder {
 
     /// Whether the page may not examine any more messages.
     fn is_budget_used_up(&self) -> bool {
-        self.work >= MAX_EXAMINED || (self.work >= WINDOW && self.started_at.elapsed() > PAGE_TIME)
+        self.work >= MAX_PAGE_WORK || (self.work >= MAX_WINDOW_WORK && self.started_at.elapsed() > PAGE_TIME_LIMIT)
     }
 }

@@ -133,7 +133,7 @@ impl Outbox {
                 ids.sort_unstable_by(|one, other| other.cmp(one));
             }
 
-            let mut rows = matching(&mut tx, criteria, &ids, wanted).await?;
+            let mut rows = read_matching(&mut tx, criteria, &ids, wanted).await?;
             if message_texts.is_empty() && criteria.subjects == Subjects::Read {
                 let matched: HashSet<Uuid> = rows.iter().map(|row| row.id).collect();
                 window.truncate_to_read_limit(|id| matched.contains(id));
@@ -151,7 +151,12 @@ impl Outbox {
     }
 }
 
-async fn matching(tx: &mut Tx, criteria: Criteria<'_>, ids: &[Uuid], wanted: usize) -> sqlx::Result<Vec<SummaryRow>> {
+async fn read_matching(
+    tx: &mut Tx,
+    criteria: Criteria<'_>,
+    ids: &[Uuid],
+    wanted: usize,
+) -> sqlx::Result<Vec<SummaryRow>> {
     if ids.is_empty() {
         return Ok(Vec::new());
     }

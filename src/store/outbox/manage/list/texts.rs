@@ -12,14 +12,14 @@ use crate::store::{database::Tx, day::id_range};
 const INITIAL_PREFIX_BYTES: i32 = 384;
 
 /// The field `subject` of `stored::Content`. Before it come the mailboxes, and `head_length` if there is one.
-const SUBJECT: u32 = 6;
-const HEAD_LENGTH: u32 = 14;
+const SUBJECT_FIELD: u32 = 6;
+const HEAD_LENGTH_FIELD: u32 = 14;
 
 /// The fields `to`, `cc` and `bcc` of `stored::Content`.
-const RECIPIENTS: RangeInclusive<u32> = 2..=4;
+const RECIPIENT_FIELDS: RangeInclusive<u32> = 2..=4;
 
 /// The field `name` of `stored::Mailbox`.
-const NAME: u32 = 2;
+const NAME_FIELD: u32 = 2;
 
 /// The searchable texts of a message. No `Debug`, since it has addresses and a subject.
 pub(super) struct MessageTexts {
@@ -85,14 +85,14 @@ pub(super) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<Me
 fn read_head(mut head: &[u8], names: &mut Vec<String>) -> Option<String> {
     loop {
         let (field, wire_type) = decode_key(&mut head).ok()?;
-        if wire_type != WireType::LengthDelimited || (field > SUBJECT && field != HEAD_LENGTH) {
+        if wire_type != WireType::LengthDelimited || (field > SUBJECT_FIELD && field != HEAD_LENGTH_FIELD) {
             return Some(String::new());
         }
         let value = take_value(&mut head)?;
-        if field == SUBJECT {
+        if field == SUBJECT_FIELD {
             return Some(String::from_utf8_lossy(value).into_owned());
         }
-        if RECIPIENTS.contains(&field) {
+        if RECIPIENT_FIELDS.contains(&field) {
             names.extend(name_in(value));
         }
     }
@@ -103,7 +103,7 @@ fn name_in(mut mailbox: &[u8]) -> Option<String> {
     while !mailbox.is_empty() {
         let (field, _) = decode_key(&mut mailbox).ok()?;
         let value = take_value(&mut mailbox)?;
-        if field == NAME {
+        if field == NAME_FIELD {
             return Some(String::from_utf8_lossy(value).into_owned());
         }
     }

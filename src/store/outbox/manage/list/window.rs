@@ -9,11 +9,11 @@ use crate::store::{
 };
 
 /// The maximum work in one window. The unit of work is examining one message with small content.
-pub(super) const WINDOW: usize = 2_000;
+pub(super) const MAX_WINDOW_WORK: usize = 2_000;
 
 /// This many bytes of content count as one more unit of work, because Postgres reads the whole value even to decompress
 /// only its beginning.
-const BYTES_PER_MESSAGE: i64 = 32 * 1024;
+const BYTES_PER_WORK_UNIT: i64 = 32 * 1024;
 
 const TRACE_ID_DIGITS: usize = 32;
 
@@ -71,7 +71,7 @@ pub(super) struct IdWindow {
     pub ids: Vec<Uuid>,
     /// The content size of each message in `ids`.
     sizes: Vec<i64>,
-    /// The work of reading the content of these messages, in the unit of [`WINDOW`].
+    /// The work of reading the content of these messages, in the unit of [`MAX_WINDOW_WORK`].
     pub read_work: usize,
     /// Whether this is the last window within the bounds.
     pub is_last: bool,
@@ -87,11 +87,11 @@ impl IdWindow {
     pub(crate) fn truncate_to_read_limit(&mut self, is_read: impl Fn(&Uuid) -> bool) {
         let mut length = 0;
         for (id, size) in self.ids.iter().zip(&self.sizes) {
-            if self.read_work >= WINDOW {
+            if self.read_work >= MAX_WINDOW_WORK {
                 break;
             }
             if is_read(id) {
-                self.read_work += usize::try_from(size / BYTES_PER_MESSAGE).unwrap_or(0);
+                self.read_work += usize::try_from(size / BYTES_PER_WORK_UNIT).unwrap_or(0);
             }
             length += 1;
         }
