@@ -410,8 +410,8 @@ mod tests {
         ] {
             assert_eq!(join_words(value, str::to_owned, read).as_deref(), Ok(expected), "{value}");
         }
-        assert_eq!(join_words("=?x-klingon?Q?a?=", encoded, read), Err("x-klingon".to_owned()));
-        assert_eq!(join_words("1 =? 2 ?b?", encoded, read), Ok("1 =? 2 ?b?".to_owned()));
+        assert_eq!(join_words("=?x-klingon?Q?a?=", to_encoded_word, read), Err("x-klingon".to_owned()));
+        assert_eq!(join_words("1 =? 2 ?b?", to_encoded_word, read), Ok("1 =? 2 ?b?".to_owned()));
     }
 
     #[test]

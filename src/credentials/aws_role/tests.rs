@@ -82,7 +82,7 @@ fn refusals_contain_the_error_code_of_aws() {
             "<ErrorResponse><Error><Type>Sender</Type><Code>{code}</Code><Message>no</Message></Error></ErrorResponse>"
         )
     };
-    let read = |status, body: &str| container.read(&ApiResponse::example(status, &[], body)).err().unwrap();
+    let read = |status, body: &str| container.read_json(&ApiResponse::example(status, &[], body)).err().unwrap();
     let read_xml = |status, body: &str| sts.read_xml(&ApiResponse::example(status, &[], body)).err().unwrap();
     for (refusal, expected) in [
         (
