@@ -40,7 +40,7 @@ impl DatabaseState {
     }
 
     /// Whether it can at least answer queries, such as for the status of a message.
-    pub fn answers(self) -> bool {
+    pub fn answers_queries(self) -> bool {
         matches!(self, Self::Healthy | Self::ReadOnly | Self::DiskFull)
     }
 }

@@ -20,7 +20,7 @@ use crate::{
     delivery,
     intake::{self, Caller, Protocol},
     message::MessageId,
-    policy::request::cut,
+    policy::request::truncate_with_ellipsis,
     proto::{v1 as pb, v1::email_service_server::EmailService},
 };
 
@@ -164,7 +164,7 @@ fn parse_distinct_ids(message_ids: Vec<String>) -> Vec<(String, Result<MessageId
     let mut parsed = Vec::new();
     for text in message_ids {
         let id = read_id(&text);
-        let text = cut(text, QUOTED_ID_BYTES);
+        let text = truncate_with_ellipsis(text, QUOTED_ID_BYTES);
         // Two spellings of the same ID are duplicates too.
         let key = match &id {
             Ok(id) => id.to_string(),

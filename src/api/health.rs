@@ -73,7 +73,7 @@ impl GrpcHealth {
                 PROVIDERS => providers,
                 SQL_INTAKE => sql_intake.is_none(),
                 // Most operator calls only read, and operators need them to diagnose the database's fault.
-                OPERATOR => database.answers(),
+                OPERATOR => database.answers_queries(),
                 _ => database == DatabaseState::Healthy,
             };
             let status = if is_serving { ServingStatus::Serving } else { ServingStatus::NotServing };

@@ -5,7 +5,7 @@ use tonic::Status;
 
 use super::errors;
 use crate::{
-    policy::request::{MAX_IDEMPOTENCY_KEY, is_idempotency_key},
+    policy::request::{MAX_IDEMPOTENCY_KEY_BYTES, is_idempotency_key},
     proto::v1 as pb,
 };
 
@@ -44,7 +44,7 @@ fn apply_with_suffix(headers: &HeaderMap, request: &mut pb::SendEmailRequest, su
             return Ok(());
         }
     }
-    let max = MAX_IDEMPOTENCY_KEY - suffix.len();
+    let max = MAX_IDEMPOTENCY_KEY_BYTES - suffix.len();
     Err(errors::invalid_field(HEADER, format!("is not up to {max} bytes of UTF-8 without control characters")))
 }
 

@@ -270,7 +270,7 @@ impl FailoverRound {
     pub(super) fn other_recipients(&self, offered: &[RecipientIndex]) -> OtherRecipients {
         let accepted = self.offer.accepted_before || self.round.has_class(OutcomeClass::Accepted);
         let is_left_open = self.round.still_open(&self.offer.open).iter().any(|open| !offered.contains(open));
-        if accepted || is_left_open { OtherRecipients::Reached } else { OtherRecipients::Refused }
+        if accepted || is_left_open { OtherRecipients::MayHaveEmail } else { OtherRecipients::NoneOrRejected }
     }
 
     /// The earliest time at which a provider is available that can send the message to the open recipients. Leaves out

@@ -49,7 +49,8 @@ pub(crate) async fn send_notice(
         Err(violations) => return vec![failed_step(violations.summary())],
     };
     let recipients: Vec<RecipientIndex> = (0..=u16::MAX).take(message.email.to.len()).map(RecipientIndex).collect();
-    if let Some(missing) = adapter.capabilities().missing(&message.email, &recipients, OtherRecipients::Refused) {
+    if let Some(missing) = adapter.capabilities().missing(&message.email, &recipients, OtherRecipients::NoneOrRejected)
+    {
         return vec![failed_step(missing.to_string())];
     }
     let request = SendRequest {

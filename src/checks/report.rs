@@ -71,7 +71,7 @@ impl CheckReporter {
             return;
         };
         // These problems are logged elsewhere: failed emails by the chain, and a demotion by the code that demotes.
-        if matches!(problem.source, ProblemOrigin::Emails | ProblemOrigin::Demotion) {
+        if matches!(problem.origin, ProblemOrigin::Emails | ProblemOrigin::Demotion) {
             return;
         }
 

@@ -163,7 +163,8 @@ pub(super) async fn send(
         Err(violations) => return TestEmailResult::not_sent(&violations.summary()),
     };
     let recipients = vec![RecipientIndex(0)];
-    if let Some(missing) = adapter.capabilities().missing(&message.email, &recipients, OtherRecipients::Refused) {
+    if let Some(missing) = adapter.capabilities().missing(&message.email, &recipients, OtherRecipients::NoneOrRejected)
+    {
         return TestEmailResult::not_sent(&missing.to_string());
     }
     let request = SendRequest {

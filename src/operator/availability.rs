@@ -66,7 +66,7 @@ impl ProviderView {
         unavailable_since: Option<OffsetDateTime>,
     ) -> Self {
         let is_probing = provider.circuit == CircuitState::HalfOpen || unavailable_since.is_some();
-        let problem_origin = provider.assessment.problem.as_ref().map(|problem| problem.source);
+        let problem_origin = provider.assessment.problem.as_ref().map(|problem| problem.origin);
         let has_failed_test = matches!(problem_origin, Some(ProblemOrigin::Check | ProblemOrigin::TestEmail));
         let is_demoted = provider.demotions.iter().any(|demotion| demotion.scope.is_all());
 
@@ -91,7 +91,7 @@ impl ProviderView {
 
     /// The provider's current problem, unless that problem is a demotion.
     pub(crate) fn problem(&self) -> Option<&ProviderProblem> {
-        self.provider.assessment.problem.as_ref().filter(|problem| problem.source != ProblemOrigin::Demotion)
+        self.provider.assessment.problem.as_ref().filter(|problem| problem.origin != ProblemOrigin::Demotion)
     }
 }
 

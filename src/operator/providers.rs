@@ -77,7 +77,7 @@ impl Operator {
             let record = records.remove(name).unwrap_or_default();
             let mut summary = ProviderSummary::new(state, record, self.store.outbox.clock().now());
             if let Some(problem) = &mut summary.assessment.problem
-                && problem.source == ProblemOrigin::Emails
+                && problem.origin == ProblemOrigin::Emails
                 && let Some(latest) = self.store.checks.failed_attempts(name).await?.into_iter().next()
             {
                 problem.reply = latest.reply;

@@ -129,7 +129,7 @@ pub(crate) fn detect_content_type(file: DraftAttachment) -> Option<String> {
     attachments::parse(vec![file], 1, Some(&all), &mut Violations::default()).pop().map(|file| file.content_type)
 }
 
-/// The header that stands for a field of the API.
+/// The header that corresponds to a field of the API. The remaining fields that can be invalid are the tags.
 fn header_for_field(field: &str) -> &'static str {
     match field {
         "idempotency_key" => own_headers::IDEMPOTENCY_KEY,

@@ -38,7 +38,7 @@ use crate::{
 };
 
 /// The setting that allows more types of attachments.
-const EXTRA_TYPES: &str = "policy.extra_attachment_types";
+const EXTRA_TYPES_SETTING: &str = "policy.extra_attachment_types";
 
 /// The policy of each client. Clones share their data.
 #[derive(Clone, Debug)]
@@ -55,7 +55,7 @@ impl Policies {
             // A violation names the setting that would allow the type. For a client with its own list of types, that is
             // the client's setting.
             if client.policy.attachment_types.is_some() || client.policy.extra_attachment_types.is_some() {
-                policy.attachment_types.setting = format!("clients.{name}.{EXTRA_TYPES}");
+                policy.attachment_types.setting = format!("clients.{name}.{EXTRA_TYPES_SETTING}");
             }
             (name.clone(), Arc::new(policy))
         });
@@ -114,7 +114,7 @@ impl Policy {
             senders: DomainPatterns::new(&settings.sender_domains),
             recipients: RecipientAllowlist::new(&settings.recipients),
             document_types: settings.document_types.iter().cloned().collect(),
-            attachment_types: AttachmentRules { allowed, setting: EXTRA_TYPES.to_owned() },
+            attachment_types: AttachmentRules { allowed, setting: EXTRA_TYPES_SETTING.to_owned() },
         }
     }
 

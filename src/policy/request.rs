@@ -9,10 +9,10 @@ use time::{Duration, OffsetDateTime};
 use crate::message::{Priority, UnknownOutcome};
 
 /// The longest idempotency key in bytes.
-pub(crate) const MAX_IDEMPOTENCY_KEY: usize = 255;
+pub(crate) const MAX_IDEMPOTENCY_KEY_BYTES: usize = 255;
 
 /// The longest correlation id in characters.
-pub(crate) const MAX_CORRELATION_ID: usize = 128;
+pub(crate) const MAX_CORRELATION_ID_CHARS: usize = 128;
 
 /// How far in the future `send_at` can be.
 pub(crate) const MAX_SEND_AHEAD: Duration = Duration::days(30);
@@ -47,9 +47,9 @@ pub struct EmailRequest {
 impl EmailRequest {
     /// Checks the fields outside the email; `now` is the database's time.
     pub(super) fn check(&self, now: OffsetDateTime, violations: &mut Violations) {
-        check_bytes("idempotency_key", &self.idempotency_key, MAX_IDEMPOTENCY_KEY, violations);
+        check_bytes("idempotency_key", &self.idempotency_key, MAX_IDEMPOTENCY_KEY_BYTES, violations);
         if !self.correlation_id.is_empty() && !is_correlation_id(&self.correlation_id) {
-            let description = format!("must be at most {MAX_CORRELATION_ID} printable ASCII characters");
+            let description = format!("must be at most {MAX_CORRELATION_ID_CHARS} printable ASCII characters");
             violations.add("correlation_id", description);
         }
         if self.send_at.is_some_and(|at| at - now > MAX_SEND_AHEAD) {
@@ -68,13 +68,13 @@ impl EmailRequest {
 
 /// Whether the text is a valid idempotency key: up to 255 bytes without control characters.
 pub(crate) fn is_idempotency_key(text: &str) -> bool {
-    text.len() <= MAX_IDEMPOTENCY_KEY && !text.contains(is_control)
+    text.len() <= MAX_IDEMPOTENCY_KEY_BYTES && !text.contains(is_control)
 }
 
 /// Whether the text is a valid correlation id: 1 to 128 printable ASCII characters, including spaces. This is also used
 /// for IDs in a call's metadata, where an invalid ID is replaced instead of refused.
 pub(crate) fn is_correlation_id(text: &str) -> bool {
-    (1..=MAX_CORRELATION_ID).contains(&text.len()) && text.bytes().all(|b| (b' '..=b'~').contains(&b))
+    (1..=MAX_CORRELATION_ID_CHARS).contains(&text.len()) && text.bytes().all(|b| (b' '..=b'~').contains(&b))
 }
 
 /// An email as the caller wrote it, not parsed or checked. The fields are those of the API's `Email`; an empty text
@@ -189,7 +189,10 @@ impl Violations {
         let all_are_listed = self.listed.len() == self.count;
         self.count += 1;
         if all_are_listed {
-            let (field, description) = (cut(field.into(), MAX_TEXT_BYTES), cut(description.into(), MAX_TEXT_BYTES));
+            let (field, description) = (
+                truncate_with_ellipsis(field.into(), MAX_TEXT_BYTES),
+                truncate_with_ellipsis(description.into(), MAX_TEXT_BYTES),
+            );
             self.bytes += field.len() + description.len() + OVERHEAD_BYTES;
             if self.bytes <= MAX_LISTED_BYTES {
                 self.listed.push(Violation { field, description });
@@ -248,7 +251,7 @@ impl Violations {
             count => format!("the request has {count} violations: "),
         };
         let texts: Vec<String> = self.listed.iter().map(|v| format!("{}: {}", v.field, v.description)).collect();
-        cut(start + &texts.join("; "), MAX_SUMMARY_BYTES)
+        truncate_with_ellipsis(start + &texts.join("; "), MAX_SUMMARY_BYTES)
     }
 }
 
@@ -261,7 +264,7 @@ pub(crate) fn check_time(field: &str, time: Option<OffsetDateTime>) -> Result<Of
 }
 
 /// Truncates a text that is longer than `limit` bytes, and then appends "…".
-pub(crate) fn cut(mut text: String, limit: usize) -> String {
+pub(crate) fn truncate_with_ellipsis(mut text: String, limit: usize) -> String {
     if text.len() > limit {
         text.truncate(text.floor_char_boundary(limit));
         text.push('…');

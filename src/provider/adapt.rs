@@ -28,11 +28,11 @@ const EXTENSIONS: [(&str, &str); 6] = [
 /// indexes.
 pub(super) fn adapt_to_limits(email: &mut Email, limits: &Capabilities) -> Repairs {
     let mut repairs = Repairs::new();
-    if !limits.without_subject && email.subject.trim().is_empty() {
+    if !limits.allows_empty_subject && email.subject.trim().is_empty() {
         NO_SUBJECT.clone_into(&mut email.subject);
         repairs.insert(Repair::SubjectAdded);
     }
-    if !limits.without_to && email.to.is_empty() && !email.cc.is_empty() {
+    if !limits.allows_empty_to && email.to.is_empty() && !email.cc.is_empty() {
         email.to = std::mem::take(&mut email.cc);
         repairs.insert(Repair::CcAsTo);
     }
@@ -55,14 +55,14 @@ fn adapt_mailboxes(email: &mut Email, limits: &Capabilities, repairs: &mut Repai
     let Email { from, to, cc, bcc, reply_to, .. } = email;
     let mailboxes = [&mut *to, &mut *cc, bcc, reply_to].into_iter().flatten().chain([from]);
     for name in mailboxes.filter_map(|mailbox| mailbox.name.as_mut()) {
-        if let Some((end, _)) = limits.max_name.and_then(|max| name.char_indices().nth(max)) {
+        if let Some((end, _)) = limits.max_name_chars.and_then(|max| name.char_indices().nth(max)) {
             name.truncate(end);
             repairs.insert(Repair::NameCut);
         }
     }
 
     for list in [to, cc] {
-        if limits.max_header.is_some_and(|max| capabilities::list_length(list.iter()) > max) {
+        if limits.max_header_chars.is_some_and(|max| capabilities::mailbox_list_length(list.iter()) > max) {
             for mailbox in list.iter_mut() {
                 mailbox.name = None;
             }
@@ -74,20 +74,23 @@ fn adapt_mailboxes(email: &mut Email, limits: &Capabilities, repairs: &mut Repai
 fn adapt_headers(headers: &mut Vec<EmailHeader>, limits: &Capabilities, repairs: &mut Repairs) {
     let mut first_index_by_name = HashMap::new();
     for header in std::mem::take(headers) {
-        let is_too_long = limits.max_header.is_some_and(|max| capabilities::header_length(&header) > max);
-        if is_too_long || (!limits.non_ascii_headers && capabilities::is_encoded(&header.value)) {
+        let is_too_long = limits.max_header_chars.is_some_and(|max| capabilities::header_length(&header) > max);
+        if is_too_long || (!limits.allows_non_ascii_headers && capabilities::needs_encoded_words(&header.value)) {
             repairs.insert(Repair::HeaderLeftOut);
             continue;
         }
         let name = header.name.to_ascii_lowercase();
         let may_repeat = limits.repeated_headers.allows(&name);
-        let index = *first_index_by_name.entry(name).or_insert(headers.len());
-        let Some(first) = headers.get_mut(index).filter(|_| !may_repeat) else {
+        let next_index = headers.len();
+        let first_index = *first_index_by_name.entry(name).or_insert(next_index);
+        let is_first = first_index == next_index;
+        if is_first || may_repeat {
             headers.push(header);
             continue;
-        };
+        }
         // The provider allows this header only once. Free text is joined to the first value; other values are dropped.
         repairs.insert(Repair::RepeatedHeader);
+        let first = &mut headers[first_index];
         let joined = format!("{}, {}", first.value, header.value);
         let is_text = HeaderKind::for_name(&header.name) == HeaderKind::Text;
         if is_text && first.value != header.value && joined.len() <= MAX_JOINED_BYTES {
@@ -100,17 +103,17 @@ fn adapt_file(file: &mut Attachment, limits: &Capabilities, repairs: &mut Repair
     if !limits.inline_images && file.content_id.take().is_some() {
         repairs.insert(Repair::ImageAttached);
     }
-    if !limits.empty_files && file.content.is_empty() {
+    if !limits.allows_empty_files && file.content.is_empty() {
         file.content = Bytes::from_static(b"\n");
         repairs.insert(Repair::EmptyFile);
     }
     if !limits.attachments.allows(&file.filename) {
-        repairs.extend(rename(file, limits.attachments));
+        repairs.extend(rename_or_zip(file, limits.attachments));
     }
 }
 
 /// Appends an accepted extension that matches the file's type. If there is none, puts the file into a ZIP archive.
-fn rename(file: &mut Attachment, allowed: AttachmentNames) -> Option<Repair> {
+fn rename_or_zip(file: &mut Attachment, allowed: AttachmentNames) -> Option<Repair> {
     let media_type = file.content_type.split(';').next().unwrap_or_default();
     if let Some((_, extension)) = EXTENSIONS.iter().find(|(known_type, _)| *known_type == media_type)
         && let Some(name) = with_extension(&file.filename, extension, allowed)
@@ -140,6 +143,13 @@ fn with_extension(filename: &str, extension: &str, allowed: AttachmentNames) -> 
 
 /// A ZIP archive with one uncompressed file (PKWARE's APPNOTE, section 4.3). The same file gives the same bytes.
 fn zip_archive(name: &str, content: &[u8]) -> Option<Bytes> {
+    const LOCAL_HEADER_SIGNATURE: &[u8] = b"PK\x03\x04";
+    const CENTRAL_HEADER_SIGNATURE: &[u8] = b"PK\x01\x02";
+    const END_RECORD_SIGNATURE: &[u8] = b"PK\x05\x06";
+    const MADE_BY_VERSION_2_0: &[u8] = b"\x14\0";
+    // The comment length, the disk number, the file attributes and the offset of the local header are all zero.
+    const CENTRAL_HEADER_ZEROS: &[u8] = &[0; 14];
+
     let mut crc = flate2::Crc::new();
     crc.update(content);
     let size = u32::try_from(content.len()).ok()?;
@@ -150,15 +160,20 @@ fn zip_archive(name: &str, content: &[u8]) -> Option<Bytes> {
         entry.put_u32_le(number);
     }
     entry.put_u16_le(name.len().try_into().ok()?);
-    entry.put_u16_le(0);
+    entry.put_u16_le(0); // The length of the extra field.
 
-    let directory = [b"PK\x01\x02\x14\0".as_slice(), &entry, &[0; 14], name.as_bytes()].concat();
-    let directory_start = u32::try_from(4 + entry.len() + name.len() + content.len()).ok()?;
-    let mut end = b"PK\x05\x06\0\0\0\0\x01\0\x01\0".to_vec();
+    let directory =
+        [CENTRAL_HEADER_SIGNATURE, MADE_BY_VERSION_2_0, &entry, CENTRAL_HEADER_ZEROS, name.as_bytes()].concat();
+    let directory_start =
+        u32::try_from(LOCAL_HEADER_SIGNATURE.len() + entry.len() + name.len() + content.len()).ok()?;
+    let mut end = END_RECORD_SIGNATURE.to_vec();
+    end.put_u32_le(0); // Two disk numbers.
+    end.put_u16_le(1); // The entries on this disk.
+    end.put_u16_le(1); // The entries in total.
     end.put_u32_le(directory.len().try_into().ok()?);
     end.put_u32_le(directory_start);
-    end.put_u16_le(0);
-    Some([b"PK\x03\x04".as_slice(), &entry, name.as_bytes(), content, &directory, &end].concat().into())
+    end.put_u16_le(0); // The length of the comment.
+    Some([LOCAL_HEADER_SIGNATURE, &entry, name.as_bytes(), content, &directory, &end].concat().into())
 }
 
 #[cfg(test)]
@@ -182,8 +197,8 @@ mod tests {
     fn headers_are_joined_or_left_out() {
         let limits = Capabilities {
             repeated_headers: RepeatedHeaders::None,
-            non_ascii_headers: false,
-            max_header: Some(100),
+            allows_non_ascii_headers: false,
+            max_header_chars: Some(100),
             ..Capabilities::unlimited()
         };
         let headers = |all: &[(&str, &str)]| -> Vec<EmailHeader> {

@@ -20,21 +20,21 @@ pub struct Capabilities {
     /// Whether it supports images inside the HTML.
     pub inline_images: bool,
     /// Whether it accepts empty attachments, which only MIME emails have.
-    pub empty_files: bool,
+    pub allows_empty_files: bool,
     pub attachments: AttachmentNames,
     /// The longest display name, in characters.
-    pub max_name: Option<usize>,
+    pub max_name_chars: Option<usize>,
     /// The most `reply_to` addresses.
     pub max_reply_to: Option<usize>,
     /// The longest header, in characters: a custom header, or one that lists recipients.
-    pub max_header: Option<usize>,
+    pub max_header_chars: Option<usize>,
     /// Whether custom headers may have non-ASCII values. Most adapters encode them (RFC 2047).
-    pub non_ascii_headers: bool,
+    pub allows_non_ascii_headers: bool,
     pub repeated_headers: RepeatedHeaders,
     /// Whether a message may have no recipient in To.
-    pub without_to: bool,
+    pub allows_empty_to: bool,
     /// Whether a message may have no subject.
-    pub without_subject: bool,
+    pub allows_empty_subject: bool,
     /// Whether it supports non-ASCII local parts (RFC 6531).
     pub smtputf8: bool,
     /// The MIME content that the provider accepts in an original: 7-bit, 8-bit bodies, or also UTF-8 headers. `None` if
@@ -77,9 +77,9 @@ pub enum AttachmentNames {
 pub(crate) enum OtherRecipients {
     /// There are no other recipients, or all of them were rejected. Nobody else has the email, so its headers may name
     /// only the recipients offered.
-    Refused,
+    NoneOrRejected,
     /// Some other recipients have the email or may still get it, so its headers must name all recipients.
-    Reached,
+    MayHaveEmail,
 }
 
 /// Why a provider cannot send an email.
@@ -132,15 +132,15 @@ impl Capabilities {
             max_recipients: None,
             separate_envelope: true,
             inline_images: true,
-            empty_files: true,
+            allows_empty_files: true,
             attachments: AttachmentNames::Any,
-            max_name: None,
+            max_name_chars: None,
             max_reply_to: None,
-            max_header: None,
-            non_ascii_headers: true,
+            max_header_chars: None,
+            allows_non_ascii_headers: true,
             repeated_headers: RepeatedHeaders::Any,
-            without_to: true,
-            without_subject: true,
+            allows_empty_to: true,
+            allows_empty_subject: true,
             smtputf8: true,
             originals: None,
             idempotency: None,
@@ -168,7 +168,7 @@ impl Capabilities {
             return Some(Missing::Recipients(limit));
         }
 
-        let is_partial = others == OtherRecipients::Reached
+        let is_partial = others == OtherRecipients::MayHaveEmail
             && offered.len() < email.recipient_count()
             && !self.sends_separately(email, offered);
         if !self.separate_envelope && is_partial {
@@ -180,10 +180,10 @@ impl Capabilities {
         if !self.smtputf8 && self.has_non_ascii_address(email, offered) {
             return Some(Missing::Smtputf8);
         }
-        if !self.without_to && !self.has_recipient_in_to(email, offered) {
+        if !self.allows_empty_to && !self.has_recipient_in_to(email, offered) {
             return Some(Missing::NoTo);
         }
-        if !self.without_subject && email.subject.trim().is_empty() {
+        if !self.allows_empty_subject && email.subject.trim().is_empty() {
             return Some(Missing::NoSubject);
         }
         if email.attachments.iter().any(|file| !self.attachments.allows(&file.filename)) {
@@ -195,7 +195,7 @@ impl Capabilities {
     fn missing_for_headers(&self, email: &Email, offered: &[RecipientIndex]) -> Option<MissingCapability> {
         use MissingCapability as Missing;
 
-        if let Some(limit) = self.max_name
+        if let Some(limit) = self.max_name_chars
             && self.sent_mailboxes(email, offered).any(|mailbox| has_longer_name(mailbox, limit))
         {
             return Some(Missing::Name(limit));
@@ -205,12 +205,12 @@ impl Capabilities {
         {
             return Some(Missing::ReplyTo(limit));
         }
-        if let Some(limit) = self.max_header
+        if let Some(limit) = self.max_header_chars
             && self.longest_header(email, offered) > limit
         {
             return Some(Missing::Header(limit));
         }
-        if !self.non_ascii_headers && email.headers.iter().any(|header| is_encoded(&header.value)) {
+        if !self.allows_non_ascii_headers && email.headers.iter().any(|header| needs_encoded_words(&header.value)) {
             return Some(Missing::NonAsciiHeader);
         }
         if self.repeated_headers != RepeatedHeaders::Any
@@ -234,7 +234,7 @@ impl Capabilities {
         let listed = list.iter().enumerate().filter(|(index, _)| {
             self.separate_envelope || offered.iter().any(|recipient| usize::from(recipient.0) == first + index)
         });
-        list_length(listed.map(|(_, mailbox)| mailbox))
+        mailbox_list_length(listed.map(|(_, mailbox)| mailbox))
     }
 
     fn has_recipient_in_to(&self, email: &Email, offered: &[RecipientIndex]) -> bool {
@@ -249,7 +249,7 @@ impl Capabilities {
         let has_offered_in_to = offered.iter().any(|recipient| usize::from(recipient.0) < email.to.len());
         if self.sends_separately(email, offered) {
             email.recipient_count()
-        } else if has_offered_in_to || self.without_to || self.separate_envelope || email.to.is_empty() {
+        } else if has_offered_in_to || self.allows_empty_to || self.separate_envelope || email.to.is_empty() {
             email.to.len()
         } else if offered.len() == 1 {
             email.recipient_count()
@@ -262,7 +262,7 @@ impl Capabilities {
     /// requires To, and the headers of a MIME email name none of the offered recipients.
     pub(super) fn sends_separately(&self, email: &Email, offered: &[RecipientIndex]) -> bool {
         let first_bcc = email.to.len() + email.cc.len();
-        !self.without_to
+        !self.allows_empty_to
             && email.converted().is_some()
             && offered.iter().all(|recipient| usize::from(recipient.0) >= first_bcc)
     }
@@ -342,7 +342,7 @@ fn repeated_headers(email: &Email) -> impl Iterator<Item = String> {
 }
 
 /// Whether a header needs encoded words (RFC 2047) for the value, or the value already has some.
-pub(super) fn is_encoded(value: &str) -> bool {
+pub(super) fn needs_encoded_words(value: &str) -> bool {
     !value.is_ascii() || value.contains("=?")
 }
 
@@ -362,7 +362,7 @@ pub(super) fn header_length(header: &EmailHeader) -> usize {
 }
 
 /// The approximate length of a header that lists these mailboxes.
-pub(super) fn list_length<'a>(list: impl IntoIterator<Item = &'a Mailbox>) -> usize {
+pub(super) fn mailbox_list_length<'a>(list: impl IntoIterator<Item = &'a Mailbox>) -> usize {
     list.into_iter().map(|mailbox| mailbox_length(mailbox) + ", ".len()).sum()
 }
 

@@ -18,7 +18,7 @@ pub(crate) const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 /// some of its characters.
 const MIN_REDACTED_BYTES: usize = 12;
 
-/// The result of the last step of a check.
+/// A finding: the result of the last step of a check.
 #[derive(Debug)]
 pub(super) struct CheckFinding {
     pub(super) result: StepResult,

@@ -20,7 +20,7 @@ use crate::{
 
 /// An original with more bytes than this is repaired or converted on a blocking thread, so that it does not delay other
 /// messages.
-const LARGE_BYTES: u64 = 256 * 1024;
+const BLOCKING_THRESHOLD_BYTES: u64 = 256 * 1024;
 
 /// The forms of one message, each made when it is first needed. Clones share them, and all calls must pass the same
 /// message.
@@ -30,7 +30,7 @@ pub struct ConversionCache(Arc<Forms>);
 #[derive(Default)]
 struct Forms {
     /// The message that the forms are made from.
-    source: OnceLock<Arc<Message>>,
+    stored_message: OnceLock<Arc<Message>>,
     /// The converted form, before any provider-specific repairs.
     converted: OnceLock<Result<Form, ConversionError>>,
     by_capabilities: Mutex<Vec<(Capabilities, Result<Form, ConversionError>)>>,
@@ -81,8 +81,8 @@ impl ConversionCache {
         if let Some(form) = self.get(capabilities) {
             return form;
         }
-        let message = self.0.source.get_or_init(|| message.clone());
-        let is_large = message.email.content_bytes() > LARGE_BYTES;
+        let message = self.0.stored_message.get_or_init(|| message.clone());
+        let is_large = message.email.content_bytes() > BLOCKING_THRESHOLD_BYTES;
         let make = {
             let (forms, message, capabilities) = (self.0.clone(), message.clone(), capabilities.clone());
             move || forms.make(&message, &capabilities)
@@ -121,8 +121,8 @@ fn converted_form(message: &Message) -> Result<Form, ConversionError> {
 }
 
 impl Form {
-    fn new(source: &Message, email: Email, repairs: Repairs) -> Self {
-        Self { message: Arc::new(Message { email, ..source.clone() }), mime: MimeCache::default(), repairs }
+    fn new(stored_message: &Message, email: Email, repairs: Repairs) -> Self {
+        Self { message: Arc::new(Message { email, ..stored_message.clone() }), mime: MimeCache::default(), repairs }
     }
 }
 
@@ -130,7 +130,7 @@ impl SendRequest {
     /// Replaces a MIME email with its form for a provider with these capabilities, and returns the repairs of that
     /// form. Every adapter calls this before it reads the email, and again if it learns that the server supports less.
     pub(super) async fn choose_form(&mut self, capabilities: &Capabilities) -> Result<Repairs, ConversionError> {
-        let message = self.conversion.0.source.get().unwrap_or(&self.message).clone();
+        let message = self.conversion.0.stored_message.get().unwrap_or(&self.message).clone();
         let mut repairs = message.email.original().map(eml::repairs_at_intake).unwrap_or_default();
         if may_need_conversion(&message.email, capabilities) {
             // Boxed, so that the futures of all other messages stay small.
@@ -165,7 +165,8 @@ pub fn missing_for_all_providers<'a>(
     providers: impl Iterator<Item = &'a Capabilities> + Clone,
 ) -> Option<Vec<MissingCapability>> {
     let all: Vec<RecipientIndex> = email.recipients().map(|(recipient, _)| recipient).collect();
-    let others = OtherRecipients::Refused;
+    // All recipients are offered, so there are no others.
+    let others = OtherRecipients::NoneOrRejected;
     for capabilities in providers.clone() {
         if !may_need_conversion(email, capabilities) {
             // `?` returns `None` if this provider lacks nothing.

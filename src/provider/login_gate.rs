@@ -14,13 +14,13 @@ use tokio::{
 
 /// For this long after an accepted login, other logins may run concurrently. After that the password may have expired,
 /// so one login runs first and the others wait for its result.
-const TRUSTED_FOR: Duration = Duration::from_secs(10);
+const CONCURRENT_LOGIN_WINDOW: Duration = Duration::from_secs(10);
 
 /// Tracks the results of an adapter's logins, and decides whether it may log in.
 #[derive(Default)]
 pub struct LoginGate {
     state: Mutex<GateState>,
-    /// Held by the one login that runs while the others wait for its result (see [`TRUSTED_FOR`]).
+    /// Held by the one login that runs while the others wait for its result (see [`CONCURRENT_LOGIN_WINDOW`]).
     turn: AsyncMutex<()>,
 }
 
@@ -30,7 +30,7 @@ struct GateState {
     closed_reason: Option<String>,
     accepted_at: Option<Instant>,
     /// How many refused logins have not been shared with other processes yet.
-    unshared: u16,
+    unshared_refusals: u16,
 }
 
 /// One login, from before its connection to its result.
@@ -59,18 +59,18 @@ impl LoginGate {
 
     /// Whether there are refusals that other processes do not know of yet.
     pub(crate) fn has_unshared(&self) -> bool {
-        self.state.lock().unshared > 0
+        self.state.lock().unshared_refusals > 0
     }
 
     /// Returns the number of refusals that other processes do not know of yet, and resets it.
     pub(crate) fn take_unshared(&self) -> u16 {
-        std::mem::take(&mut self.state.lock().unshared)
+        std::mem::take(&mut self.state.lock().unshared_refusals)
     }
 
     /// Adds back refusals from `take_unshared` that could not be shared.
     pub(crate) fn restore_unshared(&self, count: u16) {
         let mut state = self.state.lock();
-        state.unshared = state.unshared.saturating_add(count);
+        state.unshared_refusals = state.unshared_refusals.saturating_add(count);
     }
 
     pub(super) fn attempt_for_email(&self) -> LoginAttempt<'_> {
@@ -83,7 +83,7 @@ impl LoginGate {
 
     fn has_recent_login(&self) -> bool {
         let state = self.state.lock();
-        state.closed_reason.is_none() && state.accepted_at.is_some_and(|at| at.elapsed() < TRUSTED_FOR)
+        state.closed_reason.is_none() && state.accepted_at.is_some_and(|at| at.elapsed() < CONCURRENT_LOGIN_WINDOW)
     }
 }
 
@@ -113,6 +113,6 @@ impl LoginAttempt<'_> {
     pub(super) fn record_refused(self, reply: &str) {
         let mut state = self.gate.state.lock();
         state.closed_reason = Some(format!("the last login was refused with {reply}"));
-        state.unshared = state.unshared.saturating_add(1);
+        state.unshared_refusals = state.unshared_refusals.saturating_add(1);
     }
 }

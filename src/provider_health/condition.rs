@@ -16,7 +16,7 @@ const RECENT_SUCCESS_WINDOW: Duration = Duration::seconds(10);
 const MIN_OUTAGE: Duration = Duration::minutes(3);
 
 /// A check that failed at most this long before an email is assumed to have failed for the same cause.
-const SAME_CAUSE_WITHIN: Duration = Duration::MINUTE;
+const SAME_CAUSE_WINDOW: Duration = Duration::MINUTE;
 
 named_enum! {
     /// Whether a provider is known to work.
@@ -81,7 +81,7 @@ pub(crate) enum ProblemOrigin {
 /// Why a provider does not work. No `Debug`, since the reply may hold an address.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct ProviderProblem {
-    pub source: ProblemOrigin,
+    pub origin: ProblemOrigin,
     /// When it was last seen, if that is known.
     pub at: Option<OffsetDateTime>,
     /// A description of the failure that is safe to log: "the check failed at login (credentials refused)".
@@ -198,7 +198,7 @@ impl Evidence {
     fn sandbox_problem(&self) -> Option<ProviderProblem> {
         let at = self.sandbox_at.filter(|at| !self.predates_account_change(*at))?;
         let summary = format!("the check failed: {}", HealthCause::SANDBOX);
-        Some(ProviderProblem { source: ProblemOrigin::Check, at: Some(at), summary, reply: String::new() })
+        Some(ProviderProblem { origin: ProblemOrigin::Check, at: Some(at), summary, reply: String::new() })
     }
 
     fn test_email_problem(&self) -> Option<ProviderProblem> {
@@ -213,7 +213,7 @@ impl Evidence {
     /// Accepted emails do not end this problem, since they do not show that the provider delivers them.
     fn delivery_problem(&self) -> Option<ProviderProblem> {
         let failure = self.failed_delivery.as_ref()?;
-        if self.is_discarded(failure) {
+        if self.is_cleared_or_outdated(failure) {
             return None;
         }
         Some(failure.problem(ProblemOrigin::TestEmail, failure.cause.clone()))
@@ -229,7 +229,7 @@ impl Evidence {
             _ => failure?.cause.clone(),
         };
         Some(ProviderProblem {
-            source: ProblemOrigin::Emails,
+            origin: ProblemOrigin::Emails,
             at: failure.map(|failure| failure.at),
             summary: format!("emails fail: {cause}"),
             reply: String::new(),
@@ -258,7 +258,7 @@ impl Evidence {
     /// detect.
     fn has_recovered(&self, kind: FailureKind, failure: &Failure) -> bool {
         let check_also_failed =
-            self.failed_check.as_ref().is_some_and(|check| check.at > failure.at - SAME_CAUSE_WITHIN);
+            self.failed_check.as_ref().is_some_and(|check| check.at > failure.at - SAME_CAUSE_WINDOW);
         let is_checked_since = self.checked_at().is_some_and(|at| at > failure.at);
         kind != FailureKind::Refusal && check_also_failed && is_checked_since && !self.last_check_failed()
     }
@@ -275,11 +275,11 @@ impl Evidence {
 
     /// Whether the failure still counts, and no email was accepted since.
     fn is_current(&self, failure: &Failure) -> bool {
-        !self.is_discarded(failure) && !self.accepted_since(failure.at)
+        !self.is_cleared_or_outdated(failure) && !self.accepted_since(failure.at)
     }
 
     /// Whether an operator has cleared the failure, or it happened before the account changed.
-    fn is_discarded(&self, failure: &Failure) -> bool {
+    fn is_cleared_or_outdated(&self, failure: &Failure) -> bool {
         self.cleared_at.into_iter().chain(self.account_changed_at).any(|at| at >= failure.at)
     }
 
@@ -301,7 +301,7 @@ fn demotion_problem(demotions: &[Demotion]) -> Option<ProviderProblem> {
     let demotion = demotions.iter().find(|demotion| demotion.scope.is_all())?;
     let summary = format!("demoted for {}: {}", demotion.scope, demotion.evidence());
     let at = Some(demotion.demoted_at);
-    Some(ProviderProblem { source: ProblemOrigin::Demotion, at, summary, reply: String::new() })
+    Some(ProviderProblem { origin: ProblemOrigin::Demotion, at, summary, reply: String::new() })
 }
 
 /// Describes a failed check by its stored cause, such as "TLS (certificate expired)". For an HTTP API, the check's only
@@ -317,8 +317,8 @@ fn check_summary(step_and_cause: &str) -> String {
 }
 
 impl Failure {
-    fn problem(&self, source: ProblemOrigin, summary: String) -> ProviderProblem {
-        ProviderProblem { source, at: Some(self.at), summary, reply: self.reply.clone() }
+    fn problem(&self, origin: ProblemOrigin, summary: String) -> ProviderProblem {
+        ProviderProblem { origin, at: Some(self.at), summary, reply: self.reply.clone() }
     }
 }
 

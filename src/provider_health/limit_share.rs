@@ -16,9 +16,9 @@ impl LimitShare {
     /// The share of a single process.
     pub const WHOLE: LimitShare = LimitShare { rank: 0, processes: 1 };
 
-    /// The share of a process that has `others` peers, `before` of which rank ahead of it.
-    pub fn new(before: usize, others: usize) -> Self {
-        Self { rank: before.min(others), processes: others + 1 }
+    /// The share of a process among `peers` other processes, of which `peers_ahead` rank ahead of it.
+    pub fn new(peers_ahead: usize, peers: usize) -> Self {
+        Self { rank: peers_ahead.min(peers), processes: peers + 1 }
     }
 
     /// How many processes there are.
@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     fn shares(processes: usize) -> impl Iterator<Item = LimitShare> {
-        (0..processes).map(move |before| LimitShare::new(before, processes - 1))
+        (0..processes).map(move |peers_ahead| LimitShare::new(peers_ahead, processes - 1))
     }
 
     #[test]

@@ -180,7 +180,7 @@ impl<T: Copy + Ord> ProviderHealth<T> {
     }
 
     /// Whether this reason is recorded for the provider, even if its time has expired.
-    pub(crate) fn is_unavailable_for(&self, reason: &UnavailableReason) -> bool {
+    pub(crate) fn has_recorded_reason(&self, reason: &UnavailableReason) -> bool {
         match reason {
             UnavailableReason::CircuitOpen => self.circuit.is_some(),
             UnavailableReason::Misconfigured => self.misconfigured_until.is_some(),

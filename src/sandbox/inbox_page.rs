@@ -106,7 +106,7 @@ fn message_link(mail: &Mail, sign_in: &Url) -> Option<Url> {
 fn faults_card(switch: &dyn FaultSwitch) -> Markup {
     let (name, current) = (switch.name(), switch.current());
     // A script may have set a fault that has no button.
-    let unlisted = Some(current.as_str()).filter(|current| !switch.offered().contains(current));
+    let unlisted = Some(current.as_str()).filter(|current| !switch.offered_faults().contains(current));
     html! {
         section.card {
             h2 {
@@ -115,7 +115,7 @@ fn faults_card(switch: &dyn FaultSwitch) -> Markup {
             }
             p.muted { "Listens at " (switch.url()) }
             div.buttons {
-                @for fault in switch.offered().iter().copied().chain(unlisted) {
+                @for fault in switch.offered_faults().iter().copied().chain(unlisted) {
                     form method="post" action={ "/faults/" (path_segment(name)) "/" (path_segment(fault)) "#faults" } {
                         button aria-pressed=(fault == current) { (fault) }
                     }

@@ -200,7 +200,7 @@ impl<F: ProviderFault> FaultSwitch for ServerState<F> {
         &self.url
     }
 
-    fn offered(&self) -> &'static [&'static str] {
+    fn offered_faults(&self) -> &'static [&'static str] {
         F::OFFERED
     }
 

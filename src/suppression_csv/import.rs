@@ -219,8 +219,9 @@ impl<'a> RowReader<'a> {
             None => RowAction::Suppress(self.assumed_reason(row)?),
         };
         // Providers list full mailboxes and blocks as hard bounces too.
-        let has_another_cause =
-            action == BOUNCE && self.kind != FileKind::Postrider && self.classify_reply(row).names_another_cause;
+        let has_another_cause = action == BOUNCE
+            && self.kind != FileKind::Postrider
+            && self.classify_reply(row).contradicts_unknown_address;
         Ok(if has_another_cause { RowAction::Skip } else { action })
     }
 
@@ -264,7 +265,7 @@ impl<'a> RowReader<'a> {
 
     /// Classifies a bounce by the reply of the receiving server.
     fn bounce_action(&mut self, row: &Row) -> RowAction {
-        let ReplyClass { bounce, names_another_cause } = self.classify_reply(row);
+        let ReplyClass { bounce, contradicts_unknown_address } = self.classify_reply(row);
         let reason = match bounce.reason {
             _ if !bounce.permanent => None,
             BounceReason::NoSuchAddress => Some(SuppressionReason::Bounce),
@@ -274,7 +275,7 @@ impl<'a> RowReader<'a> {
         };
         match reason {
             None => RowAction::Skip,
-            Some(SuppressionReason::Bounce) if names_another_cause => RowAction::Skip,
+            Some(SuppressionReason::Bounce) if contradicts_unknown_address => RowAction::Skip,
             Some(reason) => RowAction::Suppress(reason),
         }
     }

@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use crate::{
     delivery::Bounce,
     message::EmailAddress,
-    provider::events::{bounce_of_reply, names_another_cause},
+    provider::events::{bounce_of_reply, contradicts_unknown_address},
 };
 
 /// The maximum number of cached replies. A full cache is cleared.
@@ -18,7 +18,7 @@ const MAX_CACHED_REPLIES: usize = 50_000;
 pub(super) struct ReplyClass {
     pub(super) bounce: Bounce,
     /// Whether the reply gives a cause other than an unknown address.
-    pub(super) names_another_cause: bool,
+    pub(super) contradicts_unknown_address: bool,
 }
 
 /// A cache of classified replies. The key is the code, the reply's [`pattern`] and its [`quoted_address_parts`].
@@ -37,7 +37,7 @@ impl ReplyCache {
             let recipient = EmailAddress::parse(address).ok();
             ReplyClass {
                 bounce: bounce_of_reply(code, reply, recipient.as_ref()),
-                names_another_cause: names_another_cause(code, reply, recipient.as_ref()),
+                contradicts_unknown_address: contradicts_unknown_address(code, reply, recipient.as_ref()),
             }
         })
     }

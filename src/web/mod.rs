@@ -216,7 +216,7 @@ impl Lifecycle {
 
     /// Whether the status of messages can at least be read.
     fn can_read_statuses(&self) -> bool {
-        matches!(self, Lifecycle::Running(Readiness { database, .. }) if database.answers())
+        matches!(self, Lifecycle::Running(Readiness { database, .. }) if database.answers_queries())
     }
 
     /// Describes why the process is not ready, and any warnings.

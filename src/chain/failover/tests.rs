@@ -97,7 +97,7 @@ async fn a_mime_email_is_converted_only_when_a_provider_needs_it_and_must_then_f
             test.mock(provider).last_call().unwrap(),
             Capabilities { max_bytes: Some(15), ..Capabilities::unlimited() },
         );
-        call.conversion.missing(&call.message, &tiny, &call.recipients, OtherRecipients::Refused).is_some()
+        call.conversion.missing(&call.message, &tiny, &call.recipients, OtherRecipients::NoneOrRejected).is_some()
     };
     assert_eq!(summary(&test.send(offer()).await), "relay:ACCEPTED");
     assert!(!was_converted("relay"));

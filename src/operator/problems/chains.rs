@@ -131,7 +131,7 @@ fn names(members: &[&Member<'_>]) -> String {
 
 impl SendingState {
     fn from_view(view: &ProviderView) -> Self {
-        Self::new(view.state, view.problem().map(|problem| problem.source))
+        Self::new(view.state, view.problem().map(|problem| problem.origin))
     }
 
     /// A provider that only throttles us has no `failure`, and counts as sending. A demoted provider also counts as

@@ -16,7 +16,7 @@ use crate::{
     delivery::{ProviderName, Status, SuppressionEntry},
     intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key},
     message::{ClientId, EmailAddress, Message, MessageId},
-    policy::request::{MAX_IDEMPOTENCY_KEY, is_idempotency_key},
+    policy::request::{MAX_IDEMPOTENCY_KEY_BYTES, is_idempotency_key},
     store::{
         AcceptResult, Actor, AuditAction, AuditTarget, CopyResult, IdempotencyKey, MessageStatus, NewCopy, NewMessage,
         StoreError,
@@ -68,7 +68,7 @@ impl Operator {
     /// Sends a copy of a message that is finished or has failed.
     pub(crate) async fn resend(&self, actor: &Actor, request: ResendRequest) -> Result<ResendResult, Error> {
         if !is_idempotency_key(&request.idempotency_key) {
-            let cause = format!("is not one line of at most {MAX_IDEMPOTENCY_KEY} bytes");
+            let cause = format!("is not one line of at most {MAX_IDEMPOTENCY_KEY_BYTES} bytes");
             return Err(Error::invalid("idempotency_key", cause));
         }
         self.check_not_through(request.not_through.as_ref()).await?;

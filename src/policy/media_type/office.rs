@@ -12,7 +12,7 @@ use super::zip::Entry;
 
 /// For each document format, its media type without macros and with macros. The document's main part has the type
 /// without macros, followed by `.main+xml`.
-const DOCUMENTS: [(&str, &str); 7] = [
+const DOCUMENT_TYPES: [(&str, &str); 7] = [
     (DOCX, DOCM),
     ("application/vnd.openxmlformats-officedocument.wordprocessingml.template", DOCM),
     (XLSX, XLSM),
@@ -30,25 +30,25 @@ const XLSM: &str = "application/vnd.ms-excel.sheet.macroenabled.12";
 const PPTM: &str = "application/vnd.ms-powerpoint.presentation.macroenabled.12";
 
 /// Prefixes of main part types that belong to documents with macros.
-const WITH_MACROS: [(&str, &str); 3] =
+const MACRO_TYPE_PREFIXES: [(&str, &str); 3] =
     [("application/vnd.ms-word.", DOCM), ("application/vnd.ms-excel.", XLSM), ("application/vnd.ms-powerpoint.", PPTM)];
 
 /// Whether documents of this type are recognized by their content.
 pub(super) fn recognizes(essence: &str) -> bool {
-    DOCUMENTS.iter().any(|(plain, with_macros)| [*plain, *with_macros].contains(&essence))
+    DOCUMENT_TYPES.iter().any(|(plain, with_macros)| [*plain, *with_macros].contains(&essence))
 }
 
 /// The type of the document with these content types and entries; `None` if it is not a known one.
 pub(super) fn detect(content_types: &[u8], entries: &[Entry]) -> Option<&'static str> {
-    let types = Types::read(content_types)?.in_use(entries);
+    let types = PartTypes::parse(content_types)?.in_use(entries);
     let has_main_part = |document| types.iter().any(|media| media.strip_suffix(".main+xml") == Some(document));
-    let plain = DOCUMENTS.iter().find(|(document, _)| has_main_part(*document));
+    let plain = DOCUMENT_TYPES.iter().find(|(document, _)| has_main_part(*document));
     let main_with_macros = types.iter().find(|media| media.contains("macroenabled") && media.contains(".main"));
     let macro_document = main_with_macros.and_then(|media| {
-        WITH_MACROS.iter().find(|(prefix, _)| media.starts_with(prefix)).map(|(_, document)| *document)
+        MACRO_TYPE_PREFIXES.iter().find(|(prefix, _)| media.starts_with(prefix)).map(|(_, document)| *document)
     });
     let has_macros =
-        types.iter().any(|media| is_program_type(media)) || entries.iter().any(|entry| is_program(&entry.name));
+        types.iter().any(|media| is_program_type(media)) || entries.iter().any(|entry| is_program_entry(&entry.name));
     match plain {
         Some((_, with_macros)) if has_macros => Some(*with_macros),
         Some((plain, _)) => Some(*plain),
@@ -62,24 +62,24 @@ fn is_program_type(media: &str) -> bool {
 }
 
 /// Whether Office loads macros or ActiveX controls from a zip entry with this name.
-fn is_program(name: &str) -> bool {
+fn is_program_entry(name: &str) -> bool {
     let mut segments = name.rsplit('/');
     segments.next() == Some("vbaproject.bin") || segments.any(|folder| matches!(folder, "macrosheets" | "activex"))
 }
 
 /// The media types of the parts, in lower case.
 #[derive(Default)]
-struct Types {
+struct PartTypes {
     /// The default type for each extension.
     defaults: HashMap<String, String>,
     /// The type of single parts, by part name, which begins with a slash.
     overrides: HashMap<String, String>,
 }
 
-impl Types {
+impl PartTypes {
     /// Parses `[Content_Types].xml`. Returns `None` if it is not well-formed, or has a document type declaration, which
     /// Office refuses.
-    fn read(xml: &[u8]) -> Option<Self> {
+    fn parse(xml: &[u8]) -> Option<Self> {
         let text = String::from_utf8_lossy(xml);
         let mut reader = Reader::from_str(text.strip_prefix('\u{feff}').unwrap_or(&text));
         let mut types = Self::default();

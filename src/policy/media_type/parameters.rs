@@ -7,17 +7,17 @@ use super::text::read;
 pub(in crate::policy) fn detect_parameters(essence: &str, content: &[u8]) -> Vec<(&'static str, String)> {
     let mut parameters = Vec::new();
     if essence == "text/calendar" {
-        parameters.extend(method(content).map(|method| ("method", method)));
+        parameters.extend(calendar_method(content).map(|method| ("method", method)));
     }
     if essence.starts_with("text/") {
-        parameters.extend(charset(content).map(|charset| ("charset", charset.to_owned())));
+        parameters.extend(detect_charset(content).map(|charset| ("charset", charset.to_owned())));
     }
     parameters
 }
 
 /// Returns the calendar's METHOD property. Only a METHOD directly inside VCALENDAR counts, not one inside a component
 /// such as VEVENT.
-fn method(content: &[u8]) -> Option<String> {
+fn calendar_method(content: &[u8]) -> Option<String> {
     let text = read(content)?;
     let mut depth = 0;
     for line in text.trim_start_matches('\u{feff}').split(['\r', '\n']) {
@@ -37,7 +37,7 @@ fn method(content: &[u8]) -> Option<String> {
 }
 
 /// The charset, if the bytes show it. Single-byte charsets cannot be told apart.
-fn charset(content: &[u8]) -> Option<&'static str> {
+fn detect_charset(content: &[u8]) -> Option<&'static str> {
     match content {
         [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => Some("utf-16"),
         // Without a byte order mark, a zero second byte suggests an ASCII character in little-endian UTF-16.

@@ -16,7 +16,7 @@ const MAX_ENTRY_BYTES: u64 = 1024 * 1024;
 /// Marks a 32-bit field whose value is in the ZIP64 extra field.
 const ZIP64_MARKER: usize = 0xffff_ffff;
 
-const LOCAL_HEADER: &[u8] = b"PK\x03\x04";
+const LOCAL_HEADER_SIGNATURE: &[u8] = b"PK\x03\x04";
 
 /// An entry in the archive's directory.
 pub(super) struct Entry {
@@ -45,15 +45,16 @@ impl Entry {
 
 /// The entries, if the file is a single archive from its first byte to its last, with a complete directory.
 pub(super) fn entries(archive: &[u8]) -> Option<Vec<Entry>> {
-    let Directory { count, start, end } = directory(archive)?;
+    let Directory { count, start, end } = find_directory(archive)?;
     let (mut entries, mut at) = (Vec::with_capacity(count), start);
     let mut ranges = Vec::with_capacity(count);
     for _ in 0..count {
+        // A directory header has 46 fixed bytes, followed by the name, the extra field and the comment.
         let header = archive.get(at..end).filter(|header| header.starts_with(b"PK\x01\x02"))?;
         let (name_len, extra_len, comment_len) = (read_u16(header, 28)?, read_u16(header, 30)?, read_u16(header, 32)?);
         let raw_name = header.get(46..46 + name_len)?;
-        let [_, size, offset] = sizes(header, header.get(46 + name_len..46 + name_len + extra_len)?)?;
-        let entry = entry(archive.get(..start)?, raw_name, read_u16(header, 10)?, offset, size)?;
+        let [_, size, offset] = read_sizes_and_offset(header, header.get(46 + name_len..46 + name_len + extra_len)?)?;
+        let entry = read_entry(archive.get(..start)?, raw_name, read_u16(header, 10)?, offset, size)?;
         ranges.push((offset, entry.end));
         entries.push(entry);
         at += 46 + name_len + extra_len + comment_len;
@@ -61,13 +62,15 @@ pub(super) fn entries(archive: &[u8]) -> Option<Vec<Entry>> {
     // Readers disagree about which of two entries with the same name counts.
     let mut names: Vec<&str> = entries.iter().map(|entry| entry.name.as_str()).collect();
     names.sort_unstable();
-    let is_unambiguous = names.windows(2).all(|pair| pair[0] != pair[1]) && hides_nothing(&archive[..start], ranges);
+    let is_unambiguous =
+        names.windows(2).all(|pair| pair[0] != pair[1]) && has_no_overlap_or_hidden_file(&archive[..start], ranges);
     (at == end && is_unambiguous).then_some(entries)
 }
 
 /// The entry, if its local header agrees with the directory.
-fn entry(files: &[u8], name: &[u8], method: usize, offset: usize, size: usize) -> Option<Entry> {
-    let header = files.get(offset..).filter(|header| header.starts_with(LOCAL_HEADER))?;
+fn read_entry(files: &[u8], name: &[u8], method: usize, offset: usize, size: usize) -> Option<Entry> {
+    let header = files.get(offset..).filter(|header| header.starts_with(LOCAL_HEADER_SIGNATURE))?;
+    // A local header has 30 fixed bytes, followed by the name and the extra field.
     let name_end = 30 + read_u16(header, 26)?;
     if header.get(30..name_end)? != name || read_u16(header, 8)? != method {
         return None;
@@ -79,13 +82,13 @@ fn entry(files: &[u8], name: &[u8], method: usize, offset: usize, size: usize) -
 }
 
 /// Whether no two entries overlap, and no unlisted file is hidden in a gap between them.
-fn hides_nothing(files: &[u8], mut ranges: Vec<(usize, usize)>) -> bool {
+fn has_no_overlap_or_hidden_file(files: &[u8], mut ranges: Vec<(usize, usize)>) -> bool {
     ranges.sort_unstable();
     ranges.push((files.len(), files.len()));
     let mut previous_end = 0;
     for (start, end) in ranges {
         let Some(gap) = files.get(previous_end..start) else { return false };
-        if memmem::find(gap, LOCAL_HEADER).is_some() {
+        if memmem::find(gap, LOCAL_HEADER_SIGNATURE).is_some() {
             return false;
         }
         previous_end = end;
@@ -95,7 +98,7 @@ fn hides_nothing(files: &[u8], mut ranges: Vec<(usize, usize)>) -> bool {
 
 /// Reads an entry's uncompressed size, its compressed size and the offset of its local header. Values that the header
 /// leaves out are in the ZIP64 extra field, in this order.
-fn sizes(header: &[u8], mut extra: &[u8]) -> Option<[usize; 3]> {
+fn read_sizes_and_offset(header: &[u8], mut extra: &[u8]) -> Option<[usize; 3]> {
     let mut sizes = [read_u32(header, 24)?, read_u32(header, 20)?, read_u32(header, 42)?];
     if !sizes.contains(&ZIP64_MARKER) {
         return Some(sizes);
@@ -118,12 +121,12 @@ struct Directory {
     end: usize,
 }
 
-fn directory(archive: &[u8]) -> Option<Directory> {
-    let record = directory_end(archive)?;
+fn find_directory(archive: &[u8]) -> Option<Directory> {
+    let record = find_end_record(archive)?;
     let (count, size, start) =
         (read_u16(archive, record + 10)?, read_u32(archive, record + 12)?, read_u32(archive, record + 16)?);
     let plain = Directory { count, start, end: record };
-    let found = match zip64_end(archive, record) {
+    let found = match find_zip64_end_record(archive, record) {
         Some(record64) => Directory {
             count: read_u64(archive, record64 + 32)?,
             start: read_u64(archive, record64 + 48)?,
@@ -137,7 +140,7 @@ fn directory(archive: &[u8]) -> Option<Directory> {
 
 /// The start of the ZIP64 end record, found through the locator before the regular end record. Programs that do not
 /// know an archive's size in advance write this record for small archives too.
-fn zip64_end(archive: &[u8], record: usize) -> Option<usize> {
+fn find_zip64_end_record(archive: &[u8], record: usize) -> Option<usize> {
     let locator = record.checked_sub(20).filter(|at| archive[*at..].starts_with(b"PK\x06\x07"))?;
     let record64 = read_u64(archive, locator + 8)?;
     let is_valid = archive.get(record64..locator)?.starts_with(b"PK\x06\x06")
@@ -147,7 +150,7 @@ fn zip64_end(archive: &[u8], record: usize) -> Option<usize> {
 
 /// Finds the offset of the "end of central directory" record, which has 22 bytes and a comment. The comment must fill
 /// the rest of the file.
-fn directory_end(archive: &[u8]) -> Option<usize> {
+fn find_end_record(archive: &[u8]) -> Option<usize> {
     let last = archive.len().checked_sub(22)?;
     let first = last.saturating_sub(usize::from(u16::MAX));
     (first..=last)

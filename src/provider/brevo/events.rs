@@ -13,9 +13,9 @@ use crate::{
         events::{
             EventBatch, EventRefusal, EventRequest, EventSource,
             authentication::Passwords,
-            batch::{CauseSource, RawEvent, Reported, in_angle_brackets, permanent, temporary, unix_time},
+            batch::{CauseSource, RawEvent, RawEventKind, in_angle_brackets, permanent, temporary, unix_time},
         },
-        http_api::fields::OUR_ID,
+        http_api::fields::MESSAGE_ID_FIELD,
     },
 };
 
@@ -32,7 +32,7 @@ impl EventSource for BrevoEvents {
         Box::pin(async move {
             self.0.verify(request)?;
             let is_array = request.body.trim_ascii_start().starts_with(b"[");
-            let items: Vec<&RawValue> = if is_array { request.json("JSON")? } else { vec![request.json("JSON")?] };
+            let items: Vec<&RawValue> = if is_array { request.parse_json()? } else { vec![request.parse_json()?] };
             Ok(EventBatch::from_items(request, &items, BrevoEvent::convert))
         })
     }
@@ -69,7 +69,7 @@ impl BrevoEvent {
         Some(RawEvent {
             kind,
             cause,
-            // The field `id` identifies the webhook, not the event.
+            // Brevo's own `id` cannot be the key: it identifies the webhook, not the event.
             deduplication_key: format!("{} {}", self.event, seconds.unwrap_or_default()),
             message_id: self.custom.as_deref().and_then(parse_our_id),
             provider_message_id: self.message_id.map(in_angle_brackets),
@@ -80,17 +80,18 @@ impl BrevoEvent {
         })
     }
 
-    fn kind(&self) -> Option<Reported> {
+    fn kind(&self) -> Option<RawEventKind> {
         Some(match self.event.as_str() {
-            "delivered" => Reported::Delivered,
-            "deferred" => Reported::Delayed,
-            "hard_bounce" => Reported::UnclassifiedBounce(permanent(BounceReason::NoSuchAddress)),
-            "soft_bounce" => Reported::UnclassifiedBounce(temporary(BounceReason::Other)),
+            "delivered" => RawEventKind::Delivered,
+            "deferred" => RawEventKind::Delayed,
+            // These two reasons are only hints. The receiving server's reply may overrule them.
+            "hard_bounce" => RawEventKind::BounceWithHint(permanent(BounceReason::NoSuchAddress)),
+            "soft_bounce" => RawEventKind::BounceWithHint(temporary(BounceReason::Other)),
             // Brevo did not send the email. "blocked" means that the address is on Brevo's own suppression list.
-            "blocked" | "invalid_email" => Reported::ClassifiedBounce(permanent(BounceReason::Other)),
-            "error" => Reported::ClassifiedBounce(temporary(BounceReason::Other)),
-            "spam" | "complaint" => Reported::Complained,
-            "unsubscribed" | "unsubscribe" => Reported::Unsubscribed,
+            "blocked" | "invalid_email" => RawEventKind::BounceWithFinalReason(permanent(BounceReason::Other)),
+            "error" => RawEventKind::BounceWithFinalReason(temporary(BounceReason::Other)),
+            "spam" | "complaint" => RawEventKind::Complained,
+            "unsubscribed" | "unsubscribe" => RawEventKind::Unsubscribed,
             _ => return None,
         })
     }
@@ -98,6 +99,6 @@ impl BrevoEvent {
 
 /// Reads our message ID from the value of the header `X-Mailin-custom`.
 fn parse_our_id(custom: &str) -> Option<String> {
-    let id = custom.strip_prefix(OUR_ID)?.strip_prefix(':')?;
+    let id = custom.strip_prefix(MESSAGE_ID_FIELD)?.strip_prefix(':')?;
     Some(id.to_owned())
 }

@@ -14,7 +14,7 @@ use super::{
     check::CheckFinding,
     http_api::{
         Api, ApiEndpoint, Classification, List, RemovalRequests, RequestContext, UnsupportedMessage, classify,
-        fields::{self, OUR_ID},
+        fields::{self, MESSAGE_ID_FIELD},
     },
 };
 use crate::{
@@ -52,16 +52,16 @@ impl Api for Brevo {
             max_recipients: Some(99),
             separate_envelope: false,
             inline_images: false,
-            empty_files: false,
+            allows_empty_files: false,
             attachments: AttachmentNames::Only(ALLOWED_EXTENSIONS),
-            max_name: Some(70),
+            max_name_chars: Some(70),
             max_reply_to: Some(1),
-            max_header: Some(4095),
+            max_header_chars: Some(4095),
             // Brevo decodes encoded words, and sends the value as raw bytes.
-            non_ascii_headers: false,
+            allows_non_ascii_headers: false,
             repeated_headers: RepeatedHeaders::None,
-            without_to: false,
-            without_subject: false,
+            allows_empty_to: false,
+            allows_empty_subject: false,
             smtputf8: false,
             originals: None,
             idempotency: Some(IDEMPOTENCY_WINDOW),
@@ -71,7 +71,8 @@ impl Api for Brevo {
     fn request(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
         let (message, email) = (&request.message, &request.message.email);
         let mut contents = JsonAttachments::new();
-        let attachments: Vec<Value> = email.attachments.iter().map(|each| file(each, &mut contents)).collect();
+        let attachments: Vec<Value> =
+            email.attachments.iter().map(|each| attachment_json(each, &mut contents)).collect();
         let json = fields::object([
             ("sender", mailbox(&email.from)),
             ("to", mailboxes(context.mailboxes(List::To, email))),
@@ -102,7 +103,7 @@ impl Api for Brevo {
             None if is_success => return Some(Classification::accepted(fields::provider_id(&json["messageId"]))),
             None => return None,
             // The idempotency key was used before. Brevo does not say whether that request succeeded.
-            Some("duplicate_parameter") => Classification::known_key(),
+            Some("duplicate_parameter") => Classification::idempotency_key_reused(),
             Some("not_enough_credits") => Classification::new(OutcomeClass::QuotaUsedUp),
             Some("unauthorized") => Classification::misconfigured(HealthCause::CREDENTIALS_REFUSED),
             Some("permission_denied" | "account_under_validation") => {
@@ -136,7 +137,7 @@ impl Api for Brevo {
         }
     }
 
-    fn removal(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
+    fn removal_requests(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
         Some(Ok(vec![self.0.delete(&["v3", "smtp", "blockedContacts"], address)]))
     }
 }
@@ -178,13 +179,13 @@ fn reply_to(original: &Mailbox) -> Value {
 /// Builds the `headers` object: the email's custom headers, our message ID (which Brevo returns in its events), and the
 /// idempotency key.
 fn custom_headers(context: &RequestContext<'_>, message: &Message) -> Value {
-    let mut headers = fields::single_headers(&message.email);
-    headers.insert("X-Mailin-custom".to_owned(), format!("{OUR_ID}:{}", message.id).into());
-    headers.insert("idempotencyKey".to_owned(), context.key(message).to_string().into());
+    let mut headers = fields::custom_headers_by_name(&message.email);
+    headers.insert("X-Mailin-custom".to_owned(), format!("{MESSAGE_ID_FIELD}:{}", message.id).into());
+    headers.insert("idempotencyKey".to_owned(), context.idempotency_key(message).to_string().into());
     headers.into()
 }
 
-fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Value {
+fn attachment_json(attachment: &Attachment, contents: &mut JsonAttachments) -> Value {
     let name = ascii_filename(&attachment.filename);
     fields::object([("name", name.into()), ("content", contents.placeholder_for(&attachment.content).into())])
 }
@@ -211,6 +212,6 @@ fn classify_invalid_parameter(context: &RequestContext<'_>, message: &str) -> Cl
     }
     // Elsewhere in a sentence, "to" is an ordinary word.
     let is_named = |name: &str| words.first() == Some(&name) || words.windows(2).any(|pair| pair == ["in", name]);
-    Classification::lists_refused(context, message, is_named)
+    Classification::recipient_lists_refused(context, message, is_named)
         .unwrap_or_else(|| Classification::new(OutcomeClass::Declined))
 }

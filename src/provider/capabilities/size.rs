@@ -14,8 +14,8 @@ const MAX_ITEM_BYTES: usize = 16 * 1024;
 /// An upper bound for the size of all other headers, lists of IDs included.
 const MAX_FIXED_BYTES: usize = 128 * 1024;
 
-/// Whether the email has more than `limit` bytes in the provider's encoding. This is exact for MIME. For JSON it counts
-/// the subject, the bodies and the attachments; the adapter counts the other fields too.
+/// Whether the email has more than `limit` bytes in the provider's encoding. This is exact for MIME. For JSON only the
+/// subject, the bodies and the attachments are counted; the adapter checks the size of the full request later.
 pub(super) fn exceeds(capabilities: &Capabilities, email: &Email, offered: &[RecipientIndex], limit: u64) -> bool {
     if email.original().is_some() {
         return email.content_bytes() > limit;

@@ -24,7 +24,10 @@ const RETRY_TOLERANCE_SECONDS: u64 = 48 * 3600;
 pub(in crate::provider) const WRONG_SIGNATURE: EventRefusal = Unauthenticated("signature: does not match");
 
 /// Checks the timestamp of a signature that retries may reuse.
-pub(in crate::provider) fn check_age(request: &EventRequest<'_>, signed_at: Option<i64>) -> Result<(), EventRefusal> {
+pub(in crate::provider) fn verify_signature_age(
+    request: &EventRequest<'_>,
+    signed_at: Option<i64>,
+) -> Result<(), EventRefusal> {
     match signed_at {
         Some(at) if at.abs_diff(request.received_at.unix_timestamp()) <= RETRY_TOLERANCE_SECONDS => Ok(()),
         _ => Err(Unauthenticated("timestamp: not within 48 hours of the server's time")),
@@ -79,7 +82,7 @@ impl Passwords {
     }
 
     pub(in crate::provider) fn verify(&self, request: &EventRequest<'_>) -> Result<(), EventRefusal> {
-        let Some(secret) = request.header("authorization").and_then(password) else {
+        let Some(secret) = request.header("authorization").and_then(parse_password) else {
             return Err(Unauthenticated("authorization: expected Basic or Bearer"));
         };
         let hash = sha256::hash(secret);
@@ -89,7 +92,7 @@ impl Passwords {
 }
 
 /// Extracts the Basic password or the bearer token from an Authorization header.
-fn password(authorization: &str) -> Option<String> {
+fn parse_password(authorization: &str) -> Option<String> {
     let (scheme, credentials) = authorization.split_once(' ')?;
     match scheme.to_ascii_lowercase().as_str() {
         "bearer" => Some(credentials.trim().to_owned()),

@@ -36,13 +36,13 @@ pub struct EventBatch {
 
 /// The kind of an event, as the provider gives it.
 #[derive(Clone, Copy)]
-pub(in crate::provider) enum Reported {
+pub(in crate::provider) enum RawEventKind {
     Delivered,
     Delayed,
-    /// A receiving server refused the email. The reason is the provider's category, which the reply may overrule.
-    UnclassifiedBounce(Bounce),
+    /// A receiving server refused the email. The provider's category is only a hint: the reply may overrule it.
+    BounceWithHint(Bounce),
     /// A bounce whose reason needs no classification, such as an email that the provider did not send.
-    ClassifiedBounce(Bounce),
+    BounceWithFinalReason(Bounce),
     Complained,
     Unsubscribed,
 }
@@ -61,8 +61,8 @@ pub(in crate::provider) enum CauseSource {
 
 impl CauseSource {
     /// Returns `Reply` if a receiving server refused or deferred the email, and `Never` otherwise.
-    pub(in crate::provider) fn for_kind(kind: Reported) -> Self {
-        if matches!(kind, Reported::Delayed | Reported::UnclassifiedBounce(_)) { Self::Reply } else { Self::Never }
+    pub(in crate::provider) fn for_kind(kind: RawEventKind) -> Self {
+        if matches!(kind, RawEventKind::Delayed | RawEventKind::BounceWithHint(_)) { Self::Reply } else { Self::Never }
     }
 
     /// Reads the provider's explanation for an email that it accepted and then did not send. The only cause that this
@@ -88,7 +88,7 @@ pub(in crate::provider) fn temporary(reason: BounceReason) -> Bounce {
 /// An event with its fields as the provider wrote them.
 #[derive(Clone)]
 pub(in crate::provider) struct RawEvent {
-    pub(in crate::provider) kind: Reported,
+    pub(in crate::provider) kind: RawEventKind,
     pub(in crate::provider) cause: CauseSource,
     pub(in crate::provider) deduplication_key: String,
     pub(in crate::provider) message_id: Option<String>,
@@ -168,15 +168,15 @@ impl RawEvent {
         let detail = self.detail.unwrap_or_default();
         let status = SmtpStatus::find(&code, &detail);
         let (kind, bounce) = match self.kind {
-            Reported::Delivered => (DeliveryEventKind::Delivered, None),
-            Reported::Delayed => (DeliveryEventKind::Delayed, None),
-            Reported::UnclassifiedBounce(category) => (
+            RawEventKind::Delivered => (DeliveryEventKind::Delivered, None),
+            RawEventKind::Delayed => (DeliveryEventKind::Delayed, None),
+            RawEventKind::BounceWithHint(category) => (
                 DeliveryEventKind::Bounced,
                 Some(bounce_reason::classify(category, status, &detail, recipient.as_ref())),
             ),
-            Reported::ClassifiedBounce(bounce) => (DeliveryEventKind::Bounced, Some(bounce)),
-            Reported::Complained => (DeliveryEventKind::Complained, None),
-            Reported::Unsubscribed => (DeliveryEventKind::Unsubscribed, None),
+            RawEventKind::BounceWithFinalReason(bounce) => (DeliveryEventKind::Bounced, Some(bounce)),
+            RawEventKind::Complained => (DeliveryEventKind::Complained, None),
+            RawEventKind::Unsubscribed => (DeliveryEventKind::Unsubscribed, None),
         };
 
         let is_about_mailbox = bounce
@@ -221,7 +221,7 @@ pub(in crate::provider) fn has_permanent_code(code: &str, reply: &str) -> bool {
     SmtpStatus::find(code, reply).has_class(5)
 }
 
-pub(in crate::provider) fn rfc3339(text: &str) -> Option<OffsetDateTime> {
+pub(in crate::provider) fn parse_rfc3339(text: &str) -> Option<OffsetDateTime> {
     OffsetDateTime::parse(text, &Rfc3339).ok()
 }
 
@@ -232,7 +232,7 @@ pub(in crate::provider) fn unix_time(seconds: f64) -> Option<OffsetDateTime> {
 }
 
 /// Extracts our message ID from the value of a Message-ID header.
-pub(in crate::provider) fn our_id(header: &str) -> Option<MessageId> {
+pub(in crate::provider) fn parse_message_id_header(header: &str) -> Option<MessageId> {
     header.trim_start_matches('<').split_once('@')?.0.parse().ok()
 }
 

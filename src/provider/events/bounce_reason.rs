@@ -11,8 +11,8 @@ mod phrases;
 use self::{
     names::{NamedAddress, is_host, mailboxes, names_another_domain},
     phrases::{
-        ABSENT, ABSENT_WORDS, ADDRESS_WORDS, AMBIGUOUS, BLOCKED, FILLERS, FULL, GAVE_UP, GENERAL_WORDS, NOT_IN_USE,
-        OTHER_SUBJECTS, PROBABLY_FULL, UNCERTAIN, UNKNOWN_DOMAIN, UNKNOWN_MAILBOX, UNROUTABLE,
+        ABSENT, ABSENT_WORDS, ADDRESS_WORDS, AMBIGUOUS, BLOCKED, FILLERS, GAVE_UP, GENERAL_WORDS, MAILBOX_FULL,
+        NOT_IN_USE, OTHER_TOPICS, PROBABLY_MAILBOX_FULL, UNCERTAIN, UNKNOWN_DOMAIN, UNKNOWN_MAILBOX, UNROUTABLE,
     },
 };
 use super::reply_text::{RefusedStep, SmtpStatus, beginning, quoted_reply, without_introduction, words};
@@ -47,7 +47,7 @@ pub(crate) fn is_unknown_address(code: &str, reply: &str, recipient: Option<&Ema
 
 /// Whether the text is a server's reply that shows a success, a temporary failure, or a reason other than an unknown
 /// recipient.
-pub(crate) fn names_another_cause(code: &str, reply: &str, recipient: Option<&EmailAddress>) -> bool {
+pub(crate) fn contradicts_unknown_address(code: &str, reply: &str, recipient: Option<&EmailAddress>) -> bool {
     let status = SmtpStatus::find(code, reply);
     let evidence = Evidence::new(status, reply, recipient);
     let shows_another_cause = evidence.named_address == NamedAddress::Other
@@ -169,7 +169,7 @@ impl Evidence {
 
     /// The first matching rule wins. The text outranks the code, since some servers give 5.1.1 for every refusal.
     fn reason(&self) -> Option<BounceReason> {
-        if self.code == Some((2, 2)) || self.mentions(FULL) {
+        if self.code == Some((2, 2)) || self.mentions(MAILBOX_FULL) {
             return Some(MailboxFull);
         }
         if let Some(reason) = reason_unrelated_to_recipient(None, &self.text) {
@@ -181,7 +181,7 @@ impl Evidence {
 
         match self.code {
             _ if self.step == Some(RefusedStep::Sender) => Some(Blocked),
-            _ if self.mentions(PROBABLY_FULL) => Some(MailboxFull),
+            _ if self.mentions(PROBABLY_MAILBOX_FULL) => Some(MailboxFull),
             // Exchange Online reports an unknown recipient as 5.4.1 "Access denied".
             Some((4, 1)) if self.has_only_phrase("recipient address rejected: access denied") => Some(NoSuchAddress),
             Some((4, 1)) if self.rejects_all_recipients() => Some(NoSuchAddress),
@@ -215,7 +215,7 @@ impl Evidence {
     fn mentions_address(&self) -> bool {
         let tokens: Vec<&str> = self.text.split(' ').collect();
         self.mentions(ADDRESS_WORDS)
-            && !tokens.windows(2).any(|pair| ADDRESS_WORDS.contains(&pair[0]) && starts_with_other_subject(pair[1]))
+            && !tokens.windows(2).any(|pair| ADDRESS_WORDS.contains(&pair[0]) && starts_with_other_topic(pair[1]))
     }
 
     /// Exchange Online may look up the recipients only after it has received the content. Its reply then rejects all of
@@ -246,24 +246,24 @@ impl Evidence {
 /// recipients", "invalid mailbox format".
 fn ends_phrase(phrase: &str, rest: &str) -> bool {
     let is_plural = rest.starts_with('s') && !phrase.ends_with("exist");
-    !is_plural && !rest.strip_prefix(' ').is_some_and(starts_with_other_subject)
+    !is_plural && !rest.strip_prefix(' ').is_some_and(starts_with_other_topic)
 }
 
-fn starts_with_other_subject(text: &str) -> bool {
-    words(text).next().is_some_and(|word| is_among(word, OTHER_SUBJECTS))
+fn starts_with_other_topic(text: &str) -> bool {
+    words(text).next().is_some_and(|word| is_among(word, OTHER_TOPICS))
 }
 
 /// Finds a reason that is unrelated to the recipient, using the rules of the SMTP adapter.
 fn reason_unrelated_to_recipient(enhanced: Option<(u16, u16)>, text: &str) -> Option<BounceReason> {
     match RefusalReason::find(&Reply { code: 550, enhanced, lines: vec![text.to_owned()] })? {
-        RefusalReason::Size | RefusalReason::Content | RefusalReason::Form => Some(Content),
-        RefusalReason::Recipient | RefusalReason::SomeAccount | RefusalReason::Outage => None,
+        RefusalReason::Size | RefusalReason::Content | RefusalReason::Malformed => Some(Content),
+        RefusalReason::Recipient | RefusalReason::UnspecifiedAccount | RefusalReason::Outage => None,
         RefusalReason::Connections
         | RefusalReason::Rate
         | RefusalReason::Quota
         | RefusalReason::Account(_)
         | RefusalReason::Access(_)
-        | RefusalReason::ClientAddress
+        | RefusalReason::OurIpAddress
         | RefusalReason::BlockList
         | RefusalReason::Sender
         | RefusalReason::Greylisting => Some(Blocked),

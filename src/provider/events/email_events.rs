@@ -8,7 +8,7 @@ use time::OffsetDateTime;
 
 use super::{
     EventRequest,
-    batch::{CauseSource, EventBatch, RawEvent, Reported, address},
+    batch::{CauseSource, EventBatch, RawEvent, RawEventKind, address},
     bounce_reason::{gives_reason, reason_in},
     bounce_text::{BounceText, Explanation},
     reply_text::{SmtpStatus, addresses},
@@ -39,18 +39,19 @@ impl EventBatch {
 
 /// The events of an email about this message. Their recipients are not verified.
 fn events(email: &ReportEmail, id: MessageId) -> Vec<RawEvent> {
+    // The template for all events of this email. A bounce or a delay replaces the kind.
     let event = RawEvent {
-        kind: Reported::Complained,
+        kind: RawEventKind::Complained,
         cause: CauseSource::Never,
         deduplication_key: "email".to_owned(),
         message_id: Some(id.to_string()),
         provider_message_id: None,
-        at: email.headers.get("date").and_then(date),
+        at: email.headers.get("date").and_then(parse_date),
         recipient: None,
         code: None,
         detail: None,
     };
-    if let Some(complaint) = complaint(email, &event) {
+    if let Some(complaint) = complaint_event(email, &event) {
         return vec![complaint];
     }
 
@@ -68,11 +69,11 @@ fn events(email: &ReportEmail, id: MessageId) -> Vec<RawEvent> {
     if is_from_server { free_text_events(email, &text, &event) } else { Vec::new() }
 }
 
-fn complaint(email: &ReportEmail, event: &RawEvent) -> Option<RawEvent> {
+fn complaint_event(email: &ReportEmail, event: &RawEvent) -> Option<RawEvent> {
     const OUTLOOK_RECIPIENT: &str = "x-hmxmroriginalrecipient";
     let is_outlook = email.returned.get(OUTLOOK_RECIPIENT).is_some()
-        && (contains_phrase(&header(email, "subject"), "complaint about")
-            || contains_phrase(&header(email, "from"), "staff@hotmail.com"));
+        && (contains_phrase(&lowercase_header(email, "subject"), "complaint about")
+            || contains_phrase(&lowercase_header(email, "from"), "staff@hotmail.com"));
     let (feedback_type, mut named) = match email.feedback.keyword("feedback-type") {
         Some(word) if word == "abuse" || word == "fraud" => (word, email.feedback.all("original-rcpt-to")),
         None if is_outlook => ("abuse".to_owned(), email.returned.all(OUTLOOK_RECIPIENT)),
@@ -86,7 +87,7 @@ fn complaint(email: &ReportEmail, event: &RawEvent) -> Option<RawEvent> {
 /// Whether a mail server wrote the email. A subject such as "Delivery failed" is no evidence, since a reply repeats the
 /// subject of our own email.
 fn is_from_server(email: &ReportEmail) -> bool {
-    let (from, subject) = (header(email, "from"), header(email, "subject"));
+    let (from, subject) = (lowercase_header(email, "from"), lowercase_header(email, "subject"));
     let is_reply = REPLY_SUBJECTS.iter().any(|start| subject.starts_with(start))
         || ["x-autoreply", "x-autorespond"].into_iter().any(|name| email.headers.get(name).is_some());
     let is_server = SERVER_NAMES.iter().any(|name| from.contains(name))
@@ -101,7 +102,7 @@ fn sender_addresses(email: &ReportEmail) -> HashSet<String> {
     returned.into_iter().chain([email.headers.get("to")]).flatten().flat_map(addresses).collect()
 }
 
-fn header(email: &ReportEmail, name: &'static str) -> String {
+fn lowercase_header(email: &ReportEmail, name: &'static str) -> String {
     email.headers.get(name).unwrap_or_default().to_ascii_lowercase()
 }
 
@@ -148,16 +149,16 @@ impl<'a> RecipientStatus<'a> {
         let has_status = status.starts_with(['4', '5']);
         let permanent = if has_status { status.starts_with('5') } else { is_permanent(reply.unwrap_or_default()) };
         let kind = match self.action.as_str() {
-            "failed" | "failure" | "error" => bounce(permanent, self.is_forwarded, explanation),
-            "delayed" => Reported::Delayed,
-            "delivered" => Reported::Delivered,
+            "failed" | "failure" | "error" => bounce_kind(permanent, self.is_forwarded, explanation),
+            "delayed" => RawEventKind::Delayed,
+            "delivered" => RawEventKind::Delivered,
             _ => return None,
         };
         Some(RawEvent {
             kind,
             cause: cause_source(kind, self.is_forwarded, explanation),
             deduplication_key: deduplication_key(permanent),
-            at: self.fields.get("last-attempt-date").and_then(date).or(event.at),
+            at: self.fields.get("last-attempt-date").and_then(parse_date).or(event.at),
             recipient: Some(self.recipient.clone()),
             code: Some(status),
             detail: reply.map(str::to_owned),
@@ -173,7 +174,7 @@ impl<'a> RecipientStatus<'a> {
             return Some(reply);
         }
         if let Some(explanation) = explanation
-            && explanation.is_clear
+            && explanation.has_reply_or_reason
         {
             return Some(explanation.text.as_str());
         }
@@ -222,13 +223,17 @@ fn free_text_events(email: &ReportEmail, text: &BounceText<'_>, event: &RawEvent
     let events = explained.into_iter().map(|(named, explanation)| {
         let permanent = !is_delay && is_permanent(&explanation.text);
         // If the text names no recipient, an address in it is our own.
-        let is_about_another = named.is_none()
+        let is_about_another_address = named.is_none()
             && (addresses(&explanation.text).next().is_some()
                 || reason_in(&explanation.text) == Some(BounceReason::NoSuchAddress));
-        let kind = if is_delay { Reported::Delayed } else { bounce(permanent, is_about_another, Some(&explanation)) };
+        let kind = if is_delay {
+            RawEventKind::Delayed
+        } else {
+            bounce_kind(permanent, is_about_another_address, Some(&explanation))
+        };
         RawEvent {
             kind,
-            cause: cause_source(kind, is_about_another, Some(&explanation)),
+            cause: cause_source(kind, is_about_another_address, Some(&explanation)),
             deduplication_key: deduplication_key(permanent),
             recipient: explanation.forwarded_by.or(named),
             detail: Some(explanation.text),
@@ -238,21 +243,22 @@ fn free_text_events(email: &ReportEmail, text: &BounceText<'_>, event: &RawEvent
     events.collect()
 }
 
-fn bounce(permanent: bool, is_about_another: bool, explanation: Option<&Explanation>) -> Reported {
-    if is_about_another || explanation.is_some_and(|explanation| explanation.forwarded_by.is_some()) {
+fn bounce_kind(permanent: bool, is_about_another_address: bool, explanation: Option<&Explanation>) -> RawEventKind {
+    if is_about_another_address || explanation.is_some_and(|explanation| explanation.forwarded_by.is_some()) {
         // The reply is about an address that our recipient forwards to, perhaps one of several.
-        Reported::ClassifiedBounce(Bounce { permanent, reason: BounceReason::Other })
+        RawEventKind::BounceWithFinalReason(Bounce { permanent, reason: BounceReason::Other })
     } else if explanation.is_some_and(|explanation| explanation.refuses_sender) {
-        Reported::UnclassifiedBounce(Bounce { permanent, reason: BounceReason::Blocked })
+        RawEventKind::BounceWithHint(Bounce { permanent, reason: BounceReason::Blocked })
     } else {
-        Reported::UnclassifiedBounce(Bounce { permanent, reason: BounceReason::Other })
+        RawEventKind::BounceWithHint(Bounce { permanent, reason: BounceReason::Other })
     }
 }
 
 /// The bounce of a forwarded email is never the provider's fault: the reply is about the forwarding server, not about
 /// our provider.
-fn cause_source(kind: Reported, is_about_another: bool, explanation: Option<&Explanation>) -> CauseSource {
-    let is_forwarded = is_about_another || explanation.is_some_and(|explanation| explanation.forwarded_by.is_some());
+fn cause_source(kind: RawEventKind, is_about_another_address: bool, explanation: Option<&Explanation>) -> CauseSource {
+    let is_forwarded =
+        is_about_another_address || explanation.is_some_and(|explanation| explanation.forwarded_by.is_some());
     if is_forwarded { CauseSource::Never } else { CauseSource::for_kind(kind) }
 }
 
@@ -277,7 +283,7 @@ fn unescape(address: &str) -> String {
     text
 }
 
-fn date(text: &str) -> Option<OffsetDateTime> {
+fn parse_date(text: &str) -> Option<OffsetDateTime> {
     let date = DateTime::parse_rfc822(text).filter(DateTime::is_valid)?;
     OffsetDateTime::from_unix_timestamp(date.to_timestamp()).ok()
 }

@@ -20,7 +20,7 @@ use time::OffsetDateTime;
 
 use crate::delivery::ProviderName;
 pub(crate) use batch::EventBatch;
-pub(crate) use bounce_reason::{bounce_of_reply, is_unknown_address, names_another_cause};
+pub(crate) use bounce_reason::{bounce_of_reply, contradicts_unknown_address, is_unknown_address};
 pub(crate) use forward::BounceForwarder;
 
 /// Reads the requests of one provider account.
@@ -51,8 +51,13 @@ impl<'a> EventRequest<'a> {
         self.headers.get(name)?.to_str().ok()
     }
 
-    /// The body as JSON. The error gives only the position, since serde's own text may quote an address.
-    pub(super) fn json<T: Deserialize<'a>>(&self, expected: &str) -> Result<T, EventRefusal> {
+    pub(super) fn parse_json<T: Deserialize<'a>>(&self) -> Result<T, EventRefusal> {
+        self.parse_json_expecting("JSON")
+    }
+
+    /// Parses the body as JSON. The error has only `expected`, which describes a valid body, and the position, since
+    /// serde's own text may quote an address.
+    pub(super) fn parse_json_expecting<T: Deserialize<'a>>(&self, expected: &str) -> Result<T, EventRefusal> {
         serde_json::from_slice(self.body).map_err(|error| {
             let (line, column) = (error.line(), error.column());
             EventRefusal::Malformed(format!("body: expected {expected} (line {line}, column {column})"))

@@ -17,7 +17,7 @@ const BEFORE_A_CODE: [&str; 14] =
     ["\n", ":", ";", "'", "\"", "#", "<", ">", "--", "...", "returned", "said", "with", "error"];
 
 /// An address after one of these words is a contact for help, not the address that bounced.
-const ADVICE: [&str; 8] = ["contact", "assistance", "help", "questions", "write", "instead", "mean", "notify"];
+const ADVICE_WORDS: [&str; 8] = ["contact", "assistance", "help", "questions", "write", "instead", "mean", "notify"];
 
 /// Phrases with which servers name an SMTP step before RCPT. A refusal at that point cannot be about the recipient.
 const BEFORE_RCPT: [&str; 23] = [
@@ -165,7 +165,7 @@ fn starts_with_code(text: &str) -> bool {
 }
 
 /// The addresses in a text, normalized by [`EmailAddress::key`]. The search stops at a word such as "contact" (see
-/// [`ADVICE`]).
+/// [`ADVICE_WORDS`]).
 pub(super) fn addresses(text: &str) -> impl Iterator<Item = String> {
     // Some servers mask the address with asterisks.
     let candidates = words(text).take_while(|word| !is_advice_word(word)).filter(|word| !word.contains('*'));
@@ -190,7 +190,7 @@ pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
 }
 
 fn is_advice_word(word: &str) -> bool {
-    ADVICE.iter().any(|advice| word.eq_ignore_ascii_case(advice))
+    ADVICE_WORDS.iter().any(|advice| word.eq_ignore_ascii_case(advice))
 }
 
 /// The first three words of the quoted reply, which are enough for "smtp; 550-5.1.1".

@@ -82,8 +82,9 @@ impl ReportEmail {
     }
 
     fn read_part(&mut self, part: &str, depth: usize) -> Option<()> {
-        let (head, body) = part.strip_prefix('\n').map(|body| ("", body)).or_else(|| part.split_once("\n\n"))?;
-        let headers = Fields::parse(head);
+        let (header_section, body) =
+            part.strip_prefix('\n').map(|body| ("", body)).or_else(|| part.split_once("\n\n"))?;
+        let headers = Fields::parse(header_section);
         let header = format!("Content-Type: {}\n\n", headers.get("content-type").unwrap_or("text/plain"));
         let header = MessageParser::new().parse_headers(&header)?;
         let media_type = header.content_type()?;
@@ -142,9 +143,10 @@ impl ReportEmail {
     /// contain any words, so it must not be read as part of the explanation.
     fn read_text(&mut self, text: &str) {
         let length = text.split_inclusive('\n').take_while(|line| !begins_returned_message(line)).map(str::len).sum();
-        let (before_copy, copy) = text.split_at(length);
-        self.text = before_copy.to_owned();
-        self.returned = Fields::from_lines(copy.lines().skip_while(|line| field(line).is_none()), MAX_FIELDS);
+        let (explanation, returned_message) = text.split_at(length);
+        self.text = explanation.to_owned();
+        self.returned =
+            Fields::from_lines(returned_message.lines().skip_while(|line| parse_field(line).is_none()), MAX_FIELDS);
     }
 }
 
@@ -160,7 +162,7 @@ impl Fields {
         let mut fields: Vec<(String, String)> = Vec::new();
         // Mail servers put "From SENDER DATE" before an email that they pipe to a program.
         for line in lines.filter(|line| !line.starts_with("From ")) {
-            match (field(line), fields.len()) {
+            match (parse_field(line), fields.len()) {
                 (Some(_), count) if count == limit => break,
                 (Some((name, value)), _) => fields.push((name.to_ascii_lowercase(), value.to_owned())),
                 (None, 0) => {}
@@ -234,7 +236,7 @@ fn is_status_field(name: &str) -> bool {
 }
 
 /// The name and the value, if the line begins a field.
-fn field(line: &str) -> Option<(&str, &str)> {
+fn parse_field(line: &str) -> Option<(&str, &str)> {
     let (name, value) = line.split_once(':')?;
     let name = name.trim_end();
     let is_name = name.starts_with(|c: char| c.is_ascii_alphabetic())
@@ -248,8 +250,9 @@ fn begins_returned_message(line: &str) -> bool {
         || line.ends_with(':')
         || ["follow", "below"].iter().any(|word| line.contains(word));
     // A line with "not" is no such heading: "The following addresses did not receive a copy of your message:"
-    let is_about_copy = RETURNED_MESSAGE_HEADINGS.iter().any(|name| line.contains(name)) && !line.contains(" not ");
-    (is_heading && is_about_copy) || FIRST_HEADERS.iter().any(|name| line.starts_with(name))
+    let names_returned_message =
+        RETURNED_MESSAGE_HEADINGS.iter().any(|name| line.contains(name)) && !line.contains(" not ");
+    (is_heading && names_returned_message) || FIRST_HEADERS.iter().any(|name| line.starts_with(name))
 }
 
 fn decode(headers: &Fields, media_type: &ContentType<'_>, body: &str) -> Option<String> {

@@ -59,10 +59,14 @@ pub(super) fn classify(response: &ApiResponse, default_finding: CheckFinding) ->
         200..300 | 500
             if refusal.class.is_none() && matches!(default_finding.signal, ProviderSignal::Failing { .. }) =>
         {
-            without_recipients(default_finding)
+            inconclusive_without_recipients(default_finding)
         }
-        _ if default_finding.result == StepResult::Failed && is_about_the_check => without_recipients(default_finding),
-        400 | 422 if default_finding.result == StepResult::Inconclusive => without_recipients(default_finding),
+        _ if default_finding.result == StepResult::Failed && is_about_the_check => {
+            inconclusive_without_recipients(default_finding)
+        }
+        400 | 422 if default_finding.result == StepResult::Inconclusive => {
+            inconclusive_without_recipients(default_finding)
+        }
         // Unless the token is refused, only a real email may mark the gateway as misconfigured and take it out of use.
         _ if default_finding.signal == ProviderSignal::Misconfigured => {
             CheckFinding { signal: ProviderSignal::Refusing, ..default_finding }
@@ -71,6 +75,6 @@ pub(super) fn classify(response: &ApiResponse, default_finding: CheckFinding) ->
     }
 }
 
-fn without_recipients(finding: CheckFinding) -> CheckFinding {
+fn inconclusive_without_recipients(finding: CheckFinding) -> CheckFinding {
     CheckFinding::inconclusive(finding.detail).with_note("the check has no recipients")
 }

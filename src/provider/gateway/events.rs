@@ -13,7 +13,7 @@ use crate::{
     provider::events::{
         EventBatch, EventRefusal, EventRequest, EventSource,
         authentication::StandardWebhooks,
-        batch::{CauseSource, RawEvent, Reported, has_permanent_code, rfc3339},
+        batch::{CauseSource, RawEvent, RawEventKind, has_permanent_code, parse_rfc3339},
     },
 };
 
@@ -33,7 +33,7 @@ impl EventSource for GatewayEvents {
 
 /// Reads the body of a request that is already verified.
 pub(in crate::provider) fn read_json(request: &EventRequest<'_>) -> Result<EventBatch, EventRefusal> {
-    let body: Body<'_> = request.json("a JSON object with the array \"events\"")?;
+    let body: Body<'_> = request.parse_json_expecting("a JSON object with the array \"events\"")?;
     let mut batch = EventBatch::default();
     for (index, item) in body.events.iter().enumerate() {
         let event = serde_json::from_str(item.get()).map_err(|_| "expected an object with distinct keys".to_owned());
@@ -70,34 +70,34 @@ struct GatewayEvent {
 
 impl GatewayEvent {
     fn convert(self) -> Result<Option<RawEvent>, String> {
-        let id = text("id", self.id)?.ok_or("id: missing")?;
-        let mut kind = text("kind", self.kind)?.ok_or("kind: missing")?;
+        let id = optional_text("id", self.id)?.ok_or("id: missing")?;
+        let mut kind = optional_text("kind", self.kind)?.ok_or("kind: missing")?;
         kind.make_ascii_uppercase();
-        let code = text("code", self.code)?;
-        let detail = text("detail", self.detail)?;
+        let code = optional_text("code", self.code)?;
+        let detail = optional_text("detail", self.detail)?;
         let kind = match DeliveryEventKind::parse(&kind) {
-            Some(DeliveryEventKind::Delivered) => Reported::Delivered,
-            Some(DeliveryEventKind::Delayed) => Reported::Delayed,
+            Some(DeliveryEventKind::Delivered) => RawEventKind::Delivered,
+            Some(DeliveryEventKind::Delayed) => RawEventKind::Delayed,
             Some(DeliveryEventKind::Bounced) => {
                 let permanent_by_code =
                     has_permanent_code(code.as_deref().unwrap_or(""), detail.as_deref().unwrap_or(""));
-                bounce(&self.permanent, self.bounce_reason, permanent_by_code)?
+                bounce_kind(&self.permanent, self.bounce_reason, permanent_by_code)?
             }
-            Some(DeliveryEventKind::Complained) => Reported::Complained,
-            Some(DeliveryEventKind::Unsubscribed) => Reported::Unsubscribed,
+            Some(DeliveryEventKind::Complained) => RawEventKind::Complained,
+            Some(DeliveryEventKind::Unsubscribed) => RawEventKind::Unsubscribed,
             None => return Ok(None),
         };
-        let message_id = text("message_id", self.message_id)?;
+        let message_id = optional_text("message_id", self.message_id)?;
         if let Some(Err(error)) = message_id.as_deref().map(str::parse::<MessageId>) {
             return Err(format!("message_id: {error}"));
         }
         let cause = match kind {
-            Reported::ClassifiedBounce(Bounce { reason: BounceReason::Blocked, .. }) => CauseSource::Reply,
+            RawEventKind::BounceWithFinalReason(Bounce { reason: BounceReason::Blocked, .. }) => CauseSource::Reply,
             _ => CauseSource::for_kind(kind),
         };
-        let provider_message_id = text("provider_message_id", self.provider_message_id)?;
-        let at = match text("occurred_at", self.occurred_at)? {
-            Some(at) => Some(rfc3339(&at).ok_or("occurred_at: expected a time as in RFC 3339")?),
+        let provider_message_id = optional_text("provider_message_id", self.provider_message_id)?;
+        let at = match optional_text("occurred_at", self.occurred_at)? {
+            Some(at) => Some(parse_rfc3339(&at).ok_or("occurred_at: expected a time as in RFC 3339")?),
             None => None,
         };
         Ok(Some(RawEvent {
@@ -107,7 +107,7 @@ impl GatewayEvent {
             message_id,
             provider_message_id,
             at,
-            recipient: text("recipient", self.recipient)?,
+            recipient: optional_text("recipient", self.recipient)?,
             code,
             detail,
         }))
@@ -115,23 +115,23 @@ impl GatewayEvent {
 }
 
 /// Builds a bounce. If the gateway omits `permanent` or `bounce_reason`, it is derived from the reply.
-fn bounce(permanent: &Value, reason: Value, permanent_by_code: bool) -> Result<Reported, String> {
+fn bounce_kind(permanent: &Value, reason: Value, permanent_by_code: bool) -> Result<RawEventKind, String> {
     let permanent = match permanent {
         Value::Null => permanent_by_code,
         value => value.as_bool().ok_or("permanent: expected true or false")?,
     };
-    let Some(name) = text("bounce_reason", reason)? else {
-        return Ok(Reported::UnclassifiedBounce(Bounce { permanent, reason: BounceReason::Other }));
+    let Some(name) = optional_text("bounce_reason", reason)? else {
+        return Ok(RawEventKind::BounceWithHint(Bounce { permanent, reason: BounceReason::Other }));
     };
     match BounceReason::parse(&name.to_ascii_uppercase()) {
-        Some(reason) => Ok(Reported::ClassifiedBounce(Bounce { permanent, reason })),
+        Some(reason) => Ok(RawEventKind::BounceWithFinalReason(Bounce { permanent, reason })),
         None => {
             Err(format!("bounce_reason: expected one of {}", BounceReason::ALL.map(BounceReason::as_str).join(", ")))
         }
     }
 }
 
-fn text(field: &str, value: Value) -> Result<Option<String>, String> {
+fn optional_text(field: &str, value: Value) -> Result<Option<String>, String> {
     match value {
         Value::Null => Ok(None),
         Value::String(text) => Ok(Some(text).filter(|text| !text.is_empty())),

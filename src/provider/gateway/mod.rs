@@ -29,11 +29,11 @@ pub fn provider(name: ProviderName, settings: &config::HttpProvider) -> Result<H
     let authorization = settings.token.as_ref().map(|token| authorization_header("Bearer", "token", token));
     let gateway = MailGateway {
         url: parse_url(&settings.url)?,
-        headers: fields::json(authorization.transpose()?),
+        headers: fields::json_headers(authorization.transpose()?),
         capabilities: Capabilities {
             max_bytes: settings.max_bytes,
             // `SendEmail` allows no empty attachments, so a gateway may not expect one.
-            empty_files: false,
+            allows_empty_files: false,
             idempotency: (!settings.idempotency.is_zero()).then_some(settings.idempotency),
             ..Capabilities::unlimited()
         },
@@ -131,7 +131,7 @@ fn classify(context: &RequestContext<'_>, response: &ApiResponse, report: Option
         Some(refusal) => (classify_refusal(context, response, refusal), refusal.code.clone(), refusal.detail.as_str()),
     };
     let is_known_key = response.status == 409 && classification.class == OutcomeClass::OutcomeUnknown;
-    let classification = if is_known_key { Classification::known_key() } else { classification };
+    let classification = if is_known_key { Classification::idempotency_key_reused() } else { classification };
     classification.with_text(code, detail)
 }
 

@@ -47,13 +47,13 @@ impl GatewayResponse {
     pub(super) fn read(body: &[u8]) -> Option<Self> {
         let json = json_object(body)?;
         let recipients = json["recipients"].as_array().into_iter().flatten().filter_map(recipient_result).collect();
-        Some(Self { id: provider_id(&json["id"]), refusal: refusal(&json), recipients })
+        Some(Self { id: provider_id(&json["id"]), refusal: find_refusal(&json), recipients })
     }
 }
 
 /// Finds an error in the response. The contract defines the fields `error` and `status`; some gateways write `errors`
 /// or `success: false` instead.
-fn refusal(json: &Value) -> Option<GatewayError> {
+fn find_refusal(json: &Value) -> Option<GatewayError> {
     let error = [&json["error"], &json["errors"]].into_iter().find(|value| is_set(value));
     let (is_error_status, status_class) = parse_status(json["status"].as_str().unwrap_or_default());
     if error.is_none() && !is_error_status && json["success"] != Value::Bool(false) {

@@ -36,10 +36,10 @@ use crate::{
     },
 };
 
-const GLOBAL_CLOUD: &str = "https://graph.microsoft.com";
+const GLOBAL_CLOUD_URL: &str = "https://graph.microsoft.com";
 
 /// The mailbox that a check uses if the settings name none. It exists in no tenant (RFC 2606, section 2).
-const NO_MAILBOX: &str = "check@postrider.invalid";
+const PLACEHOLDER_MAILBOX: &str = "check@postrider.invalid";
 
 /// An application in a Microsoft 365 tenant.
 pub(super) struct Graph {
@@ -55,7 +55,7 @@ impl Graph {
         settings: &ApiProvider,
         account: &GraphAccount,
     ) -> Result<Self, SettingsError> {
-        let url = parse_url(settings.url.as_deref().unwrap_or(GLOBAL_CLOUD))?;
+        let url = parse_url(settings.url.as_deref().unwrap_or(GLOBAL_CLOUD_URL))?;
         // Each of Microsoft's national clouds has its own tokens, so the scope is derived from the URL. `.default` asks
         // for the permissions that were granted.
         let scope =
@@ -66,14 +66,14 @@ impl Graph {
         Ok(Self { url, mailbox: account.mailbox.clone(), tokens: CredentialCache::new(name.clone(), server) })
     }
 
-    fn send_mail(&self, mailbox: &str, body: Piece) -> Request {
+    fn send_mail_request(&self, mailbox: &str, body: Piece) -> Request {
         // Punctuation other than `@*-._` is escaped, since some of it has a meaning in OData paths.
         let escaped: String = form_urlencoded::byte_serialize(mailbox.as_bytes()).collect();
         let escaped = escaped.replace('+', "%20").replace("%40", "@");
         let mut url = self.url.clone();
         let base = self.url.path().trim_end_matches('/').trim_end_matches("/v1.0");
         url.set_path(&format!("{base}/v1.0/users/{escaped}/sendMail"));
-        Request::post(url, fields::json(None), RequestBody::new(vec![body]))
+        Request::post(url, fields::json_headers(None), RequestBody::new(vec![body]))
     }
 
     fn access(&self) -> MailboxAccess {
@@ -102,7 +102,7 @@ impl Api for Graph {
         let content = mime::render_for(&request.message, &request.recipients)?;
         let size = content.len() as u64;
         let mut http_request =
-            self.send_mail(self.mailbox.as_deref().unwrap_or(context.sender), Piece::Base64(content.into()));
+            self.send_mail_request(self.mailbox.as_deref().unwrap_or(context.sender), Piece::Base64(content.into()));
         http_request.headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/plain"));
         Ok(Request { size, ..http_request })
     }
@@ -121,7 +121,7 @@ impl Api for Graph {
     }
 
     /// A token can be revoked before it expires.
-    fn needs_other_credentials(&self, response: &ApiResponse) -> bool {
+    fn needs_fresh_credentials(&self, response: &ApiResponse) -> bool {
         response.status == 401
     }
 
@@ -137,7 +137,7 @@ impl Api for Graph {
     /// permission. A read request would not work for an application that may only send.
     fn check_request(&self) -> Request {
         let email = r#"{"message":{"subject":"Postrider check"},"saveToSentItems":false}"#;
-        self.send_mail(self.mailbox.as_deref().unwrap_or(NO_MAILBOX), Piece::Plain(email.into()))
+        self.send_mail_request(self.mailbox.as_deref().unwrap_or(PLACEHOLDER_MAILBOX), Piece::Plain(email.into()))
     }
 
     /// Only a request for a token shows that the secret is still valid.

@@ -39,14 +39,14 @@ enum Reason {
     /// The application may not send at all, or not from this mailbox.
     AccessDenied,
     /// The mailbox does not exist, has no license or is blocked, or a policy denies the application access to it.
-    Mailbox,
+    MailboxUnusable,
     /// The mailbox is full, or has reached its limit of emails.
     MailboxQuota,
     /// The mailbox may not use the sender's address.
-    SendAs,
-    Recipients,
+    SendAsDenied,
+    InvalidRecipients,
     /// The email exceeds a limit of Exchange.
-    Email,
+    EmailOverLimit,
     Throttled,
     /// The error code is unknown, so the HTTP status decides.
     Other,
@@ -72,12 +72,14 @@ impl GraphError {
             Reason::AccessDenied if access.has_one_mailbox => Classification::misconfigured(NO_PERMISSION),
             // The results of other emails will show whether all senders are affected.
             Reason::AccessDenied => Classification::misconfigured(NO_PERMISSION).with_signal(ProviderSignal::Refusing),
-            Reason::Mailbox if access.has_one_mailbox => Classification::misconfigured(MAILBOX_UNUSABLE),
+            Reason::MailboxUnusable if access.has_one_mailbox => Classification::misconfigured(MAILBOX_UNUSABLE),
             Reason::MailboxQuota if access.has_one_mailbox => Classification::new(OutcomeClass::QuotaUsedUp),
             // The condition is temporary, so the email is retried in later rounds.
             Reason::MailboxQuota => about_this_email(OutcomeClass::Unavailable),
-            Reason::Mailbox | Reason::SendAs | Reason::Email => about_this_email(OutcomeClass::Declined),
-            Reason::Recipients => match context.named_in(&self.text) {
+            Reason::MailboxUnusable | Reason::SendAsDenied | Reason::EmailOverLimit => {
+                about_this_email(OutcomeClass::Declined)
+            }
+            Reason::InvalidRecipients => match context.named_in(&self.text) {
                 // Exchange also says this if it has found no recipient in the headers.
                 named if named.is_empty() => about_this_email(OutcomeClass::Declined),
                 named => Classification::recipients_refused(context, named),
@@ -93,15 +95,17 @@ impl GraphError {
         const PERMISSION_NOT_LISTED: &str = "the token does not list the permission Mail.Send: no email is sent unless \
                                 Exchange grants it for the sender's mailbox";
         Some(match (self.effective_reason(access), access.token_may_send) {
-            (Reason::Recipients, _) if access.has_one_mailbox => {
+            (Reason::InvalidRecipients, _) if access.has_one_mailbox => {
                 CheckFinding::passed("the application may use the mailbox")
             }
             _ if access.has_one_mailbox => return None,
-            (Reason::Mailbox, Some(true)) => {
+            (Reason::MailboxUnusable, Some(true)) => {
                 CheckFinding::passed("the token is accepted, and has the permission Mail.Send")
             }
-            (Reason::Mailbox, None) => CheckFinding::passed(TOKEN_ACCEPTED),
-            (Reason::Mailbox | Reason::AccessDenied, Some(false)) => CheckFinding::inconclusive(PERMISSION_NOT_LISTED),
+            (Reason::MailboxUnusable, None) => CheckFinding::passed(TOKEN_ACCEPTED),
+            (Reason::MailboxUnusable | Reason::AccessDenied, Some(false)) => {
+                CheckFinding::inconclusive(PERMISSION_NOT_LISTED)
+            }
             (Reason::AccessDenied, _) => {
                 CheckFinding::inconclusive("access is denied: the permission Mail.Send may be missing")
             }
@@ -116,7 +120,7 @@ impl GraphError {
     /// If the token has the permission, a denial can only be about this one mailbox.
     fn effective_reason(&self, access: MailboxAccess) -> Reason {
         match self.reason {
-            Reason::AccessDenied if access.token_may_send == Some(true) => Reason::Mailbox,
+            Reason::AccessDenied if access.token_may_send == Some(true) => Reason::MailboxUnusable,
             reason => reason,
         }
     }
@@ -124,25 +128,25 @@ impl GraphError {
 
 /// A classification that affects only this email, and not the provider's health.
 fn about_this_email(class: OutcomeClass) -> Classification {
-    Classification::new(class).about(OutcomeScope::MessageAtProvider).with_signal(ProviderSignal::Healthy)
+    Classification::new(class).with_scope(OutcomeScope::MessageAtProvider).with_signal(ProviderSignal::Healthy)
 }
 
 fn reason(status: u16, code: &str, text: &str) -> Reason {
     match code {
         // A denial by an application access policy has no error code of its own, so it is recognized by its text.
-        "ErrorAccessDenied" if text.starts_with("Access to OData is disabled") => Reason::Mailbox,
+        "ErrorAccessDenied" if text.starts_with("Access to OData is disabled") => Reason::MailboxUnusable,
         "ErrorAccessDenied" => Reason::AccessDenied,
         "ErrorInvalidUser"
         | "ErrorNonExistentMailbox"
         | "MailboxNotEnabledForRESTAPI"
         | "ErrorAccountDisabled"
         | "ErrorAccountSuspend"
-        | "ErrorMessageSubmissionBlocked" => Reason::Mailbox,
+        | "ErrorMessageSubmissionBlocked" => Reason::MailboxUnusable,
         "ErrorQuotaExceeded" | "ErrorSubmissionQuotaExceeded" | "ErrorExceededMessageLimit" => Reason::MailboxQuota,
-        "ErrorSendAsDenied" => Reason::SendAs,
-        "ErrorInvalidRecipients" => Reason::Recipients,
-        "ErrorMessageSizeExceeded" | "ErrorExceededMaxRecipientLimit" => Reason::Email,
-        _ if status == 404 => Reason::Mailbox,
+        "ErrorSendAsDenied" => Reason::SendAsDenied,
+        "ErrorInvalidRecipients" => Reason::InvalidRecipients,
+        "ErrorMessageSizeExceeded" | "ErrorExceededMaxRecipientLimit" => Reason::EmailOverLimit,
+        _ if status == 404 => Reason::MailboxUnusable,
         _ if status == 507 => Reason::MailboxQuota,
         _ if status == 509 => Reason::Throttled,
         _ => Reason::Other,

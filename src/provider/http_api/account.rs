@@ -6,7 +6,7 @@
 use super::request_context::RequestContext;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum AccountProblem {
+pub(super) enum AccountFault {
     QuotaUsedUp,
     /// The account is suspended, blocked, not activated or not paid for.
     MayNotSend,
@@ -41,7 +41,7 @@ const BLOCKED_STATES: &[&str] = &[
 ];
 
 /// Returns the problem with our account that a refusal reports, if any.
-pub(super) fn account_problem(context: &RequestContext<'_>, refusal: &str) -> Option<AccountProblem> {
+pub(super) fn account_fault(context: &RequestContext<'_>, refusal: &str) -> Option<AccountFault> {
     // An address may contain any word.
     let words: Vec<&str> = refusal.split_whitespace().filter(|word| !word.contains('@')).collect();
     let refusal = words.join(" ").to_lowercase();
@@ -51,12 +51,12 @@ pub(super) fn account_problem(context: &RequestContext<'_>, refusal: &str) -> Op
     }
 
     if mentions(context, &refusal, QUOTA_PHRASES) {
-        return Some(AccountProblem::QuotaUsedUp);
+        return Some(AccountFault::QuotaUsedUp);
     }
     let after_account = refusal.split_once("account").map_or("", |(_, state)| state);
     let may_not_send = mentions(context, after_account, BLOCKED_STATES)
         || mentions(context, &refusal, &["sending paused", "sending suspended"]);
-    may_not_send.then_some(AccountProblem::MayNotSend)
+    may_not_send.then_some(AccountFault::MayNotSend)
 }
 
 /// Whether the text has one of the phrases. A phrase that is also in the email does not count, since the refusal may
@@ -77,18 +77,15 @@ mod tests {
         context.lines = vec!["Your account is suspended", "X-Daily-Report", "credit note.exe"];
         let table = [
             // SendGrid.
-            ("You have exceeded your messaging limits", Some(AccountProblem::QuotaUsedUp)),
+            ("You have exceeded your messaging limits", Some(AccountFault::QuotaUsedUp)),
             // Mailgun.
-            ("free accounts are limited to 100 messages per day", Some(AccountProblem::QuotaUsedUp)),
-            ("Account shop.example is disabled", Some(AccountProblem::MayNotSend)),
+            ("free accounts are limited to 100 messages per day", Some(AccountFault::QuotaUsedUp)),
+            ("Account shop.example is disabled", Some(AccountFault::MayNotSend)),
             // Amazon SES.
-            (
-                "Sending paused for this account. For more information, check the inbox",
-                Some(AccountProblem::MayNotSend),
-            ),
-            ("AccountSendingPausedException", Some(AccountProblem::MayNotSend)),
+            ("Sending paused for this account. For more information, check the inbox", Some(AccountFault::MayNotSend)),
+            ("AccountSendingPausedException", Some(AccountFault::MayNotSend)),
             // Resend.
-            ("monthly_quota_exceeded", Some(AccountProblem::QuotaUsedUp)),
+            ("monthly_quota_exceeded", Some(AccountFault::QuotaUsedUp)),
             ("The subject 'Your account is suspended' is not allowed", None),
             ("The header X-Daily-Report exceeds the length limit", None),
             ("Credit Note.exe: attachments of this type are not taken", None),
@@ -99,7 +96,7 @@ mod tests {
             ("bad request", None),
         ];
         for (refusal, expected) in table {
-            assert_eq!(account_problem(&context, refusal), expected, "{refusal}");
+            assert_eq!(account_fault(&context, refusal), expected, "{refusal}");
         }
     }
 }

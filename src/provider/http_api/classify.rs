@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use super::{
-    account::{AccountProblem, account_problem},
+    account::{AccountFault, account_fault},
     fields,
     request_context::{List, RequestContext},
 };
@@ -59,21 +59,21 @@ impl Classification {
 
     /// Our account may not send for the sender's domain.
     pub(in crate::provider) fn sender_not_verified() -> Self {
-        Self::new(OutcomeClass::Misconfigured).about(OutcomeScope::SenderDomain)
+        Self::new(OutcomeClass::Misconfigured).with_scope(OutcomeScope::SenderDomain)
     }
 
     /// The provider refuses only this email. Its text is not searched for problems with our account.
-    pub(in crate::provider) fn only_this_email() -> Self {
+    pub(in crate::provider) fn declined_for_this_email() -> Self {
         Self::new(OutcomeClass::Declined).with_signal(ProviderSignal::Healthy)
     }
 
     /// The response is not from the provider's API.
     fn not_the_provider() -> Self {
-        Self::new(OutcomeClass::Misconfigured).about(OutcomeScope::Provider)
+        Self::new(OutcomeClass::Misconfigured).with_scope(OutcomeScope::Provider)
     }
 
     /// The provider has seen the idempotency key before. It is healthy, but we cannot tell whether it has the message.
-    pub(in crate::provider) fn known_key() -> Self {
+    pub(in crate::provider) fn idempotency_key_reused() -> Self {
         Self { signal: Some(ProviderSignal::Healthy), ..Self::new(OutcomeClass::OutcomeUnknown) }
     }
 
@@ -95,12 +95,12 @@ impl Classification {
         if named.is_empty() {
             return declined;
         }
-        declined.about(OutcomeScope::Recipient).except(named, OutcomeClass::RecipientRejected)
+        declined.with_scope(OutcomeScope::Recipient).with_recipient_class(named, OutcomeClass::RecipientRejected)
     }
 
     /// Classifies a refusal whose text names recipient lists; `is_named` tells whether it names `to`, `cc` or `bcc`.
     /// Returns `None` if it names no list, or is about a provider limit rather than an address.
-    pub(in crate::provider) fn lists_refused(
+    pub(in crate::provider) fn recipient_lists_refused(
         context: &RequestContext<'_>,
         text: &str,
         is_named: impl Fn(&str) -> bool,
@@ -121,7 +121,7 @@ impl Classification {
         Some(Self::recipients_refused(context, context.refused_recipients(&lists, text)))
     }
 
-    pub(in crate::provider) fn about(self, scope: OutcomeScope) -> Self {
+    pub(in crate::provider) fn with_scope(self, scope: OutcomeScope) -> Self {
         Self { scope, ..self }
     }
 
@@ -136,7 +136,11 @@ impl Classification {
     }
 
     /// Sets another class for some recipients.
-    pub(in crate::provider) fn except(self, recipients: Vec<RecipientIndex>, class: OutcomeClass) -> Self {
+    pub(in crate::provider) fn with_recipient_class(
+        self,
+        recipients: Vec<RecipientIndex>,
+        class: OutcomeClass,
+    ) -> Self {
         Self { recipient_classes: recipients.into_iter().map(|index| (index, class)).collect(), ..self }
     }
 
@@ -146,7 +150,7 @@ impl Classification {
     }
 
     /// Changes the class if the text shows a problem with our account that the code and the status did not show.
-    fn detect_account_problem(self, context: &RequestContext<'_>, response: &ApiResponse) -> Self {
+    fn detect_account_fault(self, context: &RequestContext<'_>, response: &ApiResponse) -> Self {
         let may_be_about_account = match self.class {
             OutcomeClass::Declined => {
                 self.scope == OutcomeScope::MessageAtProvider && self.recipient_classes.is_empty()
@@ -159,9 +163,9 @@ impl Classification {
         }
         let code = self.code.as_deref().unwrap_or_default();
         let text = self.detail.clone().unwrap_or_else(|| describe(response));
-        let (class, cause) = match account_problem(context, &format!("{code} {text}")) {
-            Some(AccountProblem::QuotaUsedUp) => (OutcomeClass::QuotaUsedUp, None),
-            Some(AccountProblem::MayNotSend) => (OutcomeClass::Misconfigured, Some(HealthCause::ACCOUNT_BLOCKED)),
+        let (class, cause) = match account_fault(context, &format!("{code} {text}")) {
+            Some(AccountFault::QuotaUsedUp) => (OutcomeClass::QuotaUsedUp, None),
+            Some(AccountFault::MayNotSend) => (OutcomeClass::Misconfigured, Some(HealthCause::ACCOUNT_BLOCKED)),
             None => return self,
         };
         Self { class, scope: OutcomeScope::Account, cause, ..self }
@@ -260,7 +264,7 @@ pub(super) fn outcome(
 ) -> Outcome {
     let classification = not_the_provider(response).or(by_adapter);
     let classification = classification.unwrap_or_else(|| by_status(context.unknown_outcome, response));
-    classification.detect_account_problem(context, response).soften_unexplained_403(response).outcome(context, response)
+    classification.detect_account_fault(context, response).soften_unexplained_403(response).outcome(context, response)
 }
 
 /// Recognizes responses that cannot be trusted as the provider's: a redirect, a web page, or an incomplete 2xx.
@@ -352,7 +356,7 @@ mod tests {
     fn lists_contain_only_the_requested_recipients() {
         let recipients = [1, 2, 4, 5].map(|n| (RecipientIndex(n), "a@example.com")).to_vec();
         let context =
-            RequestContext { recipients, cc: 2, ..RequestContext::example(&["", ""], UnknownOutcome::Resend) };
+            RequestContext { recipients, cc_count: 2, ..RequestContext::example(&["", ""], UnknownOutcome::Resend) };
         let recipients_in = |list| context.recipients_in(list).iter().map(|index| index.0).collect::<Vec<_>>();
         assert_eq!(
             [recipients_in(List::To), recipients_in(List::Cc), recipients_in(List::Bcc)],

@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 use crate::message::{Email, Mailbox, Message, mime, quoted};
 
 /// Headers for a JSON request and a JSON response.
-pub(in crate::provider) fn json(credentials: Option<(HeaderName, HeaderValue)>) -> HeaderMap {
+pub(in crate::provider) fn json_headers(credentials: Option<(HeaderName, HeaderValue)>) -> HeaderMap {
     let json = HeaderValue::from_static("application/json");
     [(CONTENT_TYPE, json.clone()), (ACCEPT, json)].into_iter().chain(credentials).collect()
 }
@@ -22,7 +22,7 @@ pub(in crate::provider) fn insert_text(headers: &mut HeaderMap, name: &'static s
 
 /// The field with our message id, which providers return in their events. The name is short because Postmark allows
 /// only 20 characters.
-pub(in crate::provider) const OUR_ID: &str = "postrider_id";
+pub(in crate::provider) const MESSAGE_ID_FIELD: &str = "postrider_id";
 
 /// The longest provider message id that is kept, in characters.
 const MAX_ID_CHARS: usize = 255;
@@ -48,13 +48,13 @@ pub(in crate::provider) fn mailboxes<'a>(list: impl IntoIterator<Item = &'a Mail
 /// The custom headers as a JSON object. Values are encoded to ASCII (RFC 2047), since some providers would send them as
 /// raw bytes. Only one header of each name is kept; emails with repeated headers never get here, because these
 /// providers' capabilities exclude them.
-pub(in crate::provider) fn single_headers(email: &Email) -> Map<String, Value> {
+pub(in crate::provider) fn custom_headers_by_name(email: &Email) -> Map<String, Value> {
     email.headers.iter().map(|header| (header.name.clone(), mime::header_value(header).into())).collect()
 }
 
 /// Whether any text that a provider writes into a header has a control character. A line break would allow header
 /// injection. The policy already refuses control characters; this is a second line of defense.
-pub(in crate::provider) fn has_control_in_a_line(email: &Email) -> bool {
+pub(in crate::provider) fn has_control_character_in_header_text(email: &Email) -> bool {
     lines(email).any(|line| line.chars().any(char::is_control))
 }
 
@@ -82,7 +82,7 @@ pub(in crate::provider) fn ascii_tag(tag: &str) -> String {
 
 /// Returns the labels of a message as name-value pairs: our message ID and the tags.
 pub(in crate::provider) fn labels(message: &Message) -> Vec<(String, String)> {
-    let mut labels = vec![(OUR_ID.to_owned(), message.id.to_string())];
+    let mut labels = vec![(MESSAGE_ID_FIELD.to_owned(), message.id.to_string())];
     for (index, tag) in message.email.tags.iter().enumerate() {
         let name = if index == 0 { "tag".to_owned() } else { format!("tag_{}", index + 1) };
         labels.push((name, metadata_value(tag)));

@@ -56,7 +56,7 @@ pub(super) trait Api: Send + Sync {
     fn forget_credentials(&self) {}
 
     /// Whether the response refuses only the temporary credentials. The request is then retried once with fresh ones.
-    fn needs_other_credentials(&self, _response: &ApiResponse) -> bool {
+    fn needs_fresh_credentials(&self, _response: &ApiResponse) -> bool {
         false
     }
 
@@ -89,11 +89,11 @@ pub(super) trait Api: Send + Sync {
     }
 
     /// The requests that remove an address from the provider's suppression lists, for [`Provider::unsuppress`].
-    fn removal(&self, _address: &EmailAddress, _sender_domain: Option<&str>) -> Option<RemovalRequests> {
+    fn removal_requests(&self, _address: &EmailAddress, _sender_domain: Option<&str>) -> Option<RemovalRequests> {
         None
     }
 
-    /// Classifies a response to [`removal`](Self::removal).
+    /// Classifies a response to [`removal_requests`](Self::removal_requests).
     fn classify_removal(&self, response: &ApiResponse) -> Removal {
         Removal::by_status(response)
     }
@@ -112,7 +112,7 @@ impl ApiEndpoint {
         default_url: &str,
         credentials: Option<(HeaderName, HeaderValue)>,
     ) -> Result<Self, SettingsError> {
-        let headers = fields::json(credentials);
+        let headers = fields::json_headers(credentials);
         Ok(Self { url: parse_url(settings.url.as_deref().unwrap_or(default_url))?, headers })
     }
 
@@ -208,7 +208,7 @@ impl HttpApiProvider {
         let to_field_end = self.capabilities.to_field_end(&request.message.email, recipients);
         let context = RequestContext::new(&request.message, recipients).with_to_field_end(to_field_end);
         let mut response = self.post(&context, request).await;
-        if response.as_ref().is_ok_and(|response| self.api.needs_other_credentials(response)) {
+        if response.as_ref().is_ok_and(|response| self.api.needs_fresh_credentials(response)) {
             self.api.forget_credentials();
             response = self.post(&context, request).await;
         }
@@ -246,10 +246,10 @@ impl HttpApiProvider {
     fn prepare(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
         let capabilities = &self.capabilities;
         let email = &request.message.email;
-        if let Some(missing) = capabilities.missing(email, &request.recipients, OtherRecipients::Refused) {
+        if let Some(missing) = capabilities.missing(email, &request.recipients, OtherRecipients::NoneOrRejected) {
             return Err(missing.into());
         }
-        if fields::has_control_in_a_line(email) {
+        if fields::has_control_character_in_header_text(email) {
             return Err(UnsupportedMessage::new("encoding", "contains a control character in a text for a header"));
         }
         let http_request = self.api.request(context, request)?;
@@ -278,7 +278,7 @@ impl Provider for HttpApiProvider {
     }
 
     fn unsuppress(&self, address: &EmailAddress, sender_domain: Option<&str>) -> Option<BoxFuture<'_, Removal>> {
-        Some(Box::pin(self.remove_from_lists(self.api.removal(address, sender_domain)?)))
+        Some(Box::pin(self.remove_from_lists(self.api.removal_requests(address, sender_domain)?)))
     }
 }
 

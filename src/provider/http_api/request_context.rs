@@ -17,8 +17,8 @@ pub(crate) struct RequestContext<'a> {
     /// The single-line texts of the email, which a refusal may quote.
     pub(super) lines: Vec<&'a str>,
     /// How many recipients are in To. They have the lowest indexes, followed by those in Cc.
-    pub(super) to: usize,
-    pub(super) cc: usize,
+    pub(super) to_count: usize,
+    pub(super) cc_count: usize,
 }
 
 /// The recipient list that an address is in.
@@ -44,20 +44,27 @@ impl<'a> RequestContext<'a> {
             unknown_outcome: message.unknown_outcome,
             sender: email.from.address.as_str(),
             lines: fields::lines(email).collect(),
-            to: email.to.len(),
-            cc: email.cc.len(),
+            to_count: email.to.len(),
+            cc_count: email.cc.len(),
         }
     }
 
-    /// The context for the response to a check. It has one placeholder recipient, which no response will name.
+    /// The context for the response to a check. It has no sender, and one placeholder recipient that no response names.
     pub(super) fn for_check() -> Self {
         let recipients = vec![(RecipientIndex(0), "nobody@postrider.invalid")];
-        Self { recipients, unknown_outcome: UnknownOutcome::Resend, sender: "", lines: Vec::new(), to: 1, cc: 0 }
+        Self {
+            recipients,
+            unknown_outcome: UnknownOutcome::Resend,
+            sender: "",
+            lines: Vec::new(),
+            to_count: 1,
+            cc_count: 0,
+        }
     }
 
     /// Puts all recipients with an index below `end` into To.
     pub(super) fn with_to_field_end(self, end: usize) -> Self {
-        Self { to: end, cc: (self.to + self.cc).saturating_sub(end), ..self }
+        Self { to_count: end, cc_count: (self.to_count + self.cc_count).saturating_sub(end), ..self }
     }
 
     /// The requested recipients in a list.
@@ -74,7 +81,7 @@ impl<'a> RequestContext<'a> {
     /// The idempotency key for a provider without a separate envelope: the message ID, or a derived UUID for each
     /// subset of the recipients. A request to a subset is a different request. With the same key, the provider would
     /// treat it as a duplicate or refuse it.
-    pub(in crate::provider) fn key(&self, message: &Message) -> Uuid {
+    pub(in crate::provider) fn idempotency_key(&self, message: &Message) -> Uuid {
         let id = message.id.as_uuid();
         if self.recipients.len() == message.email.recipient_count() {
             return id;
@@ -104,8 +111,8 @@ impl<'a> RequestContext<'a> {
 
     fn list_of(&self, index: RecipientIndex) -> List {
         match usize::from(index.0) {
-            index if index < self.to => List::To,
-            index if index < self.to + self.cc => List::Cc,
+            index if index < self.to_count => List::To,
+            index if index < self.to_count + self.cc_count => List::Cc,
             _ => List::Bcc,
         }
     }
@@ -115,7 +122,7 @@ impl<'a> RequestContext<'a> {
     pub(in crate::provider) fn example(addresses: &[&'a str], unknown_outcome: UnknownOutcome) -> Self {
         let recipients =
             addresses.iter().enumerate().map(|(n, address)| (RecipientIndex(n as u16), *address)).collect();
-        Self { recipients, unknown_outcome, sender: "", lines: Vec::new(), to: addresses.len(), cc: 0 }
+        Self { recipients, unknown_outcome, sender: "", lines: Vec::new(), to_count: addresses.len(), cc_count: 0 }
     }
 }
 

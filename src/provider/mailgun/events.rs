@@ -20,9 +20,9 @@ use crate::{
     provider::{
         events::{
             EventBatch, EventRefusal, EventRequest, EventSource,
-            authentication::{WRONG_SIGNATURE, check_age, hmac_keys},
+            authentication::{WRONG_SIGNATURE, hmac_keys, verify_signature_age},
             batch::{
-                CauseSource, CustomFields, RawEvent, Reported, in_angle_brackets, permanent, temporary, unix_time,
+                CauseSource, CustomFields, RawEvent, RawEventKind, in_angle_brackets, permanent, temporary, unix_time,
             },
         },
         http_api::fields,
@@ -46,7 +46,7 @@ impl MailgunEvents {
     /// Verifies the signature, and returns a hash of what it covers.
     fn verify(&self, request: &EventRequest<'_>, signature: &Signature<'_>) -> Result<u64, EventRefusal> {
         let timestamp = signature.timestamp.get().trim_matches('"');
-        check_age(request, timestamp.parse().ok())?;
+        verify_signature_age(request, timestamp.parse().ok())?;
         let signed = format!("{timestamp}{}", signature.token);
         let tag = hex::decode(&signature.signature).map_err(|_| WRONG_SIGNATURE)?;
         let is_signed = self.keys.iter().any(|key| hmac::verify(key, signed.as_bytes(), &tag).is_ok());
@@ -166,20 +166,22 @@ impl MailgunEvent {
         })
     }
 
-    fn kind(&self) -> Option<Reported> {
+    fn kind(&self) -> Option<RawEventKind> {
         Some(match self.event.as_str() {
-            "delivered" => Reported::Delivered,
-            "failed" if self.severity.as_deref() == Some("temporary") => Reported::Delayed,
+            "delivered" => RawEventKind::Delivered,
+            "failed" if self.severity.as_deref() == Some("temporary") => RawEventKind::Delayed,
             "failed" => match self.reason.as_deref().unwrap_or_default() {
-                "bounce" => Reported::UnclassifiedBounce(permanent(BounceReason::NoSuchAddress)),
-                "espblock" => Reported::UnclassifiedBounce(permanent(BounceReason::Blocked)),
-                "old" => Reported::UnclassifiedBounce(temporary(BounceReason::Other)),
-                reason if reason.starts_with("suppress") => Reported::ClassifiedBounce(permanent(BounceReason::Other)),
-                _ => Reported::UnclassifiedBounce(permanent(BounceReason::Other)),
+                "bounce" => RawEventKind::BounceWithHint(permanent(BounceReason::NoSuchAddress)),
+                "espblock" => RawEventKind::BounceWithHint(permanent(BounceReason::Blocked)),
+                "old" => RawEventKind::BounceWithHint(temporary(BounceReason::Other)),
+                reason if reason.starts_with("suppress") => {
+                    RawEventKind::BounceWithFinalReason(permanent(BounceReason::Other))
+                }
+                _ => RawEventKind::BounceWithHint(permanent(BounceReason::Other)),
             },
-            "rejected" => Reported::ClassifiedBounce(temporary(BounceReason::Other)),
-            "complained" => Reported::Complained,
-            "unsubscribed" => Reported::Unsubscribed,
+            "rejected" => RawEventKind::BounceWithFinalReason(temporary(BounceReason::Other)),
+            "complained" => RawEventKind::Complained,
+            "unsubscribed" => RawEventKind::Unsubscribed,
             _ => return None,
         })
     }

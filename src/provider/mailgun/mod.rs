@@ -18,7 +18,7 @@ use super::{
     check::CheckFinding,
     http_api::{
         Api, ApiEndpoint, Classification, RemovalRequests, RequestContext, UnsupportedMessage, classify,
-        fields::{self, OUR_ID},
+        fields::{self, MESSAGE_ID_FIELD},
     },
 };
 use crate::{
@@ -89,7 +89,7 @@ impl Api for Mailgun {
         for (_, address) in &context.recipients {
             form = form.field("to", address);
         }
-        form = form.field(&format!("v:{OUR_ID}"), &message.id.to_string());
+        form = form.field(&format!("v:{MESSAGE_ID_FIELD}"), &message.id.to_string());
         for tag in &email.tags {
             form = form.field("o:tag", &fields::ascii_tag(tag));
         }
@@ -102,7 +102,7 @@ impl Api for Mailgun {
     /// Classifies a response by its status and the text of Mailgun's error.
     fn classify(&self, context: &RequestContext<'_>, response: &ApiResponse) -> Option<Classification> {
         if (200..300).contains(&response.status) && is_greeting(response) {
-            let classification = Classification::misconfigured(WRONG_PATH).about(OutcomeScope::Provider);
+            let classification = Classification::misconfigured(WRONG_PATH).with_scope(OutcomeScope::Provider);
             return Some(classification.with_text(None, WRONG_PATH.as_str()));
         }
         let json = response.json();
@@ -123,7 +123,7 @@ impl Api for Mailgun {
                 Classification::sender_not_verified()
             }
             // Mailgun limits a recently added domain to a few recipients in each email.
-            400 | 403 if lowercase.contains("large batches") => Classification::only_this_email(),
+            400 | 403 if lowercase.contains("large batches") => Classification::declined_for_this_email(),
             // "Domain shop.example is not allowed to send: …", followed by the reason.
             400 | 403 if lowercase.contains("not allowed to send") || lowercase.contains("try again after") => {
                 if lowercase.contains("limit") {
@@ -177,7 +177,7 @@ impl Api for Mailgun {
         }
     }
 
-    fn removal(&self, address: &EmailAddress, sender_domain: Option<&str>) -> Option<RemovalRequests> {
+    fn removal_requests(&self, address: &EmailAddress, sender_domain: Option<&str>) -> Option<RemovalRequests> {
         let Some(domain) = self.domain.as_deref().or(sender_domain) else {
             return Some(Err("Mailgun has lists for each sending domain; set sender_domain (--sender-domain)"));
         };

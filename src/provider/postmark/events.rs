@@ -9,7 +9,7 @@ use crate::{
     provider::events::{
         EventBatch, EventRefusal, EventRequest, EventSource,
         authentication::Passwords,
-        batch::{CauseSource, CustomFields, RawEvent, Reported, permanent, rfc3339, temporary},
+        batch::{CauseSource, CustomFields, RawEvent, RawEventKind, parse_rfc3339, permanent, temporary},
     },
 };
 
@@ -25,7 +25,7 @@ impl EventSource for PostmarkEvents {
     fn read<'a>(&'a self, request: &'a EventRequest<'a>) -> BoxFuture<'a, Result<EventBatch, EventRefusal>> {
         Box::pin(async move {
             self.0.verify(request)?;
-            Ok(EventBatch::from_items(request, &[request.json("JSON")?], PostmarkEvent::convert))
+            Ok(EventBatch::from_items(request, &[request.parse_json()?], PostmarkEvent::convert))
         })
     }
 }
@@ -61,7 +61,7 @@ impl PostmarkEvent {
         Some(RawEvent {
             kind,
             cause,
-            at: self.at.as_deref().and_then(rfc3339),
+            at: self.at.as_deref().and_then(parse_rfc3339),
             // Only bounces and complaints have an ID.
             deduplication_key: format!("{} {}", self.id.unwrap_or_default(), self.at.unwrap_or_default()),
             message_id: self.metadata.and_then(|fields| fields.postrider_id),
@@ -72,15 +72,15 @@ impl PostmarkEvent {
         })
     }
 
-    fn kind(&self) -> Option<Reported> {
+    fn kind(&self) -> Option<RawEventKind> {
         match self.record_type.as_str() {
-            "Delivery" => Some(Reported::Delivered),
+            "Delivery" => Some(RawEventKind::Delivered),
             "Bounce" => bounce_kind(self.r#type.as_deref()?, self.details.as_deref().unwrap_or_default()),
-            "SpamComplaint" => Some(Reported::Complained),
+            "SpamComplaint" => Some(RawEventKind::Complained),
             // Other subscription changes duplicate a bounce or a complaint, or are made by the owner of the account.
             "SubscriptionChange" => {
                 let change = (self.suppress_sending?, self.origin.as_deref()?, self.suppression_reason.as_deref()?);
-                (change == (true, "Recipient", "ManualSuppression")).then_some(Reported::Unsubscribed)
+                (change == (true, "Recipient", "ManualSuppression")).then_some(RawEventKind::Unsubscribed)
             }
             _ => None,
         }
@@ -89,21 +89,21 @@ impl PostmarkEvent {
 
 /// Maps Postmark's bounce type to an event kind. Returns `None` for automatic replies and similar emails, which
 /// Postmark also reports as bounces.
-fn bounce_kind(bounce_type: &str, details: &str) -> Option<Reported> {
+fn bounce_kind(bounce_type: &str, details: &str) -> Option<RawEventKind> {
     Some(match bounce_type {
-        "HardBounce" => Reported::UnclassifiedBounce(permanent(BounceReason::NoSuchAddress)),
+        "HardBounce" => RawEventKind::BounceWithHint(permanent(BounceReason::NoSuchAddress)),
         // Postmark uses "Transient" both for a delay and for an email that expired undelivered.
-        "Transient" if !details.to_ascii_lowercase().contains("expired") => Reported::Delayed,
+        "Transient" if !details.to_ascii_lowercase().contains("expired") => RawEventKind::Delayed,
         "Transient" | "SoftBounce" | "DnsError" | "Unknown" => {
-            Reported::UnclassifiedBounce(temporary(BounceReason::Other))
+            RawEventKind::BounceWithHint(temporary(BounceReason::Other))
         }
-        "Blocked" | "DMARCPolicy" => Reported::UnclassifiedBounce(temporary(BounceReason::Blocked)),
-        "SpamNotification" | "VirusNotification" => Reported::UnclassifiedBounce(temporary(BounceReason::Content)),
+        "Blocked" | "DMARCPolicy" => RawEventKind::BounceWithHint(temporary(BounceReason::Blocked)),
+        "SpamNotification" | "VirusNotification" => RawEventKind::BounceWithHint(temporary(BounceReason::Content)),
         "BadEmailAddress" | "ManuallyDeactivated" | "SMTPApiError" => {
-            Reported::ClassifiedBounce(permanent(BounceReason::Other))
+            RawEventKind::BounceWithFinalReason(permanent(BounceReason::Other))
         }
-        "SpamComplaint" => Reported::Complained,
-        "Unsubscribe" => Reported::Unsubscribed,
+        "SpamComplaint" => RawEventKind::Complained,
+        "Unsubscribe" => RawEventKind::Unsubscribed,
         _ => return None,
     })
 }

@@ -11,7 +11,7 @@ use super::{
     check::CheckFinding,
     http_api::{
         Api, ApiEndpoint, Classification, List, Removal, RemovalRequests, RequestContext, UnsupportedMessage, classify,
-        fields::{self, OUR_ID},
+        fields::{self, MESSAGE_ID_FIELD},
     },
 };
 use crate::{
@@ -53,7 +53,7 @@ impl Api for Postmark {
             max_bytes: Some(10 * 1024 * 1024),
             max_recipients: Some(50),
             separate_envelope: false,
-            empty_files: false,
+            allows_empty_files: false,
             attachments: AttachmentNames::AllBut(REFUSED_EXTENSIONS),
             smtputf8: false,
             ..Capabilities::unlimited()
@@ -63,7 +63,8 @@ impl Api for Postmark {
     fn request(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
         let (message, email) = (&request.message, &request.message.email);
         let mut contents = JsonAttachments::new();
-        let attachments: Vec<Value> = email.attachments.iter().map(|each| file(each, &mut contents)).collect();
+        let attachments: Vec<Value> =
+            email.attachments.iter().map(|each| attachment_json(each, &mut contents)).collect();
         let json = fields::object([
             ("From", fields::mailbox(&email.from).into()),
             ("To", fields::mailboxes(context.mailboxes(List::To, email)).into()),
@@ -76,7 +77,7 @@ impl Api for Postmark {
             ("Headers", custom_headers(message)),
             // Postmark accepts only one tag.
             ("Tag", email.tags.first().map(String::as_str).into()),
-            ("Metadata", json!({OUR_ID: message.id.to_string()})),
+            ("Metadata", json!({MESSAGE_ID_FIELD: message.id.to_string()})),
             ("MessageStream", self.message_stream.as_deref().into()),
             ("Attachments", attachments.into()),
         ]);
@@ -94,10 +95,10 @@ impl Api for Postmark {
                 // "Message OK, but will not deliver to these inactive addresses: …"
                 let inactive = if message.contains("inactive") { context.named_in(message) } else { Vec::new() };
                 Classification::accepted(fields::provider_id(&json["MessageID"]))
-                    .except(inactive, OutcomeClass::RecipientRejected)
+                    .with_recipient_class(inactive, OutcomeClass::RecipientRejected)
             }
             None | Some(0) => return None,
-            Some(code) => by_code(context, response, code, message),
+            Some(code) => classify_by_code(context, response, code, message),
         };
         Some(classification.with_text(code.filter(|code| *code > 0).map(|code| code.to_string()), message))
     }
@@ -116,7 +117,8 @@ impl Api for Postmark {
         default_finding
     }
 
-    fn removal(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
+    fn removal_requests(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
+        // "outbound" is Postmark's default stream for transactional emails.
         let stream = self.message_stream.as_deref().unwrap_or("outbound");
         let json = json!({"Suppressions": [{"EmailAddress": address.as_str()}]});
         let body = RequestBody::new(vec![Piece::Plain(json.to_string().into())]);
@@ -150,7 +152,7 @@ fn non_empty(text: String) -> Option<String> {
     if text.is_empty() { None } else { Some(text) }
 }
 
-fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Value {
+fn attachment_json(attachment: &Attachment, contents: &mut JsonAttachments) -> Value {
     fields::object([
         ("Name", attachment.filename.as_str().into()),
         ("Content", contents.placeholder_for(&attachment.content).into()),
@@ -159,7 +161,7 @@ fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Value {
     ])
 }
 
-fn by_code(context: &RequestContext<'_>, response: &ApiResponse, code: u64, message: &str) -> Classification {
+fn classify_by_code(context: &RequestContext<'_>, response: &ApiResponse, code: u64, message: &str) -> Classification {
     match code {
         10 => Classification::misconfigured(HealthCause::CREDENTIALS_REFUSED),
         412 | 413 => Classification::misconfigured(HealthCause::ACCOUNT_BLOCKED),
@@ -183,7 +185,7 @@ fn classify_invalid_field(context: &RequestContext<'_>, message: &str) -> Classi
     if mentions_field(&lowercase, "from") {
         return Classification::sender_not_verified();
     }
-    Classification::lists_refused(context, &lowercase, |list| mentions_field(&lowercase, list))
+    Classification::recipient_lists_refused(context, &lowercase, |list| mentions_field(&lowercase, list))
         .unwrap_or_else(|| Classification::new(OutcomeClass::Declined))
 }
 

@@ -17,11 +17,11 @@ use crate::{
             EventBatch, EventRefusal, EventRequest, EventSource,
             authentication::StandardWebhooks,
             batch::{
-                CauseSource, RawEvent, Reported, address, has_status_code, names_another_address, permanent, rfc3339,
-                temporary,
+                CauseSource, RawEvent, RawEventKind, address, has_status_code, names_another_address, parse_rfc3339,
+                permanent, temporary,
             },
         },
-        http_api::fields::OUR_ID,
+        http_api::fields::MESSAGE_ID_FIELD,
         ses,
     },
 };
@@ -38,7 +38,7 @@ impl EventSource for ResendEvents {
     fn read<'a>(&'a self, request: &'a EventRequest<'a>) -> BoxFuture<'a, Result<EventBatch, EventRefusal>> {
         Box::pin(async move {
             let id = self.0.verify(request)?;
-            Ok(EventBatch::from_items(request, &[request.json("JSON")?], |event: ResendEvent| event.convert(id)))
+            Ok(EventBatch::from_items(request, &[request.parse_json()?], |event: ResendEvent| event.convert(id)))
         })
     }
 }
@@ -75,13 +75,13 @@ impl ResendEvent {
     fn convert(mut self, id: &str) -> Option<RawEvent> {
         let bounce = self.data.bounce.take().unwrap_or_default();
         let kind = match self.r#type.strip_prefix("email.")? {
-            "delivered" => Reported::Delivered,
-            "delivery_delayed" => Reported::Delayed,
+            "delivered" => RawEventKind::Delivered,
+            "delivery_delayed" => RawEventKind::Delayed,
             "bounced" if bounce.is_automatic_reply() => return None,
             "bounced" => bounce.kind(),
-            "failed" => Reported::ClassifiedBounce(temporary(BounceReason::Other)),
-            "suppressed" => Reported::ClassifiedBounce(permanent(BounceReason::Other)),
-            "complained" => Reported::Complained,
+            "failed" => RawEventKind::BounceWithFinalReason(temporary(BounceReason::Other)),
+            "suppressed" => RawEventKind::BounceWithFinalReason(permanent(BounceReason::Other)),
+            "complained" => RawEventKind::Complained,
             _ => return None,
         };
         let cause = match self.data.failed["reason"].as_str() {
@@ -100,9 +100,9 @@ impl ResendEvent {
             kind,
             cause,
             deduplication_key: id.to_owned(),
-            message_id: self.data.tag(OUR_ID).map(str::to_owned),
+            message_id: self.data.tag(MESSAGE_ID_FIELD).map(str::to_owned),
             provider_message_id: self.data.email_id,
-            at: self.created_at.as_deref().and_then(rfc3339),
+            at: self.created_at.as_deref().and_then(parse_rfc3339),
             recipient: self.data.to.pop().filter(|_| is_recipient_certain),
             detail,
             code: Some(bounce.sub_type),
@@ -121,9 +121,11 @@ impl EmailData {
 
 impl ResendBounce {
     /// Resend uses the bounce categories of Amazon SES.
-    fn kind(&self) -> Reported {
+    fn kind(&self) -> RawEventKind {
         match ses::events::bounce_kind(&self.r#type, &self.sub_type) {
-            Reported::UnclassifiedBounce(bounce) if self.reply().is_none() => Reported::ClassifiedBounce(bounce),
+            RawEventKind::BounceWithHint(bounce) if self.reply().is_none() => {
+                RawEventKind::BounceWithFinalReason(bounce)
+            }
             kind => kind,
         }
     }

@@ -49,12 +49,12 @@ impl Api for Resend {
             // Resend documents this limit for To; we apply it to all recipients together.
             max_recipients: Some(50),
             separate_envelope: false,
-            empty_files: false,
+            allows_empty_files: false,
             // Resend sends through Amazon SES, and documents the same refused extensions.
             attachments: AttachmentNames::AllBut(ses::REFUSED_EXTENSIONS),
             repeated_headers: RepeatedHeaders::None,
-            without_to: false,
-            without_subject: false,
+            allows_empty_to: false,
+            allows_empty_subject: false,
             smtputf8: false,
             idempotency: Some(IDEMPOTENCY_WINDOW),
             ..Capabilities::unlimited()
@@ -64,7 +64,8 @@ impl Api for Resend {
     fn request(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
         let (message, email) = (&request.message, &request.message.email);
         let mut contents = JsonAttachments::new();
-        let attachments: Vec<Value> = email.attachments.iter().map(|each| file(each, &mut contents)).collect();
+        let attachments: Vec<Value> =
+            email.attachments.iter().map(|each| attachment_json(each, &mut contents)).collect();
         let mut labels = fields::labels(message);
         if !email.cc.is_empty() || !email.bcc.is_empty() {
             labels.push((HAS_CC_OR_BCC.to_owned(), "true".to_owned()));
@@ -80,12 +81,16 @@ impl Api for Resend {
             // Without a text, Resend creates one from the HTML. An empty text prevents that.
             ("text", email.text.as_deref().unwrap_or_default().into()),
             ("html", email.html.as_deref().into()),
-            ("headers", fields::single_headers(email).into()),
+            ("headers", fields::custom_headers_by_name(email).into()),
             ("tags", labels.into_iter().map(|(name, value)| json!({"name": name, "value": value})).collect()),
             ("attachments", attachments.into()),
         ]);
         let mut http_request = self.0.post(&["emails"], contents.into_body(&json)?);
-        fields::insert_text(&mut http_request.headers, "idempotency-key", &context.key(message).to_string());
+        fields::insert_text(
+            &mut http_request.headers,
+            "idempotency-key",
+            &context.idempotency_key(message).to_string(),
+        );
         Ok(http_request)
     }
 
@@ -111,7 +116,7 @@ impl Api for Resend {
             "rate_limit_exceeded" => Classification::new(OutcomeClass::Throttled),
             // Resend has seen this idempotency key, or is processing a request with it. It is healthy, but we cannot
             // tell whether it has the message.
-            "concurrent_idempotent_requests" | "invalid_idempotent_request" => Classification::known_key(),
+            "concurrent_idempotent_requests" | "invalid_idempotent_request" => Classification::idempotency_key_reused(),
             "invalid_attachment" => Classification::new(OutcomeClass::Declined),
             _ => classify_general_error(context, response, &message.to_lowercase()),
         };
@@ -132,7 +137,7 @@ impl Api for Resend {
         }
     }
 
-    fn removal(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
+    fn removal_requests(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
         Some(Ok(vec![self.0.delete(&["suppressions"], address)]))
     }
 }
@@ -141,7 +146,7 @@ fn mailboxes<'a>(list: impl IntoIterator<Item = &'a Mailbox>) -> Value {
     list.into_iter().map(fields::mailbox).collect()
 }
 
-fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Value {
+fn attachment_json(attachment: &Attachment, contents: &mut JsonAttachments) -> Value {
     // Resend silently drops an attachment whose type contradicts its file extension, and derives the type from the
     // extension by itself. So we send the type only if there is no extension, or for a text file, whose charset and
     // method are parameters of the type.
@@ -176,8 +181,10 @@ fn classify_general_error(context: &RequestContext<'_>, response: &ApiResponse, 
         {
             Classification::sender_not_verified()
         }
-        400 | 422 => Classification::lists_refused(context, lowercase, |list| mentions_field(lowercase, list))
-            .unwrap_or_else(|| classify::by_status(context.unknown_outcome, response)),
+        400 | 422 => {
+            Classification::recipient_lists_refused(context, lowercase, |list| mentions_field(lowercase, list))
+                .unwrap_or_else(|| classify::by_status(context.unknown_outcome, response))
+        }
         200..300 => classify::server_error(context.unknown_outcome),
         _ => classify::by_status(context.unknown_outcome, response),
     }

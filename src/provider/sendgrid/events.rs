@@ -11,8 +11,8 @@ use crate::{
     delivery::{Bounce, BounceReason, EventCause},
     provider::events::{
         EventBatch, EventRefusal, EventRequest, EventSource,
-        authentication::{WRONG_SIGNATURE, check_age},
-        batch::{CauseSource, RawEvent, Reported, our_id, permanent, unix_time},
+        authentication::{WRONG_SIGNATURE, verify_signature_age},
+        batch::{CauseSource, RawEvent, RawEventKind, parse_message_id_header, permanent, unix_time},
     },
 };
 
@@ -31,7 +31,7 @@ impl SendgridEvents {
         let (Some(signature), Some(timestamp)) = (signature, timestamp) else {
             return Err(EventRefusal::Unauthenticated("signature: missing, turn on the signed event webhook"));
         };
-        check_age(request, timestamp.parse().ok())?;
+        verify_signature_age(request, timestamp.parse().ok())?;
         let signature = STANDARD.decode(signature).map_err(|_| WRONG_SIGNATURE)?;
         let signed = [timestamp.as_bytes(), request.body].concat();
         let is_signed = self.0.iter().any(|key| key.verify(&signed, &signature).is_ok());
@@ -43,7 +43,7 @@ impl EventSource for SendgridEvents {
     fn read<'a>(&'a self, request: &'a EventRequest<'a>) -> BoxFuture<'a, Result<EventBatch, EventRefusal>> {
         Box::pin(async move {
             self.verify(request)?;
-            let items: Vec<&RawValue> = request.json("a JSON array")?;
+            let items: Vec<&RawValue> = request.parse_json_expecting("a JSON array")?;
             Ok(EventBatch::from_items(request, &items, SendgridEvent::convert))
         })
     }
@@ -73,7 +73,7 @@ impl SendgridEvent {
         // An asynchronous bounce, which SendGrid receives later by email, has neither `postrider_id` nor SendGrid's ID.
         // Only its Message-ID identifies the message.
         let is_async_bounce = self.event == "bounce" && self.sg_message_id.as_deref().is_none_or(str::is_empty);
-        let id_in_header = self.smtp_id.as_deref().filter(|_| is_async_bounce).and_then(our_id);
+        let id_in_header = self.smtp_id.as_deref().filter(|_| is_async_bounce).and_then(parse_message_id_header);
         let kind = self.kind()?;
         Some(RawEvent {
             kind,
@@ -99,12 +99,12 @@ impl SendgridEvent {
             && matches!(self.r#type.as_deref(), Some("compliance_suspend" | "compliance_deactivate" | "compliance_ban"))
     }
 
-    fn kind(&self) -> Option<Reported> {
+    fn kind(&self) -> Option<RawEventKind> {
         Some(match self.event.as_str() {
-            _ if self.is_suspension() => Reported::Delayed,
-            "delivered" => Reported::Delivered,
-            "deferred" => Reported::Delayed,
-            "bounce" => Reported::UnclassifiedBounce(Bounce {
+            _ if self.is_suspension() => RawEventKind::Delayed,
+            "delivered" => RawEventKind::Delivered,
+            "deferred" => RawEventKind::Delayed,
+            "bounce" => RawEventKind::BounceWithHint(Bounce {
                 permanent: !matches!(self.r#type.as_deref(), Some("blocked" | "expired")),
                 reason: match self.bounce_classification.as_deref() {
                     Some("Invalid Address") => BounceReason::NoSuchAddress,
@@ -116,12 +116,12 @@ impl SendgridEvent {
             // SendGrid did not send the email. Neither of its usual reasons proves that the address does not exist:
             // "Bounced Address" does not say why the earlier email bounced, and "Invalid" may be an address that only
             // SendGrid cannot send to.
-            "dropped" => Reported::ClassifiedBounce(permanent(match self.reason.as_deref() {
+            "dropped" => RawEventKind::BounceWithFinalReason(permanent(match self.reason.as_deref() {
                 Some(reason) if reason.starts_with("Spam Content") => BounceReason::Content,
                 _ => BounceReason::Other,
             })),
-            "spamreport" => Reported::Complained,
-            "unsubscribe" | "group_unsubscribe" => Reported::Unsubscribed,
+            "spamreport" => RawEventKind::Complained,
+            "unsubscribe" | "group_unsubscribe" => RawEventKind::Unsubscribed,
             _ => return None,
         })
     }

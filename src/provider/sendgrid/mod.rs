@@ -13,7 +13,7 @@ use super::{
     check::CheckFinding,
     http_api::{
         Api, ApiEndpoint, Classification, List, RemovalRequests, RequestContext, UnsupportedMessage, classify,
-        fields::{self, OUR_ID},
+        fields::{self, MESSAGE_ID_FIELD},
     },
 };
 use crate::{
@@ -42,10 +42,10 @@ impl Api for Sendgrid {
             max_bytes: Some(30 * 1024 * 1024),
             max_recipients: Some(1000),
             separate_envelope: false,
-            empty_files: false,
+            allows_empty_files: false,
             repeated_headers: RepeatedHeaders::None,
-            without_to: false,
-            without_subject: false,
+            allows_empty_to: false,
+            allows_empty_subject: false,
             smtputf8: false,
             ..Capabilities::unlimited()
         }
@@ -60,9 +60,9 @@ impl Api for Sendgrid {
             ("to", mailboxes(context.mailboxes(List::To, email))),
             ("cc", mailboxes(context.mailboxes(List::Cc, email))),
             ("bcc", mailboxes(context.mailboxes(List::Bcc, email))),
-            ("custom_args", json!({OUR_ID: message.id.to_string()})),
+            ("custom_args", json!({MESSAGE_ID_FIELD: message.id.to_string()})),
         ]);
-        let mut headers = fields::single_headers(email);
+        let mut headers = fields::custom_headers_by_name(email);
         headers.insert("Message-ID".to_owned(), mime::message_id_header(message).into());
         // SendGrid requires text before HTML.
         let mut bodies = Vec::new();
@@ -131,7 +131,7 @@ impl Api for Sendgrid {
         }
     }
 
-    fn removal(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
+    fn removal_requests(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
         let lists: [&[&str]; 5] = [
             &["v3", "suppression", "bounces"],
             &["v3", "suppression", "blocks"],
@@ -232,7 +232,7 @@ fn classify_bad_request(context: &RequestContext<'_>, errors: &[SendGridError]) 
     }
 
     if has_other_errors {
-        Classification::new(OutcomeClass::Declined).except(named, OutcomeClass::RecipientRejected)
+        Classification::new(OutcomeClass::Declined).with_recipient_class(named, OutcomeClass::RecipientRejected)
     } else {
         Classification::recipients_refused(context, named)
     }

@@ -13,7 +13,7 @@ use crate::{
     outbound::SettingsError,
     provider::events::{
         EventBatch, EventRefusal, EventRequest, EventSource,
-        batch::{CauseSource, RawEvent, Reported, permanent, rfc3339, temporary},
+        batch::{CauseSource, RawEvent, RawEventKind, parse_rfc3339, permanent, temporary},
     },
 };
 
@@ -95,9 +95,9 @@ impl SesEvent {
             details.affected.retain(AffectedRecipient::has_report);
         }
         let cause = match (kind, details.sub_type.as_deref()) {
-            (Reported::Delayed, Some("IPFailure")) => CauseSource::Stated(EventCause::Ip),
-            (Reported::Delayed, Some("InternalFailure")) => CauseSource::Stated(EventCause::Account),
-            (Reported::Delayed, Some("SpamDetected" | "MailboxFull")) => CauseSource::Never,
+            (RawEventKind::Delayed, Some("IPFailure")) => CauseSource::Stated(EventCause::Ip),
+            (RawEventKind::Delayed, Some("InternalFailure")) => CauseSource::Stated(EventCause::Account),
+            (RawEventKind::Delayed, Some("SpamDetected" | "MailboxFull")) => CauseSource::Never,
             _ => CauseSource::for_kind(kind),
         };
         let event = RawEvent {
@@ -106,34 +106,36 @@ impl SesEvent {
             deduplication_key: id.to_owned(),
             message_id: mail.tags.postrider_id.pop(),
             provider_message_id: mail.message_id,
-            at: details.timestamp.as_deref().and_then(rfc3339),
+            at: details.timestamp.as_deref().and_then(parse_rfc3339),
             recipient: None,
             code: details.sub_type.or(details.complaint_feedback_type),
             detail: details.reason,
         };
         let for_address = |address| RawEvent { recipient: Some(address), ..event.clone() };
         match kind {
-            Reported::Delivered => details.recipients.into_iter().map(for_address).collect(),
+            RawEventKind::Delivered => details.recipients.into_iter().map(for_address).collect(),
             _ if event_type == "Reject" => mail.destination.into_iter().map(for_address).collect(),
             // SES lists all recipients at the domain that the complaint came from. Unless there is exactly one, we
             // cannot tell who complained, so the event names no recipient.
-            Reported::Complained if details.affected.len() != 1 => vec![event],
+            RawEventKind::Complained if details.affected.len() != 1 => vec![event],
             _ => details.affected.into_iter().filter_map(|recipient| recipient.into_event(event.clone())).collect(),
         }
     }
 
-    fn kind(&self) -> Option<Reported> {
+    fn kind(&self) -> Option<RawEventKind> {
         let sub_type = self.details.sub_type.as_deref().unwrap_or_default();
         let feedback_type = self.details.complaint_feedback_type.as_deref();
         Some(match self.event_type.as_str() {
-            "Delivery" => Reported::Delivered,
-            "DeliveryDelay" => Reported::Delayed,
+            "Delivery" => RawEventKind::Delivered,
+            "DeliveryDelay" => RawEventKind::Delayed,
             "Bounce" => bounce_kind(&self.details.bounce_type, sub_type),
             // SES found a virus.
-            "Reject" => Reported::ClassifiedBounce(temporary(BounceReason::Content)),
+            "Reject" => RawEventKind::BounceWithFinalReason(temporary(BounceReason::Content)),
             // SES did not send the email, because of an earlier complaint.
-            "Complaint" if sub_type.contains("Suppress") => Reported::ClassifiedBounce(permanent(BounceReason::Other)),
-            "Complaint" if !matches!(feedback_type, Some("not-spam" | "auth-failure")) => Reported::Complained,
+            "Complaint" if sub_type.contains("Suppress") => {
+                RawEventKind::BounceWithFinalReason(permanent(BounceReason::Other))
+            }
+            "Complaint" if !matches!(feedback_type, Some("not-spam" | "auth-failure")) => RawEventKind::Complained,
             _ => return None,
         })
     }
@@ -148,7 +150,7 @@ impl AffectedRecipient {
     fn into_event(self, event: RawEvent) -> Option<RawEvent> {
         // A bounce may list recipients for whom delivery has not failed.
         let kind = match self.action.map(|action| action.to_ascii_lowercase()).as_deref() {
-            Some("delayed") => Reported::Delayed,
+            Some("delayed") => RawEventKind::Delayed,
             Some("delivered" | "relayed" | "expanded") => return None,
             _ => event.kind,
         };
@@ -164,7 +166,7 @@ pub(in crate::provider) fn may_be_automatic_reply(bounce_type: &str, sub_type: &
     (bounce_type, sub_type) == ("Transient", "General")
 }
 
-pub(in crate::provider) fn bounce_kind(bounce_type: &str, sub_type: &str) -> Reported {
+pub(in crate::provider) fn bounce_kind(bounce_type: &str, sub_type: &str) -> RawEventKind {
     let permanent = bounce_type == "Permanent";
     let reason = match sub_type {
         "General" | "NoEmail" if permanent => BounceReason::NoSuchAddress,
@@ -172,8 +174,10 @@ pub(in crate::provider) fn bounce_kind(bounce_type: &str, sub_type: &str) -> Rep
         "MessageTooLarge" | "ContentRejected" | "AttachmentRejected" => BounceReason::Content,
         // The other permanent types are emails that SES did not send. SES still gives them the status 5.1.1 (no such
         // mailbox), so the status must not be used to classify them.
-        _ if permanent => return Reported::ClassifiedBounce(Bounce { permanent, reason: BounceReason::Other }),
+        _ if permanent => {
+            return RawEventKind::BounceWithFinalReason(Bounce { permanent, reason: BounceReason::Other });
+        }
         _ => BounceReason::Other,
     };
-    Reported::UnclassifiedBounce(Bounce { permanent, reason })
+    RawEventKind::BounceWithHint(Bounce { permanent, reason })
 }

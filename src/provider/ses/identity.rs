@@ -9,10 +9,10 @@
 use crate::provider::http_api::request_context::contains_address;
 
 /// The text that precedes the unverified identities in a refusal.
-const NOT_VERIFIED: &str = "identities failed the check";
+const BEFORE_UNVERIFIED_IDENTITIES: &str = "identities failed the check";
 
 /// The text that precedes the name of an identity in its ARN.
-const IN_ARN: &str = ":identity/";
+const BEFORE_IDENTITY_IN_ARN: &str = ":identity/";
 
 /// The identity that a refusal names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,7 +33,7 @@ impl RefusedIdentity {
         mut recipients: impl Iterator<Item = &'a str>,
     ) -> Option<Self> {
         let refusal = refusal.to_lowercase();
-        let unverified = refusal.split_once(NOT_VERIFIED).map(|(_, identities)| identities);
+        let unverified = refusal.split_once(BEFORE_UNVERIFIED_IDENTITIES).map(|(_, identities)| identities);
         let identities = unverified.or_else(|| denied_identity(&refusal))?;
         // Text without a dot is not an address or a domain, so it names no identity.
         if !identities.trim_end_matches('.').contains('.') {
@@ -51,7 +51,7 @@ impl RefusedIdentity {
 
 /// The identity in "… is not authorized to perform 'ses:SendRawEmail' on resource 'arn:…:identity/shop.example'".
 fn denied_identity(refusal: &str) -> Option<&str> {
-    let (_, rest) = refusal.split_once(IN_ARN)?;
+    let (_, rest) = refusal.split_once(BEFORE_IDENTITY_IN_ARN)?;
     Some(rest.split_whitespace().next()?.trim_end_matches(['\'', '`', '"', '.']))
 }
 

@@ -262,13 +262,13 @@ impl Api for Ses {
                 ..CheckFinding::inconclusive("the key is valid, but may not read the account (ses:GetAccount)")
             },
             (None, Some(account)) if default_finding.result == StepResult::Passed => {
-                account_problem(&account).unwrap_or(default_finding)
+                account_fault(&account).unwrap_or(default_finding)
             }
             _ => default_finding,
         }
     }
 
-    fn removal(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
+    fn removal_requests(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
         Some(Ok(vec![self.endpoint.delete(&["v2", "email", "suppression", "addresses"], address)]))
     }
 }
@@ -326,7 +326,7 @@ fn classify_error(
         "MessageRejected" if lowercase_text.contains("virus") => Classification::new(OutcomeClass::MessageRejected),
         "BadRequestException" => classify_bad_request(context, lowercase_text),
         // The configuration set or the URL of the API does not exist.
-        "NotFoundException" => Classification::new(OutcomeClass::Misconfigured).about(OutcomeScope::Provider),
+        "NotFoundException" => Classification::new(OutcomeClass::Misconfigured).with_scope(OutcomeScope::Provider),
         // A success status together with an error type is contradictory, so it is treated as a server error.
         _ if (200..300).contains(&response.status) => classify::server_error(context.unknown_outcome),
         // An unknown type, or a rejection without a known reason, does not show that other providers would refuse the
@@ -340,13 +340,13 @@ fn classify_refused_identity(context: &RequestContext<'_>, lowercase_text: &str)
     Some(match RefusedIdentity::find(lowercase_text, &[context.sender], recipients)? {
         RefusedIdentity::Sender => Classification::sender_not_verified(),
         RefusedIdentity::UnverifiedRecipient => Classification::misconfigured(HealthCause::ACCOUNT_IN_SANDBOX),
-        RefusedIdentity::Other => Classification::only_this_email(),
+        RefusedIdentity::Other => Classification::declined_for_this_email(),
     })
 }
 
 /// The problem that the response to `GetAccount` shows, if any
 /// (<https://docs.aws.amazon.com/ses/latest/APIReference-V2/API_GetAccount.html>).
-fn account_problem(account: &Value) -> Option<CheckFinding> {
+fn account_fault(account: &Value) -> Option<CheckFinding> {
     if account["SendingEnabled"] == false {
         return Some(CheckFinding::misconfigured(HealthCause::ACCOUNT_BLOCKED));
     }

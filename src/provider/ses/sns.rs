@@ -28,8 +28,8 @@ use crate::{
     provider::events::{
         EventRefusal::{self, Unauthenticated, Unavailable},
         EventRequest,
-        authentication::{WRONG_SIGNATURE, check_age},
-        batch::rfc3339,
+        authentication::{WRONG_SIGNATURE, verify_signature_age},
+        batch::parse_rfc3339,
     },
 };
 
@@ -39,7 +39,7 @@ const LOG_TARGET: &str = "postrider::provider::events::sns";
 /// The timeout of a request to SNS. SNS itself waits 15 s for our answer.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-const CACHED_CERTIFICATES: usize = 32;
+const MAX_CACHED_CERTIFICATES: usize = 32;
 
 pub(super) struct SnsEndpoint {
     /// For each accepted topic ARN, the URL origin (scheme, host and port) of SNS in the topic's region.
@@ -91,7 +91,7 @@ impl SnsEndpoint {
         let unsigned = Unauthenticated("body: expected a signed SNS message, without raw message delivery");
         let message: SnsMessage = serde_json::from_slice(request.body).map_err(|_| unsigned)?;
         let origin = self.topics.get(&message.topic_arn).ok_or(Unauthenticated("TopicArn: not in events.topics"))?;
-        check_age(request, rfc3339(&message.timestamp).map(OffsetDateTime::unix_timestamp))?;
+        verify_signature_age(request, parse_rfc3339(&message.timestamp).map(OffsetDateTime::unix_timestamp))?;
         let url = parse_url_at_origin(origin, &message.signing_cert_url).filter(is_certificate_url);
         let url = url.ok_or(Unauthenticated("SigningCertURL: not a certificate of SNS in the topic's region"))?;
         message.verify(&self.certificate(url).await?).ok_or(WRONG_SIGNATURE)?;
@@ -128,7 +128,7 @@ impl SnsEndpoint {
         let certificate = certificate.ok_or(Unavailable("SigningCertURL: the certificate could not be downloaded"))?;
         let mut certificates = self.certificates.lock();
         certificates.push_front((url, certificate.clone()));
-        certificates.truncate(CACHED_CERTIFICATES);
+        certificates.truncate(MAX_CACHED_CERTIFICATES);
         Ok(certificate)
     }
 

@@ -80,7 +80,7 @@ fn classify_failure(failure: &SmtpFailure) -> (&'static str, CheckFinding) {
         (Cause::Local(LocalRefusal::NoToken(reason)), _) => {
             return ("token", CheckFinding::without_credentials(reason));
         }
-        (Cause::Local(LocalRefusal::TooLate), _) => {
+        (Cause::Local(LocalRefusal::DeadlinePassed), _) => {
             return ("token", CheckFinding::without_credentials(&CredentialError::failing("no token in time")));
         }
         (_, Stage::Connect) => "connection",

@@ -33,7 +33,7 @@ impl ClassifiedReply {
     /// Reclassifies the reply as a refusal of this identity by Amazon SES.
     pub(super) fn for_identity(self, identity: RefusedIdentity) -> Self {
         let ((class, scope, signal), cause) = match identity {
-            RefusedIdentity::Sender => (SENDER_DOMAIN, Some(HealthCause::SENDER_NOT_VERIFIED)),
+            RefusedIdentity::Sender => (SENDER_DOMAIN_MISCONFIGURED, Some(HealthCause::SENDER_NOT_VERIFIED)),
             RefusedIdentity::UnverifiedRecipient => (AMBIGUOUS_REFUSAL, Some(HealthCause::ACCOUNT_IN_SANDBOX)),
             RefusedIdentity::Other => (DECLINED, None),
         };
@@ -60,17 +60,19 @@ const DEFERRED: SmtpClassification =
 const DEFERRED_UNEXPLAINED: SmtpClassification =
     (OutcomeClass::Deferred, OutcomeScope::RecipientAtProvider, ProviderSignal::Deferring);
 const UNAVAILABLE: SmtpClassification = (OutcomeClass::Unavailable, OutcomeScope::Provider, FAILING);
+/// `others`, the number of our other connections, is not known here. Only [`connection_limit_reached`] sets it.
 const CONNECTION_LIMIT: SmtpClassification =
     (OutcomeClass::Throttled, OutcomeScope::Provider, ProviderSignal::ConnectionLimit { others: 0 });
 const THROTTLED: SmtpClassification = (OutcomeClass::Throttled, OutcomeScope::Provider, COOLDOWN);
-const QUOTA: SmtpClassification = (OutcomeClass::QuotaUsedUp, OutcomeScope::Account, COOLDOWN);
-const ACCOUNT: SmtpClassification = (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Misconfigured);
+const QUOTA_USED_UP: SmtpClassification = (OutcomeClass::QuotaUsedUp, OutcomeScope::Account, COOLDOWN);
+const ACCOUNT_MISCONFIGURED: SmtpClassification =
+    (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Misconfigured);
 /// Refused because of our account or because of the message: the reply does not say which.
 const AMBIGUOUS_REFUSAL: SmtpClassification =
     (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Refusing);
-const SENDER_DOMAIN: SmtpClassification =
+const SENDER_DOMAIN_MISCONFIGURED: SmtpClassification =
     (OutcomeClass::Misconfigured, OutcomeScope::SenderDomain, ProviderSignal::MisconfiguredForSenderDomain);
-const UNKNOWN: SmtpClassification = (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, FAILING);
+const OUTCOME_UNKNOWN: SmtpClassification = (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, FAILING);
 
 /// The meaning of a positive reply to the final dot.
 pub(super) fn classify_acceptance(reply: &Reply) -> ClassifiedReply {
@@ -117,7 +119,7 @@ pub(super) fn may_be_connection_limit(failure: &SmtpFailure) -> bool {
         },
         Cause::Lost(loss) => matches!(loss, ConnectionLoss::Connect(_) | ConnectionLoss::Eof | ConnectionLoss::Reset),
         // A server at its limit may send a clear-text refusal instead of the TLS handshake.
-        Cause::Local(refusal) => matches!(refusal, LocalRefusal::BadTls { cause: None, .. }),
+        Cause::Local(refusal) => matches!(refusal, LocalRefusal::UnacceptableTls { cause: None, .. }),
     }
 }
 
@@ -147,7 +149,7 @@ pub(super) fn is_envelope_full(reply: &Reply) -> bool {
 }
 
 /// The priority of a signal. If several envelopes or recipients give different signals, the highest wins.
-pub(super) fn priority(signal: ProviderSignal) -> u8 {
+pub(super) fn signal_priority(signal: ProviderSignal) -> u8 {
     match signal {
         ProviderSignal::Neutral => 0,
         ProviderSignal::Healthy => 1,
@@ -165,8 +167,8 @@ pub(super) fn priority(signal: ProviderSignal) -> u8 {
 /// does not have the message.
 fn classify_loss(stage: Stage, loss: ConnectionLoss) -> SmtpClassification {
     match (stage, loss) {
-        (Stage::FinalDot, _) => UNKNOWN,
-        (_, ConnectionLoss::Credentials) => ACCOUNT,
+        (Stage::FinalDot, _) => OUTCOME_UNKNOWN,
+        (_, ConnectionLoss::ClientCertificate) => ACCOUNT_MISCONFIGURED,
         _ => UNAVAILABLE,
     }
 }
@@ -175,18 +177,22 @@ fn classify_local_refusal(refusal: &LocalRefusal) -> ClassifiedReply {
     // These own the formatted texts that `detail` borrows.
     let (unconvertible, blocked);
     let (classification, code, detail) = match refusal {
-        LocalRefusal::NoStartTls => (ACCOUNT, "tls", "the server does not offer STARTTLS, which is required"),
-        LocalRefusal::BadTls { why, .. } => (ACCOUNT, "tls", why.as_str()),
+        LocalRefusal::NoStartTls => {
+            (ACCOUNT_MISCONFIGURED, "tls", "the server does not offer STARTTLS, which is required")
+        }
+        LocalRefusal::UnacceptableTls { detail, .. } => (ACCOUNT_MISCONFIGURED, "tls", detail.as_str()),
         LocalRefusal::PlaintextAfterStartTls => {
-            (ACCOUNT, "tls", "the server sent clear text after its reply to STARTTLS")
+            (ACCOUNT_MISCONFIGURED, "tls", "the server sent clear text after its reply to STARTTLS")
         }
         LocalRefusal::NoMechanism => {
-            (ACCOUNT, "auth", "the server offers no authentication mechanism that may be used")
+            (ACCOUNT_MISCONFIGURED, "auth", "the server offers no authentication mechanism that may be used")
         }
-        LocalRefusal::ClearText => (ACCOUNT, "auth", "credentials are not sent in clear text to another machine"),
+        LocalRefusal::CredentialsInClearText => {
+            (ACCOUNT_MISCONFIGURED, "auth", "credentials are not sent in clear text to another machine")
+        }
         LocalRefusal::LoginBlocked(reason) => {
             blocked = format!("not tried, to avoid a ban: {reason}");
-            (ACCOUNT, "auth", blocked.as_str())
+            (ACCOUNT_MISCONFIGURED, "auth", blocked.as_str())
         }
         LocalRefusal::NoToken(reason) => {
             let verdict = reason.verdict();
@@ -209,10 +215,10 @@ fn classify_local_refusal(refusal: &LocalRefusal) -> ClassifiedReply {
         }
         LocalRefusal::UnsafeAddress => (RECIPIENT_DECLINED, "address", "the address cannot be written in a command"),
         LocalRefusal::UnsafeContent => (neutral(DECLINED), "content", "the message cannot be encoded safely"),
-        LocalRefusal::TooLate => (neutral(UNAVAILABLE), "timeout", "the deadline had passed before the attempt"),
+        LocalRefusal::DeadlinePassed => (neutral(UNAVAILABLE), "timeout", "the deadline had passed before the attempt"),
     };
     let cause = match refusal {
-        LocalRefusal::BadTls { cause, .. } => cause.clone(),
+        LocalRefusal::UnacceptableTls { cause, .. } => cause.clone(),
         LocalRefusal::LoginBlocked(_) => Some(HealthCause::CREDENTIALS_REFUSED),
         LocalRefusal::NoToken(reason) => Some(reason.cause.clone()),
         _ => None,
@@ -231,18 +237,20 @@ fn classify_by_reason(stage: Stage, reply: &Reply, reason: Option<RefusalReason>
         _ if stage == Stage::Rcpt && is_envelope_full(reply) => DEFERRED,
         (Some(RefusalReason::Connections), _) => CONNECTION_LIMIT,
         (Some(RefusalReason::Rate), _) => THROTTLED,
-        (Some(RefusalReason::Quota), _) => QUOTA,
+        (Some(RefusalReason::Quota), _) => QUOTA_USED_UP,
         (_, Stage::Connect | Stage::Banner | Stage::Hello | Stage::Tls | Stage::Auth) => {
             if reply.is_temporary() {
                 UNAVAILABLE
             } else {
-                ACCOUNT
+                ACCOUNT_MISCONFIGURED
             }
         }
-        (Some(RefusalReason::Sender), _) => SENDER_DOMAIN,
-        (Some(RefusalReason::Account(_)), _) => ACCOUNT,
+        (Some(RefusalReason::Sender), _) => SENDER_DOMAIN_MISCONFIGURED,
+        (Some(RefusalReason::Account(_)), _) => ACCOUNT_MISCONFIGURED,
         (Some(RefusalReason::Access(_)), _) => AMBIGUOUS_REFUSAL,
-        (Some(RefusalReason::SomeAccount), Stage::Mail | Stage::Data | Stage::Body | Stage::FinalDot) => ACCOUNT,
+        (Some(RefusalReason::UnspecifiedAccount), Stage::Mail | Stage::Data | Stage::Body | Stage::FinalDot) => {
+            ACCOUNT_MISCONFIGURED
+        }
         (Some(RefusalReason::Size), _) => DECLINED,
         _ if reply.is_temporary() => classify_temporary(stage, reply, reason),
         _ => classify_permanent(stage, reply, reason),
@@ -252,8 +260,8 @@ fn classify_by_reason(stage: Stage, reply: &Reply, reason: Option<RefusalReason>
 /// Classifies a temporary (4xx) refusal of MAIL or a later command that is not about our account or sender.
 fn classify_temporary(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> SmtpClassification {
     match reason {
-        Some(RefusalReason::Greylisting | RefusalReason::Recipient | RefusalReason::SomeAccount) => DEFERRED,
-        Some(RefusalReason::ClientAddress | RefusalReason::BlockList) => THROTTLED,
+        Some(RefusalReason::Greylisting | RefusalReason::Recipient | RefusalReason::UnspecifiedAccount) => DEFERRED,
+        Some(RefusalReason::OurIpAddress | RefusalReason::BlockList) => THROTTLED,
         // Messages must not wait for a server with an internal error.
         Some(RefusalReason::Outage) => UNAVAILABLE,
         _ if reply.code == 421 && matches!(stage, Stage::Mail | Stage::Rcpt | Stage::Data) => THROTTLED,
@@ -267,36 +275,36 @@ fn classify_permanent(stage: Stage, reply: &Reply, reason: Option<RefusalReason>
     match (reason, stage) {
         // After the content, a block list may be about a link in it.
         (Some(RefusalReason::BlockList), Stage::Body | Stage::FinalDot) => DECLINED,
-        (Some(RefusalReason::ClientAddress | RefusalReason::BlockList), _) => AMBIGUOUS_REFUSAL,
+        (Some(RefusalReason::OurIpAddress | RefusalReason::BlockList), _) => AMBIGUOUS_REFUSAL,
         // The server has not seen the content yet, so it must regard us, this sender or this recipient as a source of
         // spam.
         (Some(RefusalReason::Content), Stage::Mail | Stage::Rcpt) => AMBIGUOUS_REFUSAL,
         // These codes mean that authentication is required or has failed (RFC 4954, section 6).
-        _ if matches!(reply.code, 530 | 534 | 535 | 538) => ACCOUNT,
+        _ if matches!(reply.code, 530 | 534 | 535 | 538) => ACCOUNT_MISCONFIGURED,
         // 503 means "bad sequence of commands". Another connection would get the same reply, so the server is at fault.
         _ if reply.code == 503 => UNAVAILABLE,
         // A refusal that says "try again" is transient, so it is not about the recipient or the content.
         (None, _) if normalized_text(reply).contains("try again") => AMBIGUOUS_REFUSAL,
         (_, Stage::Mail) => classify_refused_mail(reply, reason),
-        (Some(RefusalReason::Recipient | RefusalReason::SomeAccount), Stage::Rcpt | Stage::FinalDot) => {
+        (Some(RefusalReason::Recipient | RefusalReason::UnspecifiedAccount), Stage::Rcpt | Stage::FinalDot) => {
             RECIPIENT_REJECTED
         }
         (None, Stage::Rcpt) if is_about_mailbox(reply) => RECIPIENT_REJECTED,
         (_, Stage::Rcpt) => RECIPIENT_DECLINED,
-        (Some(RefusalReason::Form), Stage::Body | Stage::FinalDot) => MESSAGE_REJECTED,
+        (Some(RefusalReason::Malformed), Stage::Body | Stage::FinalDot) => MESSAGE_REJECTED,
         _ => DECLINED,
     }
 }
 
 /// Classifies a permanent refusal of MAIL. A reply that blames an address can only mean the sender's.
 fn classify_refused_mail(reply: &Reply, reason: Option<RefusalReason>) -> SmtpClassification {
-    const SENDER: [&str; 3] = ["sender", "mail from", "originator"];
+    const SENDER_WORDS: [&str; 3] = ["sender", "mail from", "originator"];
     let text = normalized_text(reply);
     let is_policy = matches!(reply.code, 550 | 553) && reply.enhanced == Some((7, 1));
     let is_about_address =
         reason == Some(RefusalReason::Recipient) || reply.has_subject(ADDRESS_SUBJECT) || reply.code == 553;
-    if is_policy || is_about_address || SENDER.iter().any(|word| text.contains(word)) {
-        SENDER_DOMAIN
+    if is_policy || is_about_address || SENDER_WORDS.iter().any(|word| text.contains(word)) {
+        SENDER_DOMAIN_MISCONFIGURED
     } else {
         DECLINED
     }
@@ -306,12 +314,12 @@ fn classify_refused_mail(reply: &Reply, reason: Option<RefusalReason>) -> SmtpCl
 /// that only if the text has at most two words. A longer text that no rule recognizes may be about anything, so another
 /// provider is tried.
 fn is_about_mailbox(reply: &Reply) -> bool {
-    const POLICY: [&str; 8] = ["denied", "block", "polic", "prohibit", "refuse", "reject", "allowed", "banned"];
+    const POLICY_WORDS: [&str; 8] = ["denied", "block", "polic", "prohibit", "refuse", "reject", "allowed", "banned"];
     let text = normalized_text(reply);
     matches!(reply.code, 501 | 550..=553 | 556)
         && reply.enhanced.is_none()
         && text.split(' ').count() <= 2
-        && !POLICY.iter().any(|word| text.contains(word))
+        && !POLICY_WORDS.iter().any(|word| text.contains(word))
 }
 
 #[cfg(test)]

@@ -31,7 +31,7 @@ pub(super) struct SmtpServer {
     hello_name: ClientId,
     account: Option<Account>,
     /// Stops further logins after the server has refused one, because many servers ban repeated failures.
-    pub(super) logins: LoginGate,
+    pub(super) login_gate: LoginGate,
 }
 
 struct Account {
@@ -89,7 +89,7 @@ impl SmtpServer {
             security,
             hello_name: hello_name(settings.hello_name.as_deref())?,
             account,
-            logins: LoginGate::default(),
+            login_gate: LoginGate::default(),
         })
     }
 
@@ -119,12 +119,12 @@ impl SmtpServer {
 
     /// Opens a session that is ready for MAIL. If an earlier login was refused, it fails without connecting.
     pub(super) async fn open(&self, timeouts: &StageTimeouts) -> Result<ClientSession, SmtpFailure> {
-        self.open_through_login_gate(self.logins.attempt_for_email(), timeouts).await
+        self.open_through_login_gate(self.login_gate.attempt_for_email(), timeouts).await
     }
 
     /// Opens a session for a check. Unlike `open`, it retries a refused login.
     pub(super) async fn open_for_check(&self, timeouts: &StageTimeouts) -> Result<ClientSession, SmtpFailure> {
-        self.open_through_login_gate(self.logins.attempt_for_check(), timeouts).await
+        self.open_through_login_gate(self.login_gate.attempt_for_check(), timeouts).await
     }
 
     async fn open_through_login_gate(
@@ -161,7 +161,7 @@ impl SmtpServer {
         };
         let mut is_token_renewed = false;
         loop {
-            let token = token(tokens, timeouts).await?;
+            let token = fetch_token(tokens, timeouts).await?;
             let login = account.login(LoginSecret::Token(&token, &self.host, self.port));
             match self.connect_and_log_in(login, attempt, timeouts).await {
                 // The token may have been revoked. Retry once with a fresh token. If that is refused too, the account
@@ -242,7 +242,7 @@ impl Tls {
             }
             Some(reason) => SmtpFailure::local(
                 Stage::Tls,
-                LocalRefusal::BadTls { why: tls::describe(reason), cause: tls::cause_of(reason) },
+                LocalRefusal::UnacceptableTls { detail: tls::describe(reason), cause: tls::cause_of(reason) },
             ),
         })
     }
@@ -255,14 +255,14 @@ fn require_login_allowed(attempt: &LoginAttempt<'_>) -> Result<(), SmtpFailure> 
     }
 }
 
-async fn token(
+async fn fetch_token(
     tokens: &Arc<CredentialCache<TokenServer>>,
     timeouts: &StageTimeouts,
 ) -> Result<Arc<SecretString>, SmtpFailure> {
     let refusal = match timeout_at(timeouts.deadline, tokens.get()).await {
         Ok(Ok(token)) => return Ok(token),
         Ok(Err(reason)) => LocalRefusal::NoToken(reason),
-        Err(_) => LocalRefusal::TooLate,
+        Err(_) => LocalRefusal::DeadlinePassed,
     };
     Err(SmtpFailure::local(Stage::Auth, refusal))
 }

@@ -9,15 +9,15 @@ use tokio::sync::watch;
 #[derive(Debug, Default)]
 pub(super) struct ConnectionCounts {
     /// The sequence numbers of the connections that are open or being opened.
-    pub(super) all: BTreeSet<u64>,
+    pub(super) open_numbers: BTreeSet<u64>,
     /// The sequence number of the next connection.
-    pub(super) next: u64,
+    pub(super) next_number: u64,
     /// How many connections have sent QUIT and wait for the reply. They still count toward the server's limit.
     pub(super) quitting: usize,
     /// How many commands the server has completed, over all connections.
     pub(super) completed_commands: u64,
-    /// How many checks are running. Their connections are not in `all`.
-    pub(super) checks: usize,
+    /// How many checks are running. Their connections are not in `open_numbers`.
+    pub(super) running_checks: usize,
     pub(super) checks_ended: u64,
 }
 
@@ -47,7 +47,7 @@ impl ConnectionGuard {
 impl Drop for ConnectionGuard {
     fn drop(&mut self) {
         self.connections.send_modify(|connections| {
-            connections.all.remove(&self.number);
+            connections.open_numbers.remove(&self.number);
             connections.quitting -= usize::from(self.is_quitting);
         });
     }
@@ -67,7 +67,7 @@ impl RunningCheck {
 impl Drop for RunningCheck {
     fn drop(&mut self) {
         self.0.send_modify(|connections| {
-            connections.checks -= 1;
+            connections.running_checks -= 1;
             connections.checks_ended += 1;
         });
     }

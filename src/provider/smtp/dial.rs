@@ -106,13 +106,13 @@ impl Tunnel {
 
 /// Reads the proxy's response byte by byte, since what follows it belongs to the server.
 async fn read_status(stream: &mut ClientStream) -> Result<u16, ProxyFailure> {
-    let mut head = Vec::new();
-    while head.len() < MAX_RESPONSE_BYTES {
-        head.push(stream.read_byte().await.map_err(proxy_unreachable)?);
-        if head.ends_with(b"\n") {
+    let mut received = Vec::new();
+    while received.len() < MAX_RESPONSE_BYTES {
+        received.push(stream.read_byte().await.map_err(proxy_unreachable)?);
+        if received.ends_with(b"\n") {
             let mut headers = [EMPTY_HEADER; 64];
             let mut response = Response::new(&mut headers);
-            match (response.parse(&head), response.code) {
+            match (response.parse(&received), response.code) {
                 (Ok(Status::Partial), _) => {}
                 (Ok(Status::Complete(_)), Some(status)) => return Ok(status),
                 _ => break,

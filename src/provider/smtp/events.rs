@@ -17,7 +17,7 @@ use crate::{
         events::{
             EventBatch, EventRefusal, EventRequest, EventSource,
             authentication::StandardWebhooks,
-            batch::our_id,
+            batch::parse_message_id_header,
             report_email::{EMAIL_TYPE, ReportEmail},
         },
         gateway,
@@ -84,5 +84,5 @@ fn returned_id(email: &ReportEmail) -> Option<MessageId> {
     // Only the last reference is the returned email. The earlier ones are that email's own references.
     let reference = email.headers.get("references").and_then(|ids| ids.split_whitespace().next_back());
     let ids = email.returned.get("message-id").into_iter().chain(email.headers.all("in-reply-to"));
-    in_our_header.or_else(|| ids.chain(reference).find_map(our_id))
+    in_our_header.or_else(|| ids.chain(reference).find_map(parse_message_id_header))
 }

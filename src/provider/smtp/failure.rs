@@ -69,7 +69,7 @@ pub(super) enum ConnectionLoss {
     /// The server ended TLS.
     Tls,
     /// The server ended TLS because of our client certificate, or because it requires one.
-    Credentials,
+    ClientCertificate,
     /// There was no reply in time, but the connection is open.
     Timeout,
     Eof,
@@ -83,8 +83,8 @@ pub(super) enum ConnectionLoss {
 pub(super) enum LocalRefusal {
     NoStartTls,
     /// The server's certificate or TLS version is not acceptable.
-    BadTls {
-        why: String,
+    UnacceptableTls {
+        detail: String,
         /// The reason as a health cause for operators, if known.
         cause: Option<HealthCause>,
     },
@@ -93,7 +93,7 @@ pub(super) enum LocalRefusal {
     /// The server offers no AUTH mechanism that we may use.
     NoMechanism,
     /// The credentials would go to another machine without TLS.
-    ClearText,
+    CredentialsInClearText,
     /// The login is not tried, to avoid a ban after refused logins. Holds the reason.
     LoginBlocked(String),
     NoToken(CredentialError),
@@ -107,7 +107,7 @@ pub(super) enum LocalRefusal {
     /// The message cannot be rendered or signed, or has a line end other than CRLF.
     UnsafeContent,
     /// The deadline has passed.
-    TooLate,
+    DeadlinePassed,
 }
 
 #[derive(Clone)]
@@ -156,7 +156,7 @@ impl ConnectionLoss {
             ConnectionLoss::Resolve => ("connect", "the host name could not be resolved".to_owned()),
             ConnectionLoss::Connect(kind) => ("connect", format!("no connection: {kind}")),
             ConnectionLoss::Tls => ("tls", format!("the server ended TLS at {at}")),
-            ConnectionLoss::Credentials => {
+            ConnectionLoss::ClientCertificate => {
                 ("tls", "the server refused our client certificate or requires one".to_owned())
             }
             ConnectionLoss::Timeout => ("timeout", format!("no reply in time at {at}")),
@@ -193,7 +193,7 @@ impl ConnectionLoss {
                 | Alert::AccessDenied
                 | Alert::DecryptError
                 | Alert::HandshakeFailure,
-            ) => ConnectionLoss::Credentials,
+            ) => ConnectionLoss::ClientCertificate,
             _ => ConnectionLoss::Tls,
         }
     }

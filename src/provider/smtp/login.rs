@@ -69,7 +69,7 @@ impl ClientSession {
         timeouts: &StageTimeouts,
     ) -> Result<(), SmtpFailure> {
         if !self.stream.is_private() {
-            return Err(auth_refusal(LocalRefusal::ClearText));
+            return Err(auth_refusal(LocalRefusal::CredentialsInClearText));
         }
         let supported = login.secret.mechanisms();
         let mechanism = self

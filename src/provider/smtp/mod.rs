@@ -33,7 +33,7 @@ use futures_util::future::BoxFuture;
 use tokio::time::Instant;
 
 use self::{
-    classify::{ClassifiedReply, classify, connection_limit_reached, may_be_connection_limit, priority},
+    classify::{ClassifiedReply, classify, connection_limit_reached, may_be_connection_limit, signal_priority},
     connect::SmtpServer,
     dkim::Keys,
     failure::{LocalRefusal, SmtpFailure, Stage},
@@ -119,7 +119,7 @@ impl Provider for SmtpProvider {
     }
 
     fn login_gate(&self) -> Option<&LoginGate> {
-        Some(&self.server.logins)
+        Some(&self.server.login_gate)
     }
 
     fn retire(&self) {
@@ -146,7 +146,7 @@ impl SmtpProvider {
         capabilities: &Capabilities,
     ) -> Result<MessageData, ClassifiedReply> {
         if request.deadline <= Instant::now() {
-            return Err(classify_local(LocalRefusal::TooLate));
+            return Err(classify_local(LocalRefusal::DeadlinePassed));
         }
         let repairs =
             request.choose_form(capabilities).await.map_err(|error| classify_local(LocalRefusal::Conversion(error)))?;
@@ -172,7 +172,7 @@ impl SmtpProvider {
                 Err(classified) => uniform_outcome(&std::mem::take(&mut remaining), &classified),
             };
             outcome.verdicts.extend(part.verdicts);
-            if priority(part.signal) > priority(outcome.signal) {
+            if signal_priority(part.signal) > signal_priority(outcome.signal) {
                 outcome.signal = part.signal;
                 outcome.cause = part.cause;
             }
@@ -208,7 +208,7 @@ impl SmtpProvider {
                 match self.prepare(request, &capabilities).await {
                     Ok(form) => *message = form,
                     Err(classified) => {
-                        self.pool.give_back(session);
+                        self.pool.return_session(session);
                         return Err(classified);
                     }
                 }
@@ -222,7 +222,7 @@ impl SmtpProvider {
                     tracing::debug!(provider = %self.name, "connection from the pool is unusable; using another one");
                 }
                 result => {
-                    self.pool.give_back(session);
+                    self.pool.return_session(session);
                     return result.map_err(|failure| classify(&failure));
                 }
             }

@@ -62,16 +62,16 @@ impl SessionPool {
     pub(super) fn count_connection(&self) -> ConnectionGuard {
         let mut number = 0;
         self.connections.send_modify(|connections| {
-            number = connections.next;
-            connections.next += 1;
-            connections.all.insert(number);
+            number = connections.next_number;
+            connections.next_number += 1;
+            connections.open_numbers.insert(number);
         });
         ConnectionGuard { connections: self.connections.clone(), number, is_quitting: false }
     }
 
     /// How many connections are open or being opened.
     pub(super) fn connections(&self) -> usize {
-        self.connections.borrow().all.len()
+        self.connections.borrow().open_numbers.len()
     }
 
     /// How many commands the server has completed, over all connections.
@@ -84,10 +84,10 @@ impl SessionPool {
     /// connections are closed, or the time `until` is reached.
     pub(super) async fn other_connections_work(&self, completed_before: u64, until: Instant) -> bool {
         let mut connections = self.connections.subscribe();
-        let next = connections.borrow().next;
+        let next = connections.borrow().next_number;
         let decided = connections.wait_for(|counts| {
             // Only connections that existed when the wait began count; they have numbers below `next`.
-            let are_others_closed = counts.all.first().is_none_or(|first| *first >= next);
+            let are_others_closed = counts.open_numbers.first().is_none_or(|first| *first >= next);
             counts.completed_commands > completed_before || are_others_closed
         });
         let counts = timeout_at(until, decided).await;
@@ -108,7 +108,7 @@ impl SessionPool {
 
     /// Counts a check that is about to open its connection.
     pub(super) fn count_check(&self) -> RunningCheck {
-        self.connections.send_modify(|connections| connections.checks += 1);
+        self.connections.send_modify(|connections| connections.running_checks += 1);
         RunningCheck(self.connections.clone())
     }
 
@@ -124,7 +124,7 @@ impl SessionPool {
         // Checks that begin later are not awaited.
         let awaited = {
             let counts = connections.borrow();
-            counts.checks_ended + counts.checks as u64
+            counts.checks_ended + counts.running_checks as u64
         };
         awaited > ended_before
             && timeout_at(deadline, connections.wait_for(|counts| counts.checks_ended >= awaited)).await.is_ok()
@@ -132,6 +132,7 @@ impl SessionPool {
 
     /// Like [`other_connections_work`](Self::other_connections_work), for the connections of running checks.
     pub(super) async fn other_checks_work(&self, completed_before: u64, deadline: Instant) -> bool {
+        // With `ended_before` at 0, this waits for every check that is running.
         self.wait_for_checks(0, deadline).await;
         self.completed_commands() > completed_before
     }
@@ -156,11 +157,11 @@ impl SessionPool {
     }
 
     /// Takes a session back. Closes it if a reply is missing or it has reached its age or number of messages.
-    pub(super) fn give_back(self: &Arc<Self>, session: ClientSession) {
+    pub(super) fn return_session(self: &Arc<Self>, session: ClientSession) {
         let now = Instant::now();
         let until = (now + self.idle_timeout).min(session.started + self.max_age);
         let mut idle_sessions = self.idle_sessions.lock();
-        let is_used_up = session.messages >= self.max_messages || until <= now;
+        let is_used_up = session.messages_sent >= self.max_messages || until <= now;
         if !session.is_in_sync() || is_used_up || self.retired.is_cancelled() {
             return session.close();
         }

@@ -3,7 +3,7 @@
 use lettre::transport::smtp::commands::Rcpt;
 
 use super::{
-    classify::{ClassifiedReply, classify, is_envelope_full, priority},
+    classify::{ClassifiedReply, classify, is_envelope_full, signal_priority},
     failure::{Cause, LocalRefusal, SmtpFailure, Stage},
     message_data::MessageData,
     reply::Reply,
@@ -156,7 +156,7 @@ impl Envelope {
         // If the server accepted other recipients, a refusal's signal counts only if it asks us to back off.
         let refusals = refused.iter().map(|(_, refusal)| refusal);
         let relevant = refusals.filter(|refusal| classified.is_none() || asks_to_back_off(refusal));
-        let (signal, cause) = match relevant.chain(classified).max_by_key(|reply| priority(reply.signal)) {
+        let (signal, cause) = match relevant.chain(classified).max_by_key(|reply| signal_priority(reply.signal)) {
             Some(worst) => (worst.signal, worst.cause.clone()),
             None => (ProviderSignal::Neutral, None),
         };

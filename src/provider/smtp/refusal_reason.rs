@@ -25,9 +25,9 @@ pub(in crate::provider) enum RefusalReason {
     /// cause that operators see.
     Access(&'static str),
     /// The reply names an account. In reply to RCPT that is the recipient's, otherwise ours.
-    SomeAccount,
+    UnspecifiedAccount,
     /// The IP address that we connect from.
-    ClientAddress,
+    OurIpAddress,
     /// A block list has our IP address or a link in the message.
     BlockList,
     /// The sender's address or domain.
@@ -37,7 +37,7 @@ pub(in crate::provider) enum RefusalReason {
     /// Spam or a virus.
     Content,
     /// The format of the message, which is the same at every provider.
-    Form,
+    Malformed,
     Recipient,
     /// Greylisting: the server accepts the message some minutes later.
     Greylisting,
@@ -73,12 +73,12 @@ impl RefusalReason {
             RefusalReason::Rate => "sending too fast",
             RefusalReason::Quota => "quota used up",
             RefusalReason::Account(cause) | RefusalReason::Access(cause) => cause,
-            RefusalReason::SomeAccount => ACCOUNT_MAY_NOT_SEND,
-            RefusalReason::ClientAddress | RefusalReason::BlockList => "our address is blocked",
+            RefusalReason::UnspecifiedAccount => ACCOUNT_MAY_NOT_SEND,
+            RefusalReason::OurIpAddress | RefusalReason::BlockList => "our address is blocked",
             RefusalReason::Sender => "sender not verified",
             RefusalReason::Size => "message too large",
             RefusalReason::Content => "classified as spam",
-            RefusalReason::Form => "message malformed",
+            RefusalReason::Malformed => "message malformed",
             RefusalReason::Recipient => "recipient refused",
             RefusalReason::Greylisting => "greylisting",
             RefusalReason::Outage => "server error",
@@ -97,7 +97,7 @@ impl RefusalReason {
             // prefix says little about the reason.
             RefusalReason::Account(_)
             | RefusalReason::Access(_)
-            | RefusalReason::ClientAddress
+            | RefusalReason::OurIpAddress
             | RefusalReason::BlockList
             | RefusalReason::Sender
             | RefusalReason::Content => prefix_reason == RefusalReason::Recipient,
@@ -105,7 +105,7 @@ impl RefusalReason {
             // code (5.4.1) does not, since it may be about the recipient's domain.
             RefusalReason::Outage => reply.has_subject(SYSTEM_SUBJECT),
             // These reasons are about the address that the prefix names.
-            RefusalReason::Recipient | RefusalReason::SomeAccount | RefusalReason::Form => false,
+            RefusalReason::Recipient | RefusalReason::UnspecifiedAccount | RefusalReason::Malformed => false,
         }
     }
 }

@@ -31,7 +31,7 @@ pub(super) struct ClientSession {
     /// Whether MAIL was accepted and its transaction has not ended.
     pub(super) transaction_open: bool,
     /// How many messages were sent in this session.
-    pub(super) messages: u32,
+    pub(super) messages_sent: u32,
     /// How many replies are outstanding. It is increased before a command is written, so that the session is never
     /// reused if the future is dropped in the middle of a command.
     pub(super) pending_replies: usize,
@@ -56,7 +56,8 @@ impl ClientSession {
             started: Instant::now(),
             extensions: Extensions::default(),
             transaction_open: false,
-            messages: 0,
+            messages_sent: 0,
+            // The greeting is the first reply, and has no command.
             pending_replies: 1,
             is_unusable: false,
             pipelining_failed: false,
@@ -322,7 +323,7 @@ mod tests {
 
         let login = ClientLogin { username: "user", secret: LoginSecret::Password(&"secret".into()), mechanism: None };
         let refused = session.authenticate(&login, &timeouts).await;
-        assert!(matches!(refused, Err(SmtpFailure { cause: Cause::Local(LocalRefusal::ClearText), .. })));
+        assert!(matches!(refused, Err(SmtpFailure { cause: Cause::Local(LocalRefusal::CredentialsInClearText), .. })));
         drop(session);
         let (received, more) = server.await.expect("the server's end");
         assert_eq!((received, more.as_str()), ("EHLO client.example\r\n".len(), ""));

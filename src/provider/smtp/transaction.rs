@@ -146,7 +146,7 @@ impl ClientSession {
     /// Sends DATA, the content and the final dot, and reads the reply.
     async fn send_content(&mut self, message: &MessageData, timeouts: &StageTimeouts) -> Result<Reply, SmtpFailure> {
         self.send_data_command(timeouts).await?;
-        self.messages += 1;
+        self.messages_sent += 1;
         self.pending_replies += 1;
         let mut content = message.wire_form();
         while content.has_remaining() {

@@ -26,18 +26,18 @@ struct Rule {
 }
 
 /// The rules for scopes that cover all recipient domains.
-const RULES_FOR_ALL: &[Rule] = &[
+const RULES_FOR_ALL_DOMAINS: &[Rule] = &[
     Rule { hits: 3, examined: 3, domains: 1, cause: Some(EventCause::Account) },
     Rule { hits: 10, examined: 20, domains: 3, cause: None },
 ];
 
 /// The rules for scopes that cover one recipient domain.
-const RULES_FOR_DOMAIN: &[Rule] = &[Rule { hits: 3, examined: 6, domains: 1, cause: None }];
+const RULES_FOR_ONE_DOMAIN: &[Rule] = &[Rule { hits: 3, examined: 6, domains: 1, cause: None }];
 
 /// A rule applies only if at least one in this many of the scope's results since the last decision is a hit. With
 /// little traffic, a single hit satisfies this. With much traffic, it rules out a few hits that are close together by
 /// chance.
-const AT_LEAST_ONE_IN: usize = 4;
+const MAX_RESULTS_PER_HIT: usize = 4;
 
 const MAX_WINDOWS: usize = 200;
 
@@ -56,7 +56,7 @@ pub(super) fn find(state: &mut DecisionState, input: &DecisionInput, cutoffs: &C
     let has_several_senders = state.sender_changed_at.is_some();
     let mut found = Vec::new();
     for (scope, window) in &mut state.windows {
-        let rules = if scope.recipient_domain.is_some() { RULES_FOR_DOMAIN } else { RULES_FOR_ALL };
+        let rules = if scope.recipient_domain.is_some() { RULES_FOR_ONE_DOMAIN } else { RULES_FOR_ALL_DOMAINS };
         let in_scope: Vec<&AddressResult> = results.iter().filter(|result| result.email.is_in(scope)).collect();
         let window_size = rules.iter().map(|rule| rule.examined).fold(0, usize::max);
         window.add(&in_scope, window_size, cutoffs);
@@ -111,7 +111,7 @@ fn scopes_hit_by(result: &AddressResult) -> Vec<DemotionScope> {
 
 fn has_enough_hits(new: &[&AddressResult]) -> bool {
     let hits = new.iter().filter(|result| result.cause.is_some()).count();
-    hits > 0 && hits * AT_LEAST_ONE_IN >= new.len()
+    hits > 0 && hits * MAX_RESULTS_PER_HIT >= new.len()
 }
 
 /// Drops the windows without a hit. If too many windows remain, also drops the windows with the fewest and oldest hits.

@@ -25,8 +25,8 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use super::{
-    DecisionInput, DecisionState, Demotion, DemotionReason, DemotionScope, EVIDENCE_LASTS, EmailFacts, RememberedEnd,
-    causes, input::Cutoffs, silence, trials,
+    DecisionInput, DecisionState, Demotion, DemotionReason, DemotionScope, EmailFacts, MAX_EVIDENCE_AGE,
+    RecentlyEndedDemotion, causes, input::Cutoffs, silence, trials,
 };
 use crate::delivery::{DeliveryEventKind, EventCause};
 
@@ -128,7 +128,7 @@ impl Decision {
         };
         if end != DemotionEnd::Reenabled {
             let (scope, trial_interval) = (demotion.scope.clone(), demotion.trial_interval);
-            self.state.ended.push(RememberedEnd { scope, ended_at: input.now, trial_interval });
+            self.state.ended.push(RecentlyEndedDemotion { scope, ended_at: input.now, trial_interval });
         }
         self.ended.push((demotion, end));
     }
@@ -171,13 +171,13 @@ fn end_reason(demotion: &Demotion, input: &DecisionInput) -> Option<DemotionEnd>
 
 /// Whether the demotion ended so recently that another one of the same scope would double the trial interval. That does
 /// not apply if an operator has set the provider to `on` since.
-fn is_recent_end(ended: &RememberedEnd, input: &DecisionInput) -> bool {
+fn is_recent_end(ended: &RecentlyEndedDemotion, input: &DecisionInput) -> bool {
     let was_reenabled_since = input.reenabled_at.is_some_and(|at| at >= ended.ended_at);
     ended.ended_at + RELAPSE_WITHIN > input.now && !was_reenabled_since
 }
 
 fn find_suspension(input: &DecisionInput, cutoffs: &Cutoffs) -> Option<Demotion> {
-    let suspended_at = input.suspended_at.filter(|at| *at > cutoffs.for_all)?;
+    let suspended_at = input.suspended_at.filter(|at| *at > cutoffs.for_all_emails)?;
     let found = input.demotion(DemotionScope::default(), DemotionReason::Cause(EventCause::Account));
     // Emails that the provider accepted shortly before the suspension may not have been delivered either.
     Some(Demotion { since: suspended_at - input.settings.slow_after, ..found })
@@ -220,8 +220,8 @@ impl DecisionState {
 
     fn forget_old(&mut self, now: OffsetDateTime) {
         self.deliveries.take_if(|(_, last)| *last + DELIVERIES_EXPECTED_FOR <= now);
-        self.sender_changed_at.take_if(|at| *at + EVIDENCE_LASTS <= now);
-        self.ended.retain(|ended| ended.ended_at + EVIDENCE_LASTS > now);
+        self.sender_changed_at.take_if(|at| *at + MAX_EVIDENCE_AGE <= now);
+        self.ended.retain(|ended| ended.ended_at + MAX_EVIDENCE_AGE > now);
         self.ended.drain(..self.ended.len().saturating_sub(MAX_DEMOTIONS));
     }
 

@@ -16,7 +16,7 @@ pub const MAX_REPORTS: usize = 2_000;
 pub const MAX_EMAILS: usize = 100;
 
 /// Emails older than this are ignored as evidence.
-pub(crate) const EVIDENCE_LASTS: Duration = Duration::from_hours(24);
+pub(crate) const MAX_EVIDENCE_AGE: Duration = Duration::from_hours(24);
 
 /// The longest time between two decisions.
 const MAX_DECISION_INTERVAL: Duration = Duration::from_secs(10);
@@ -108,7 +108,7 @@ pub struct DecisionState {
     /// The window of each scope that has a recent event with a cause.
     pub windows: BTreeMap<DemotionScope, ResultWindow>,
     /// The demotions that have ended within a day, oldest first.
-    pub ended: Vec<RememberedEnd>,
+    pub ended: Vec<RecentlyEndedDemotion>,
 }
 
 /// A sliding window of the delivery results for the latest addresses in a scope.
@@ -132,7 +132,7 @@ pub struct AddressResult {
 
 /// A demotion that has ended. Emails in its scope that were sent before its end cannot cause another demotion.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RememberedEnd {
+pub struct RecentlyEndedDemotion {
     /// The emails that it applied to.
     pub scope: DemotionScope,
     pub ended_at: OffsetDateTime,
@@ -162,19 +162,19 @@ impl EmailFacts {
 /// since.
 pub(super) struct Cutoffs {
     /// The cutoff that applies to every email, regardless of its domains.
-    pub(super) for_all: OffsetDateTime,
-    ended: Vec<RememberedEnd>,
+    pub(super) for_all_emails: OffsetDateTime,
+    ended: Vec<RecentlyEndedDemotion>,
 }
 
 impl Cutoffs {
     pub(super) fn new(state: &DecisionState, input: &DecisionInput) -> Self {
         let ends = state.ended.iter().filter(|ended| ended.scope.is_all()).map(|ended| ended.ended_at);
-        let for_all = ends.chain(input.reenabled_at).fold(input.now - EVIDENCE_LASTS, OffsetDateTime::max);
-        Self { for_all, ended: state.ended.clone() }
+        let for_all_emails = ends.chain(input.reenabled_at).fold(input.now - MAX_EVIDENCE_AGE, OffsetDateTime::max);
+        Self { for_all_emails, ended: state.ended.clone() }
     }
 
     pub(super) fn is_evidence(&self, email: &EmailFacts) -> bool {
-        if email.sent_at <= self.for_all {
+        if email.sent_at <= self.for_all_emails {
             return false;
         }
         !self.ended.iter().any(|ended| email.sent_at <= ended.ended_at && email.is_in(&ended.scope))

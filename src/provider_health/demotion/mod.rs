@@ -18,7 +18,7 @@ use uuid::Uuid;
 use crate::delivery::EventCause;
 pub(crate) use decide::Decision;
 pub use decide::decide;
-pub(crate) use input::{AddressResult, EVIDENCE_LASTS, RememberedEnd, ResultWindow};
+pub(crate) use input::{AddressResult, MAX_EVIDENCE_AGE, RecentlyEndedDemotion, ResultWindow};
 pub use input::{
     DecisionInput, DecisionState, DemotionSettings, EmailFacts, MAX_EMAILS, MAX_REPORTS, ReportedEvent, SentEmail,
 };

@@ -16,22 +16,22 @@ use super::{
     DecisionInput, DecisionState, Demotion, DemotionReason, DemotionScope, MAX_EMAILS, SentEmail, input::Cutoffs,
 };
 
-/// A provider is demoted for all emails if at least `overdue` addresses are overdue, and at least `elsewhere` of them
-/// are outside the domain that has the most overdue addresses. Otherwise it is demoted for that domain, if the domain
-/// alone has at least `overdue` of them.
+/// A provider is demoted for all emails if at least `overdue` addresses are overdue, and at least
+/// `outside_worst_domain` of them are outside the domain that has the most overdue addresses. Otherwise it is demoted
+/// for that domain, if the domain alone has at least `overdue` of them.
 struct Rule {
     overdue: usize,
-    elsewhere: usize,
+    outside_worst_domain: usize,
 }
 
 /// The rule for the addresses since the last email that has an event. It gets stricter with traffic: more emails follow
 /// the overdue ones, and an event for any of them ends the series.
-const SINCE_THE_LAST_EVENT: Rule = Rule { overdue: 4, elsewhere: 2 };
+const RULE_SINCE_LAST_EVENT: Rule = Rule { overdue: 4, outside_worst_domain: 2 };
 
-/// The rule for the last [`LAST_ADDRESSES`] addresses. It detects a provider that still delivers some emails.
-const AMONG_THE_LAST: Rule = Rule { overdue: 15, elsewhere: 12 };
+/// The rule for the last [`EXAMINED_ADDRESSES`] addresses. It detects a provider that still delivers some emails.
+const RULE_FOR_LAST_ADDRESSES: Rule = Rule { overdue: 15, outside_worst_domain: 12 };
 
-const LAST_ADDRESSES: usize = 50;
+const EXAMINED_ADDRESSES: usize = 50;
 
 /// The maximum number of domains that are remembered as delivering on time.
 const MAX_ON_TIME_DOMAINS: usize = 100;
@@ -57,8 +57,10 @@ pub(super) fn find(state: &DecisionState, input: &DecisionInput, cutoffs: &Cutof
         .collect();
     let since_last_event = emails.iter().take_while(|sent| state.is_after_last_event(sent)).count();
 
-    let candidates =
-        [SINCE_THE_LAST_EVENT.apply(&emails[..since_last_event], input), AMONG_THE_LAST.apply(&emails, input)];
+    let candidates = [
+        RULE_SINCE_LAST_EVENT.apply(&emails[..since_last_event], input),
+        RULE_FOR_LAST_ADDRESSES.apply(&emails, input),
+    ];
     let unsampled = unsampled_time(state, input);
     let mut demotions = Vec::new();
     for demotion in candidates.into_iter().flatten() {
@@ -97,7 +99,7 @@ impl Rule {
     fn apply(&self, emails: &[&SentEmail], input: &DecisionInput) -> Option<Demotion> {
         let mut seen = HashSet::new();
         let distinct = emails.iter().copied().filter(|sent| seen.insert(sent.email.address_hash));
-        let latest: Vec<&SentEmail> = distinct.take(LAST_ADDRESSES).collect();
+        let latest: Vec<&SentEmail> = distinct.take(EXAMINED_ADDRESSES).collect();
         let mut by_domain: BTreeMap<&str, usize> = BTreeMap::new();
         for sent in latest.iter().filter(|sent| !sent.has_event) {
             *by_domain.entry(sent.email.recipient_domain.as_str()).or_default() += 1;
@@ -105,13 +107,14 @@ impl Rule {
         let overdue: usize = by_domain.values().sum();
         let (worst_domain, at_worst_domain) = by_domain.into_iter().max_by_key(|(_, count)| *count)?;
 
-        let (recipient_domain, affected) = if overdue >= self.overdue && overdue - at_worst_domain >= self.elsewhere {
-            (None, overdue)
-        } else if at_worst_domain >= self.overdue {
-            (Some(worst_domain.to_owned()), at_worst_domain)
-        } else {
-            return None;
-        };
+        let (recipient_domain, affected) =
+            if overdue >= self.overdue && overdue - at_worst_domain >= self.outside_worst_domain {
+                (None, overdue)
+            } else if at_worst_domain >= self.overdue {
+                (Some(worst_domain.to_owned()), at_worst_domain)
+            } else {
+                return None;
+            };
         let scope = DemotionScope { recipient_domain, sender_domain: None };
         let examined = latest.iter().filter(|sent| sent.email.is_in(&scope)).count();
         let silent = emails.iter().filter(|sent| !sent.has_event && sent.email.is_in(&scope));

@@ -204,7 +204,7 @@ fn silence_counts_from_the_first_reported_delivery_until_a_week_after_the_last()
     check_scenarios(|| Simulation::without_events(true), &scenarios);
     for (days, expected) in [(6, "all emails: SILENT"), (7, "")] {
         let mut simulation = Simulation::new();
-        simulation.wait(EVIDENCE_LASTS * days);
+        simulation.wait(MAX_EVIDENCE_AGE * days);
         // The store reads no emails that are that old.
         simulation.sent.clear();
         simulation.play("4*silent@? wait");
@@ -232,7 +232,7 @@ fn where_only_bounces_are_reported_an_email_without_one_counts_as_delivered() {
 fn hits_that_are_more_than_a_day_apart_do_not_add_up() {
     let mut simulation = Simulation::new();
     simulation.play("2*ip@a");
-    simulation.wait(EVIDENCE_LASTS);
+    simulation.wait(MAX_EVIDENCE_AGE);
     assert!(simulation.last.state.windows.is_empty());
     simulation.play("ip@a");
     assert_eq!(simulation.demoted(), "");
@@ -332,9 +332,9 @@ fn the_time_between_trials_doubles_with_each_relapse_within_an_hour() {
 fn a_demotion_ends_a_day_after_its_fault_was_last_seen() {
     let mut simulation = Simulation::new();
     simulation.play("4*silent@? wait");
-    simulation.wait(EVIDENCE_LASTS / 2);
+    simulation.wait(MAX_EVIDENCE_AGE / 2);
     simulation.trial("silent@a");
-    simulation.wait(EVIDENCE_LASTS - SECOND);
+    simulation.wait(MAX_EVIDENCE_AGE - SECOND);
     assert_eq!(simulation.demoted(), "all emails: SILENT");
     simulation.wait(SECOND);
     assert_eq!((simulation.demoted().as_str(), simulation.ends()), ("", vec![DemotionEnd::Expired]));

@@ -4,7 +4,7 @@ use super::{DecisionInput, Demotion, SentEmail, Trial};
 
 enum TrialResult {
     /// The trial has no result yet.
-    Open,
+    Pending,
     Passed,
     Failed,
     /// The trial went through another provider, or bounced or was deferred through no fault of this one.
@@ -17,7 +17,7 @@ pub(super) fn advance(demotion: &mut Demotion, input: &DecisionInput, expects_de
     let Some(trial) = demotion.trial else { return };
     let sent = input.trials.iter().chain(&input.emails).find(|sent| sent.id == trial.id);
     match trial_result(trial, sent, input, expects_deliveries) {
-        TrialResult::Open => return,
+        TrialResult::Pending => return,
         TrialResult::Passed => demotion.trials_passed += 1,
         TrialResult::Failed => (demotion.trials_passed, demotion.confirmed_at) = (0, input.now),
         TrialResult::Inconclusive => {}
@@ -49,14 +49,18 @@ fn trial_result(
 ) -> TrialResult {
     let slow_after = input.settings.slow_after;
     let Some(sent) = sent else {
-        return if input.now < trial.started_at + slow_after { TrialResult::Open } else { TrialResult::Inconclusive };
+        return if input.now < trial.started_at + slow_after {
+            TrialResult::Pending
+        } else {
+            TrialResult::Inconclusive
+        };
     };
     let deadline = sent.email.sent_at + slow_after;
     match sent.delivered_at {
         _ if sent.has_cause => TrialResult::Failed,
         Some(at) if at <= deadline => TrialResult::Passed,
         Some(_) => TrialResult::Failed,
-        None if input.now < deadline => TrialResult::Open,
+        None if input.now < deadline => TrialResult::Pending,
         None if sent.has_event => TrialResult::Inconclusive,
         None if expects_deliveries => TrialResult::Failed,
         // The provider reports only bounces, and none has arrived in time.

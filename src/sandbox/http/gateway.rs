@@ -25,7 +25,8 @@ use crate::sandbox::{
 };
 
 /// Headers with credentials, which are not stored in the inbox.
-const CREDENTIALS: [header::HeaderName; 3] = [header::AUTHORIZATION, header::COOKIE, header::PROXY_AUTHORIZATION];
+const CREDENTIAL_HEADERS: [header::HeaderName; 3] =
+    [header::AUTHORIZATION, header::COOKIE, header::PROXY_AUTHORIZATION];
 
 /// The state of the HTTP provider, including its earlier answers by idempotency key.
 pub(super) struct Gateway {
@@ -64,7 +65,7 @@ impl Gateway {
     }
 
     /// Answers a provider check, or a request with a wrong token, method or content type. Returns `None` for an email.
-    fn answer_unless_email(&self, method: &Method, headers: &HeaderMap) -> Option<Answer> {
+    fn answer_check_or_invalid_request(&self, method: &Method, headers: &HeaderMap) -> Option<Answer> {
         let token = header_text(headers, header::AUTHORIZATION).strip_prefix("Bearer ");
         if self.token.is_some() && token != self.token.as_deref() {
             return Some(refusal(StatusCode::UNAUTHORIZED, "TOKEN", "the token is missing or wrong"));
@@ -161,7 +162,7 @@ pub(super) async fn answer(
         Fault::Status { code, retry_after } => return fault_response(code, retry_after),
         _ => {}
     }
-    if let Some(answer) = gateway.answer_unless_email(&method, &headers) {
+    if let Some(answer) = gateway.answer_check_or_invalid_request(&method, &headers) {
         return answer.into_response();
     }
     let answer = gateway.receive(&headers, body, &fault);
@@ -221,12 +222,12 @@ fn header_text(headers: &HeaderMap, name: header::HeaderName) -> &str {
 }
 
 fn headers_without_credentials(headers: &HeaderMap) -> Vec<(String, String)> {
-    let shown = headers.iter().filter(|(name, _)| !CREDENTIALS.contains(name));
+    let shown = headers.iter().filter(|(name, _)| !CREDENTIAL_HEADERS.contains(name));
     shown.map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into_owned())).collect()
 }
 
 /// How many idempotency keys are remembered.
-const MAX_KEYS: usize = 1_000_000;
+const MAX_IDEMPOTENCY_KEYS: usize = 1_000_000;
 
 /// The gateway's answer for a recipient.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -278,7 +279,7 @@ impl IdempotencyStore {
         if !self.by_key.contains_key(key) {
             self.oldest_first.push_back(key.to_owned());
         }
-        if self.oldest_first.len() > MAX_KEYS
+        if self.oldest_first.len() > MAX_IDEMPOTENCY_KEYS
             && let Some(oldest) = self.oldest_first.pop_front()
         {
             self.by_key.remove(&oldest);

@@ -88,7 +88,7 @@ impl TrackerState {
         let cooldown =
             remote.cooldown.as_ref().map_or(Duration::ZERO, |cooldown| cooldown.until.saturating_duration_since(now));
         // Keep our causes only for the reasons that the remote health does not report.
-        self.causes.retain(|reason, _| !remote.is_unavailable_for(reason));
+        self.causes.retain(|reason, _| !remote.has_recorded_reason(reason));
         self.causes.extend(remote.causes.clone());
         self.breaker.merge(remote.circuit, now);
         self.cooldowns.merge(remote, jitter(cooldown, random), now);
@@ -131,7 +131,7 @@ impl TrackerState {
 
     pub(super) fn health(&self) -> ProviderHealth<Instant> {
         let mut health = ProviderHealth { circuit: self.breaker.snapshot(), ..self.cooldowns.snapshot() };
-        let causes = self.causes.iter().filter(|(reason, _)| health.is_unavailable_for(reason));
+        let causes = self.causes.iter().filter(|(reason, _)| health.has_recorded_reason(reason));
         health.causes = causes.map(|(reason, cause)| (reason.clone(), cause.clone())).collect();
         health
     }

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 
 use super::{
     contains_any_phrase, is_among, is_in_any,
-    phrases::{ABSENT_WORDS, DOMAIN_WORDS, FILLERS, GENERAL_WORDS, NAMES_WITH_A_REASON, NEXT_TO_A_NAME},
+    phrases::{ABSENT_WORDS, DOMAIN_WORDS, FILLERS, GENERAL_WORDS, HOST_CONTEXT_WORDS, NAMES_WITH_A_REASON},
 };
 use crate::{
     message::EmailAddress,
@@ -113,7 +113,7 @@ pub(super) fn names_another_domain(text: &str, domain: &str) -> bool {
 fn is_host_at(tokens: &[&str], index: usize) -> bool {
     let token = tokens[index];
     let neighbors = &tokens[index.saturating_sub(1)..tokens.len().min(index + 2)];
-    let has_host_context = neighbors.iter().any(|word| is_among(word, NEXT_TO_A_NAME));
+    let has_host_context = neighbors.iter().any(|word| is_among(word, HOST_CONTEXT_WORDS));
     has_form_of_host(token) || token.parse::<Ipv4Addr>().is_ok() || (has_host_context && !is_ordinary_word(token))
 }
 
@@ -123,7 +123,7 @@ fn is_ordinary_word(word: &str) -> bool {
         || !word.contains(char::is_alphabetic)
         || word.contains('@')
         || contains_any_phrase(word, NAMES_WITH_A_REASON)
-        || is_in_any(word, &[NEXT_TO_A_NAME, DOMAIN_WORDS, GENERAL_WORDS, "does"])
+        || is_in_any(word, &[HOST_CONTEXT_WORDS, DOMAIN_WORDS, GENERAL_WORDS, "does"])
 }
 
 /// Whether a word is certainly a host name. A word with a single dot must end in a common or two-letter top-level

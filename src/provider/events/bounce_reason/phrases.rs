@@ -3,9 +3,9 @@
 //! name.
 //!
 //! A phrase in [`UNKNOWN_MAILBOX`] or [`UNKNOWN_DOMAIN`] suppresses addresses, so it must have no other meaning. A
-//! phrase in the lists from [`FULL`] to [`UNCERTAIN`] can only prevent a suppression.
+//! phrase in the lists from [`MAILBOX_FULL`] to [`UNCERTAIN`] can only prevent a suppression.
 
-pub(super) const FULL: &[&str] = &[
+pub(super) const MAILBOX_FULL: &[&str] = &[
     "box _ full",
     "folder _ full",
     "over quota",
@@ -23,7 +23,8 @@ pub(super) const FULL: &[&str] = &[
 ];
 
 /// These phrases mean a full mailbox, unless the reply is about our own sending limits.
-pub(super) const PROBABLY_FULL: &[&str] = &["quota", "space _ enough", "enough space", "mailbox*exceed", "is full"];
+pub(super) const PROBABLY_MAILBOX_FULL: &[&str] =
+    &["quota", "space _ enough", "enough space", "mailbox*exceed", "is full"];
 
 /// The receiver refuses the sending server or the sender's address. Such a reply may also call them "unknown".
 pub(super) const BLOCKED: &[&str] = &[
@@ -233,12 +234,13 @@ pub(super) const FILLERS: &str = "is was does ist name id account address mailbo
     destination recipient user";
 
 /// A phrase that is followed by one of these words is about something else: "invalid mailbox format".
-pub(super) const OTHER_SUBJECTS: &str = "error format database table list lookup type family count";
+pub(super) const OTHER_TOPICS: &str = "error format database table list lookup type family count";
 
 /// A host name without a dot, such as "mailrelay", is recognized by one of these words next to it.
-pub(super) const NEXT_TO_A_NAME: &str = "host hostname domain server name named lookup found exist unknown nxdomain mx";
+pub(super) const HOST_CONTEXT_WORDS: &str =
+    "host hostname domain server name named lookup found exist unknown nxdomain mx";
 
-/// Ordinary words in replies about a domain. They are not taken for host names next to a word of `NEXT_TO_A_NAME`.
+/// Ordinary words in replies about a domain. They are not taken for host names next to a word of `HOST_CONTEXT_WORDS`.
 pub(super) const DOMAIN_WORDS: &str = "any such service bad invalid illegal destination system doesn't doesnt couldn't \
     could find null nullmx dns type record records that said remote please check because and with has was were its \
     nonexistent non-existent responded returned accept accepts unable permanent failure delivery";

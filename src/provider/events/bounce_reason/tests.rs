@@ -227,7 +227,7 @@ fn no_generated_reply_suppresses_if_it_has_a_sign_of_another_cause() {
     let phrase = |lists: &[&[&'static str]]| select(lists.concat()).prop_map(|phrase| phrase.replace(" _ ", " "));
     let noise = prop_oneof![".{0,12}", "[45.:#'() \n-]{0,8}", Just("<anna@example.org>".to_owned())];
     let words = vec(prop_oneof![phrase(&[UNKNOWN_MAILBOX, UNKNOWN_DOMAIN, AMBIGUOUS]), noise], 0..5);
-    let cause = phrase(&[FULL, PROBABLY_FULL, BLOCKED, GAVE_UP, &["disabled", "suspended"], UNCERTAIN]);
+    let cause = phrase(&[MAILBOX_FULL, PROBABLY_MAILBOX_FULL, BLOCKED, GAVE_UP, &["disabled", "suspended"], UNCERTAIN]);
     let replies = (prefix, code, words, cause, any::<prop::sample::Index>(), any::<String>());
     crate::generated::check(500, replies, |(prefix, code, mut words, cause, place, any_text)| {
         let plain = format!("{prefix}{code}{}", words.join(" "));

@@ -29,18 +29,18 @@ fn before_mail_a_refusal_is_about_the_server_or_our_account() {
         (Banner, "421 too many connections", CONNECTION_LIMIT),
         (Banner, "421 4.7.0 try again later", UNAVAILABLE),
         (Banner, "450 come back", UNAVAILABLE),
-        (Banner, "554 5.7.1 your IP address is blocked", ACCOUNT),
-        (Banner, "554 no", ACCOUNT),
+        (Banner, "554 5.7.1 your IP address is blocked", ACCOUNT_MISCONFIGURED),
+        (Banner, "554 no", ACCOUNT_MISCONFIGURED),
         (Hello, "421 closing", UNAVAILABLE),
         (Hello, "451 local error", UNAVAILABLE),
-        (Hello, "550 5.7.1 bad name", ACCOUNT),
+        (Hello, "550 5.7.1 bad name", ACCOUNT_MISCONFIGURED),
         (Tls, "454 4.7.0 TLS not available", UNAVAILABLE),
-        (Tls, "502 5.5.1 not implemented", ACCOUNT),
-        (Auth, "535 5.7.8 authentication failed", ACCOUNT),
-        (Auth, "534 5.7.9 mechanism too weak", ACCOUNT),
-        (Auth, "530 must start TLS", ACCOUNT),
-        (Auth, "538 encryption required", ACCOUNT),
-        (Auth, "504 5.5.4 unrecognised mechanism", ACCOUNT),
+        (Tls, "502 5.5.1 not implemented", ACCOUNT_MISCONFIGURED),
+        (Auth, "535 5.7.8 authentication failed", ACCOUNT_MISCONFIGURED),
+        (Auth, "534 5.7.9 mechanism too weak", ACCOUNT_MISCONFIGURED),
+        (Auth, "530 must start TLS", ACCOUNT_MISCONFIGURED),
+        (Auth, "538 encryption required", ACCOUNT_MISCONFIGURED),
+        (Auth, "504 5.5.4 unrecognised mechanism", ACCOUNT_MISCONFIGURED),
         (Auth, "454 4.7.0 temporary authentication failure", UNAVAILABLE),
         (Auth, "421 closing", UNAVAILABLE),
         (Auth, "432 4.7.12 password transition needed", UNAVAILABLE),
@@ -75,13 +75,13 @@ fn a_connection_refused_without_a_reason_may_mean_the_connection_limit() {
 #[test]
 fn a_refused_sender_is_about_the_sender_domain_or_the_message_at_this_provider() {
     check(&[
-        (Mail, "550 5.1.7 bad sender address syntax", SENDER_DOMAIN),
-        (Mail, "550 5.1.8 sender domain not found", SENDER_DOMAIN),
-        (Mail, "550 5.7.1 not owner", SENDER_DOMAIN),
-        (Mail, "553 5.7.1 sender address not owned by user", SENDER_DOMAIN),
-        (Mail, "553 mailbox name not allowed", SENDER_DOMAIN),
-        (Mail, "550 sender verify failed", SENDER_DOMAIN),
-        (Mail, "501 5.1.0 bad address", SENDER_DOMAIN),
+        (Mail, "550 5.1.7 bad sender address syntax", SENDER_DOMAIN_MISCONFIGURED),
+        (Mail, "550 5.1.8 sender domain not found", SENDER_DOMAIN_MISCONFIGURED),
+        (Mail, "550 5.7.1 not owner", SENDER_DOMAIN_MISCONFIGURED),
+        (Mail, "553 5.7.1 sender address not owned by user", SENDER_DOMAIN_MISCONFIGURED),
+        (Mail, "553 mailbox name not allowed", SENDER_DOMAIN_MISCONFIGURED),
+        (Mail, "550 sender verify failed", SENDER_DOMAIN_MISCONFIGURED),
+        (Mail, "501 5.1.0 bad address", SENDER_DOMAIN_MISCONFIGURED),
         (Mail, "552 5.3.4 message too big", DECLINED),
         (Mail, "552 too big", DECLINED),
         (Mail, "554 5.3.4 message too big", DECLINED),
@@ -89,8 +89,8 @@ fn a_refused_sender_is_about_the_sender_domain_or_the_message_at_this_provider()
         (Mail, "554 5.7.1 <sender@shop.example>: not now", DECLINED),
         (Mail, "554 message from originator@shop.example refused", DECLINED),
         (Mail, "555 5.5.4 parameters not recognised", DECLINED),
-        (Mail, "530 5.7.0 authentication required", ACCOUNT),
-        (Mail, "535 5.7.8 no", ACCOUNT),
+        (Mail, "530 5.7.0 authentication required", ACCOUNT_MISCONFIGURED),
+        (Mail, "535 5.7.8 no", ACCOUNT_MISCONFIGURED),
         (Mail, "503 5.5.1 bad sequence", UNAVAILABLE),
         (Mail, "421 closing", THROTTLED),
         (Mail, "421 4.7.0 too many messages", THROTTLED),
@@ -143,16 +143,24 @@ fn a_refused_recipient_is_rejected_only_if_the_refusal_is_about_it() {
         (Rcpt, "451 4.7.1 greylisted, a local problem of yours", DEFERRED),
         (Rcpt, "450 4.7.1 <joe@daily.example>: over the limit", DEFERRED_UNEXPLAINED),
         (Rcpt, "550 5.7.54 SMTP; Unable to relay recipient in non-accepted domain", AMBIGUOUS_REFUSAL),
-        (Rcpt, "530 5.7.0 authentication required", ACCOUNT),
+        (Rcpt, "530 5.7.0 authentication required", ACCOUNT_MISCONFIGURED),
         (Rcpt, "554 5.7.1 Service unavailable; Client host [192.0.2.1] blocked", AMBIGUOUS_REFUSAL),
-        (Rcpt, "553 5.7.1 Sender address rejected: not owned by user", SENDER_DOMAIN),
-        (Rcpt, "550 5.1.8 Sender address rejected: domain not found", SENDER_DOMAIN),
-        (Rcpt, "550 5.1.0 <shop@example.com>: Sender address rejected: User unknown in local table", SENDER_DOMAIN),
-        (Rcpt, "550-Verification failed for <shop@example.com>\r\n550 Sender verify failed", SENDER_DOMAIN),
+        (Rcpt, "553 5.7.1 Sender address rejected: not owned by user", SENDER_DOMAIN_MISCONFIGURED),
+        (Rcpt, "550 5.1.8 Sender address rejected: domain not found", SENDER_DOMAIN_MISCONFIGURED),
+        (
+            Rcpt,
+            "550 5.1.0 <shop@example.com>: Sender address rejected: User unknown in local table",
+            SENDER_DOMAIN_MISCONFIGURED,
+        ),
+        (
+            Rcpt,
+            "550-Verification failed for <shop@example.com>\r\n550 Sender verify failed",
+            SENDER_DOMAIN_MISCONFIGURED,
+        ),
         (Rcpt, "550 5.1.0 Address rejected", RECIPIENT_REJECTED),
         (Rcpt, "550 5.7.606 Access denied, banned sending IP [192.0.2.1]", AMBIGUOUS_REFUSAL),
         (Rcpt, "550 192.0.2.1 blocked using a list of dynamic addresses", AMBIGUOUS_REFUSAL),
-        (Rcpt, "550 Authentication is required to send from here", ACCOUNT),
+        (Rcpt, "550 Authentication is required to send from here", ACCOUNT_MISCONFIGURED),
         (Rcpt, "552 5.3.4 message too big", DECLINED),
         (Rcpt, "454 4.7.1 <to@there.example>: Relay access denied", AMBIGUOUS_REFUSAL),
         (Rcpt, "450 4.7.1 rejected for now: greylisted, a mail relay comes again", DEFERRED),
@@ -166,16 +174,16 @@ fn a_refused_recipient_is_rejected_only_if_the_refusal_is_about_it() {
         (Rcpt, "451 4.3.0 mail server temporarily rejected message", UNAVAILABLE),
         (Rcpt, "451 4.4.3 name server timeout", UNAVAILABLE),
         (Rcpt, "421 too many errors", THROTTLED),
-        (Rcpt, "454 Daily message quota exceeded", QUOTA),
-        (Rcpt, "550 5.4.5 Daily user sending limit exceeded", QUOTA),
+        (Rcpt, "454 Daily message quota exceeded", QUOTA_USED_UP),
+        (Rcpt, "550 5.4.5 Daily user sending limit exceeded", QUOTA_USED_UP),
         (Rcpt, "503 5.5.1 need MAIL", UNAVAILABLE),
         (Rcpt, "554 5.7.0 Blocked - see https://ipcheck.example/?ip=192.0.2.1", AMBIGUOUS_REFUSAL),
         (Rcpt, "550 This address no longer accepts mail because of too much spam", RECIPIENT_REJECTED),
         (Rcpt, "550 5.7.1 This mailbox was closed due to abuse", RECIPIENT_REJECTED),
         (Rcpt, "550 5.7.1 joe@there.example is on the suppression list of your account", RECIPIENT_REJECTED),
-        (Rcpt, "550 Please turn on SMTP Authentication in your mail client", ACCOUNT),
-        (Rcpt, "550 Outgoing mail limit reached", QUOTA),
-        (Rcpt, "554 5.7.1 <joe@there.example>: Recipient address rejected: Quota exceeded for sender", QUOTA),
+        (Rcpt, "550 Please turn on SMTP Authentication in your mail client", ACCOUNT_MISCONFIGURED),
+        (Rcpt, "550 Outgoing mail limit reached", QUOTA_USED_UP),
+        (Rcpt, "554 5.7.1 <joe@there.example>: Recipient address rejected: Quota exceeded for sender", QUOTA_USED_UP),
         (
             Rcpt,
             "553 you are trying to use me as a relay, but I have not been configured to let you",
@@ -195,8 +203,8 @@ fn refusals_of_one_message_are_distinguished_from_those_of_our_account() {
         (FinalDot, "552 5.7.0 Attachment type blocked - see our policy", DECLINED),
         (FinalDot, "554 Message rejected: Address blacklisted.", DECLINED),
         (FinalDot, "550 5.7.606 Access denied, banned sending IP [192.0.2.1]", AMBIGUOUS_REFUSAL),
-        (FinalDot, "403 You are not authorized to send from that email address", SENDER_DOMAIN),
-        (FinalDot, "451 4.7.1 Your sending privileges are temporarily restricted", ACCOUNT),
+        (FinalDot, "403 You are not authorized to send from that email address", SENDER_DOMAIN_MISCONFIGURED),
+        (FinalDot, "451 4.7.1 Your sending privileges are temporarily restricted", ACCOUNT_MISCONFIGURED),
         (Banner, "421 #4.4.5 Too many TLS sessions at this time", CONNECTION_LIMIT),
         (Banner, "421 Too many active SMTP sessions", CONNECTION_LIMIT),
         (Banner, "421 at most 3 parallel sessions", CONNECTION_LIMIT),
@@ -225,16 +233,16 @@ fn refused_content_is_declined_by_this_provider_or_rejected_for_all() {
             (stage, "554 5.2.3 longer than the mailbox takes", DECLINED),
             (stage, "554 5.7.1 spam", DECLINED),
             (stage, "550 5.7.1 spam", DECLINED),
-            (stage, "550 5.7.26 unauthenticated", SENDER_DOMAIN),
-            (stage, "550 5.7.23 SPF", SENDER_DOMAIN),
-            (stage, "554 5.7.0 limit exceeded", QUOTA),
+            (stage, "550 5.7.26 unauthenticated", SENDER_DOMAIN_MISCONFIGURED),
+            (stage, "550 5.7.23 SPF", SENDER_DOMAIN_MISCONFIGURED),
+            (stage, "554 5.7.0 limit exceeded", QUOTA_USED_UP),
             (stage, "554 5.7.0 no", DECLINED),
             (stage, "503 5.5.1 no valid recipients", UNAVAILABLE),
         ]);
     }
     check(&[
         (Data, "554 5.5.1 no valid recipients", DECLINED),
-        (Data, "554 5.7.0 limit exceeded", QUOTA),
+        (Data, "554 5.7.0 limit exceeded", QUOTA_USED_UP),
         (Data, "451 4.3.0 queue error", UNAVAILABLE),
         (Data, "450 later", DEFERRED_UNEXPLAINED),
         (Data, "421 closing", THROTTLED),
@@ -247,7 +255,7 @@ fn a_lost_reply_is_unknown_only_after_the_final_dot() {
     for loss in [Resolve, refused, ConnectionLoss::Tls, Timeout, Eof, Reset, InvalidReply] {
         for stage in [Connect, Banner, Hello, Tls, Auth, Mail, Rcpt, Data, Body, FinalDot] {
             let actual = classify(&SmtpFailure::lost(stage, loss));
-            let expected = if stage == FinalDot { UNKNOWN } else { UNAVAILABLE };
+            let expected = if stage == FinalDot { OUTCOME_UNKNOWN } else { UNAVAILABLE };
             assert_eq!(classification_of(&actual), expected, "{loss:?} at {stage:?}");
             assert_eq!(actual.verdict.code, loss.describe(stage).0);
         }
@@ -257,8 +265,12 @@ fn a_lost_reply_is_unknown_only_after_the_final_dot() {
 #[test]
 fn a_refused_client_certificate_is_about_our_account() {
     for stage in [Tls, Hello] {
-        let actual = classify(&SmtpFailure::lost(stage, ConnectionLoss::Credentials));
-        assert_eq!((classification_of(&actual), actual.verdict.code.as_str()), (ACCOUNT, "tls"), "{stage:?}");
+        let actual = classify(&SmtpFailure::lost(stage, ConnectionLoss::ClientCertificate));
+        assert_eq!(
+            (classification_of(&actual), actual.verdict.code.as_str()),
+            (ACCOUNT_MISCONFIGURED, "tls"),
+            "{stage:?}"
+        );
     }
 }
 
@@ -285,16 +297,16 @@ fn the_signal_follows_from_class_and_scope() {
 #[test]
 fn local_refusals_are_classified() {
     let table = [
-        (LocalRefusal::NoStartTls, ACCOUNT, "tls"),
-        (LocalRefusal::BadTls { why: "expired".to_owned(), cause: None }, ACCOUNT, "tls"),
-        (LocalRefusal::PlaintextAfterStartTls, ACCOUNT, "tls"),
-        (LocalRefusal::NoMechanism, ACCOUNT, "auth"),
-        (LocalRefusal::ClearText, ACCOUNT, "auth"),
+        (LocalRefusal::NoStartTls, ACCOUNT_MISCONFIGURED, "tls"),
+        (LocalRefusal::UnacceptableTls { detail: "expired".to_owned(), cause: None }, ACCOUNT_MISCONFIGURED, "tls"),
+        (LocalRefusal::PlaintextAfterStartTls, ACCOUNT_MISCONFIGURED, "tls"),
+        (LocalRefusal::NoMechanism, ACCOUNT_MISCONFIGURED, "auth"),
+        (LocalRefusal::CredentialsInClearText, ACCOUNT_MISCONFIGURED, "auth"),
         (LocalRefusal::TooLarge, DECLINED, "size"),
         (LocalRefusal::NeedsSmtpUtf8, DECLINED, "smtputf8"),
         (LocalRefusal::UnsafeAddress, RECIPIENT_DECLINED, "address"),
         (LocalRefusal::UnsafeContent, neutral(DECLINED), "content"),
-        (LocalRefusal::TooLate, neutral(UNAVAILABLE), "timeout"),
+        (LocalRefusal::DeadlinePassed, neutral(UNAVAILABLE), "timeout"),
     ];
     for (refusal, expected, code) in table {
         let actual = classify(&SmtpFailure::local(Mail, refusal.clone()));
@@ -334,13 +346,13 @@ fn reasons_that_concern_us_are_recognized_at_every_command() {
     let at_every_command = [
         // Amazon SES.
         ("454 Throttling failure: Maximum sending rate exceeded.", THROTTLED),
-        ("454 Throttling failure: Daily message quota exceeded.", QUOTA),
+        ("454 Throttling failure: Daily message quota exceeded.", QUOTA_USED_UP),
         (
             "554 Message rejected: Email address is not verified. The following identities failed the check",
-            SENDER_DOMAIN,
+            SENDER_DOMAIN_MISCONFIGURED,
         ),
-        ("554 Sending paused for this account. For more information, please check the inbox", ACCOUNT),
-        ("554 Access denied: User is not authorized to perform ses:SendRawEmail", ACCOUNT),
+        ("554 Sending paused for this account. For more information, please check the inbox", ACCOUNT_MISCONFIGURED),
+        ("554 Access denied: User is not authorized to perform ses:SendRawEmail", ACCOUNT_MISCONFIGURED),
         ("421 Too many concurrent SMTP connections; please try again later.", CONNECTION_LIMIT),
         // Exchange Online.
         ("432 4.3.2 Concurrent connections limit exceeded. Visit https://aka.ms/concurrent_sending", CONNECTION_LIMIT),
@@ -349,53 +361,65 @@ fn reasons_that_concern_us_are_recognized_at_every_command() {
             CONNECTION_LIMIT,
         ),
         ("451 4.7.500 Server busy. Please try again later from [192.0.2.1]. (S77719)", THROTTLED),
-        ("550 5.1.90 Your message can't be sent because you've reached your daily limit", QUOTA),
-        ("550 5.7.232 Your message can't be sent because your trial tenant has exceeded its daily limit", QUOTA),
-        ("554 5.2.0 STOREDRV.Submission.Exception:SubmissionQuotaExceededException; Failed to process", QUOTA),
-        ("550 5.7.60 SMTP; Client does not have permissions to send as this sender", SENDER_DOMAIN),
-        ("554 5.2.252 SendAsDenied; user@outlook.com not allowed to send as shop@example.com", SENDER_DOMAIN),
-        ("550 5.7.501 Service unavailable. Spam abuse detected from IP range. Contact support", ACCOUNT),
-        ("550 5.7.705 Access denied, tenant has exceeded threshold", ACCOUNT),
+        ("550 5.1.90 Your message can't be sent because you've reached your daily limit", QUOTA_USED_UP),
+        (
+            "550 5.7.232 Your message can't be sent because your trial tenant has exceeded its daily limit",
+            QUOTA_USED_UP,
+        ),
+        ("554 5.2.0 STOREDRV.Submission.Exception:SubmissionQuotaExceededException; Failed to process", QUOTA_USED_UP),
+        ("550 5.7.60 SMTP; Client does not have permissions to send as this sender", SENDER_DOMAIN_MISCONFIGURED),
+        (
+            "554 5.2.252 SendAsDenied; user@outlook.com not allowed to send as shop@example.com",
+            SENDER_DOMAIN_MISCONFIGURED,
+        ),
+        ("550 5.7.501 Service unavailable. Spam abuse detected from IP range. Contact support", ACCOUNT_MISCONFIGURED),
+        ("550 5.7.705 Access denied, tenant has exceeded threshold", ACCOUNT_MISCONFIGURED),
         ("550 5.7.708 Service unavailable. Access denied, traffic not accepted from this IP.", AMBIGUOUS_REFUSAL),
-        ("550 5.7.30 Basic authentication is not supported for Client Submission.", ACCOUNT),
-        ("530 5.7.57 Client not authenticated to send mail.", ACCOUNT),
+        ("550 5.7.30 Basic authentication is not supported for Client Submission.", ACCOUNT_MISCONFIGURED),
+        ("530 5.7.57 Client not authenticated to send mail.", ACCOUNT_MISCONFIGURED),
         // Gmail and its relay.
-        ("550 5.4.5 Daily SMTP relay sending limit exceeded for user.", QUOTA),
-        ("450 4.2.1 Peak SMTP relay limit exceeded for customer.", QUOTA),
+        ("550 5.4.5 Daily SMTP relay sending limit exceeded for user.", QUOTA_USED_UP),
+        ("450 4.2.1 Peak SMTP relay limit exceeded for customer.", QUOTA_USED_UP),
         ("550 5.7.0 Mail relay denied [192.0.2.1].", AMBIGUOUS_REFUSAL),
-        ("550 5.7.1 Invalid credentials for relay [192.0.2.1].", ACCOUNT),
+        ("550 5.7.1 Invalid credentials for relay [192.0.2.1].", ACCOUNT_MISCONFIGURED),
         ("421 4.7.28 Our system has detected an unusual rate of unsolicited mail", THROTTLED),
         // SendGrid, Mailgun, Brevo, Zoho, SMTP2GO.
-        ("550 The from address does not match a verified Sender Identity. Mail cannot be sent", SENDER_DOMAIN),
-        ("550 Unauthenticated senders not allowed", SENDER_DOMAIN),
-        ("451 You've exceeded your messaging limits", QUOTA),
-        ("451 Authentication failed: Maximum credits exceeded", QUOTA),
-        ("452 Too many recipients received this hour (throttled)", QUOTA),
-        ("550 This API key is not authorized to send emails from shop.example", SENDER_DOMAIN),
+        (
+            "550 The from address does not match a verified Sender Identity. Mail cannot be sent",
+            SENDER_DOMAIN_MISCONFIGURED,
+        ),
+        ("550 Unauthenticated senders not allowed", SENDER_DOMAIN_MISCONFIGURED),
+        ("451 You've exceeded your messaging limits", QUOTA_USED_UP),
+        ("451 Authentication failed: Maximum credits exceeded", QUOTA_USED_UP),
+        ("452 Too many recipients received this hour (throttled)", QUOTA_USED_UP),
+        ("550 This API key is not authorized to send emails from shop.example", SENDER_DOMAIN_MISCONFIGURED),
         ("550 Domain shop.example is not allowed to send large batches yet", DECLINED),
-        ("550 5.7.1 Domain shop.example is not allowed to send: The domain is unverified", SENDER_DOMAIN),
-        ("421 Domain shop.example is not allowed to send: recipient limit exceeded, try again after 9 minutes", QUOTA),
-        ("550 Please activate your Mailgun account.", ACCOUNT),
+        ("550 5.7.1 Domain shop.example is not allowed to send: The domain is unverified", SENDER_DOMAIN_MISCONFIGURED),
+        (
+            "421 Domain shop.example is not allowed to send: recipient limit exceeded, try again after 9 minutes",
+            QUOTA_USED_UP,
+        ),
+        ("550 Please activate your Mailgun account.", ACCOUNT_MISCONFIGURED),
         ("525 5.7.1 Unauthorized IP address", AMBIGUOUS_REFUSAL),
-        ("553 Relaying disallowed as shop@example.com", SENDER_DOMAIN),
+        ("553 Relaying disallowed as shop@example.com", SENDER_DOMAIN_MISCONFIGURED),
         ("550 5.4.6 Unusual sending activity detected. Please try after sometime", THROTTLED),
-        ("550 From header sender domain not verified", SENDER_DOMAIN),
+        ("550 From header sender domain not verified", SENDER_DOMAIN_MISCONFIGURED),
         // Postfix, Exim, Sendmail, qmail, cPanel.
         ("450 4.7.1 Error: too much mail from 192.0.2.10", THROTTLED),
         ("450 4.7.1 Error: too many recipients from 192.0.2.10", THROTTLED),
         ("421 4.7.0 mail.example.com Error: too many connections from 192.0.2.10", CONNECTION_LIMIT),
-        ("553 5.7.1 <shop@example.com>: Sender address rejected: not owned by user shop", SENDER_DOMAIN),
-        ("450 4.1.8 <shop@example.com>: Sender address rejected: Domain not found", SENDER_DOMAIN),
+        ("553 5.7.1 <shop@example.com>: Sender address rejected: not owned by user shop", SENDER_DOMAIN_MISCONFIGURED),
+        ("450 4.1.8 <shop@example.com>: Sender address rejected: Domain not found", SENDER_DOMAIN_MISCONFIGURED),
         ("554 5.7.1 <ada@example.org>: Relay access denied", AMBIGUOUS_REFUSAL),
         ("421 4.3.2 Connection rate limit exceeded.", THROTTLED),
         ("421 4.3.2 Too many open connections.", CONNECTION_LIMIT),
         ("553 sorry, that domain isn't in my list of allowed rcpthosts (#5.7.1)", AMBIGUOUS_REFUSAL),
-        ("550 Domain shop.example has exceeded the max emails per hour (200/200 (100%)) allowed.", QUOTA),
+        ("550 Domain shop.example has exceeded the max emails per hour (200/200 (100%)) allowed.", QUOTA_USED_UP),
         // Mimecast and others.
-        ("550 Rejected by header based manually Blocked Senders - block for manual block", SENDER_DOMAIN),
-        ("550 SPF Sender Invalid - envelope rejected", SENDER_DOMAIN),
+        ("550 Rejected by header based manually Blocked Senders - block for manual block", SENDER_DOMAIN_MISCONFIGURED),
+        ("550 SPF Sender Invalid - envelope rejected", SENDER_DOMAIN_MISCONFIGURED),
         ("550 Exceeding outbound thread limit", CONNECTION_LIMIT),
-        ("554 5.7.1 Your account has been suspended", ACCOUNT),
+        ("554 5.7.1 Your account has been suspended", ACCOUNT_MISCONFIGURED),
         ("554 5.7.1 Service unavailable; Client host [192.0.2.1] blocked using zen.spamhaus.org", AMBIGUOUS_REFUSAL),
     ];
     for stage in [Mail, Rcpt, Data, FinalDot] {
@@ -404,8 +428,9 @@ fn reasons_that_concern_us_are_recognized_at_every_command() {
         }
     }
     for stage in [Banner, Hello, Auth] {
-        for (line, expected) in
-            at_every_command.iter().filter(|(_, expected)| [CONNECTION_LIMIT, THROTTLED, QUOTA].contains(expected))
+        for (line, expected) in at_every_command
+            .iter()
+            .filter(|(_, expected)| [CONNECTION_LIMIT, THROTTLED, QUOTA_USED_UP].contains(expected))
         {
             assert_eq!(classify_line(stage, line), *expected, "{stage:?}: {line}");
         }
@@ -416,20 +441,32 @@ fn reasons_that_concern_us_are_recognized_at_every_command() {
 #[test]
 fn a_refusal_that_names_an_address_is_classified_by_its_reason() {
     check(&[
-        (Rcpt, "554 5.7.1 <a@b.example>: Recipient address rejected: You have exceeded your Outmail quota", QUOTA),
-        (Rcpt, "554 5.7.1 <a@b.example>: Recipient address rejected: Policy Rejection- Quota Exceeded.", QUOTA),
+        (
+            Rcpt,
+            "554 5.7.1 <a@b.example>: Recipient address rejected: You have exceeded your Outmail quota",
+            QUOTA_USED_UP,
+        ),
+        (Rcpt, "554 5.7.1 <a@b.example>: Recipient address rejected: Policy Rejection- Quota Exceeded.", QUOTA_USED_UP),
         (Rcpt, "450 4.7.1 <a@b.example>: Recipient address rejected: Sending rate exceeded", THROTTLED),
         (Rcpt, "554 5.7.1 <a@b.example>: Recipient address rejected: This ip has been blacklisted", AMBIGUOUS_REFUSAL),
-        (Rcpt, "550 5.7.1 <a@b.example>: Recipient address rejected: SPF fail - not authorized", SENDER_DOMAIN),
+        (
+            Rcpt,
+            "550 5.7.1 <a@b.example>: Recipient address rejected: SPF fail - not authorized",
+            SENDER_DOMAIN_MISCONFIGURED,
+        ),
         (Rcpt, "451 4.3.5 <a@b.example>: Recipient address rejected: Server configuration problem", UNAVAILABLE),
         (Rcpt, "550 5.1.1 <a@b.example>: Recipient address rejected: User unknown", RECIPIENT_REJECTED),
         (Rcpt, "554 5.7.1 <a@b.example>: Recipient address rejected: This account is disabled", RECIPIENT_REJECTED),
         (Rcpt, "552 5.2.2 <a@b.example>: Recipient address rejected: Quota exceeded", RECIPIENT_REJECTED),
         (Rcpt, "552 <a@b.example>: Recipient address rejected: Quota exceeded (mailbox is full)", RECIPIENT_REJECTED),
-        (Rcpt, "554 5.7.1 <shop@b.example>: Sender address rejected: You have exceeded your quota", QUOTA),
-        (Rcpt, "554 5.7.1 <shop@b.example>: Sender address rejected: domain blacklisted", SENDER_DOMAIN),
-        (Rcpt, "554 5.7.1 <shop@b.example>: Sender address rejected: this account is disabled", SENDER_DOMAIN),
-        (Rcpt, "554 5.7.1 <unknown[192.0.2.1]>: Client host rejected: You have exceeded your quota", QUOTA),
+        (Rcpt, "554 5.7.1 <shop@b.example>: Sender address rejected: You have exceeded your quota", QUOTA_USED_UP),
+        (Rcpt, "554 5.7.1 <shop@b.example>: Sender address rejected: domain blacklisted", SENDER_DOMAIN_MISCONFIGURED),
+        (
+            Rcpt,
+            "554 5.7.1 <shop@b.example>: Sender address rejected: this account is disabled",
+            SENDER_DOMAIN_MISCONFIGURED,
+        ),
+        (Rcpt, "554 5.7.1 <unknown[192.0.2.1]>: Client host rejected: You have exceeded your quota", QUOTA_USED_UP),
         (Rcpt, "554 5.7.1 <unknown[192.0.2.1]>: Client host rejected: Access denied", AMBIGUOUS_REFUSAL),
         (Rcpt, "504 5.5.2 <shop>: Helo command rejected: need fully-qualified hostname", AMBIGUOUS_REFUSAL),
     ]);
@@ -440,18 +477,22 @@ fn a_refusal_that_names_an_address_is_classified_by_its_reason() {
 fn a_refusal_is_attributed_to_the_party_that_its_text_names() {
     check(&[
         // Our account.
-        (FinalDot, "550 5.2.253 Sender throttled due to continuous invalid license errors", ACCOUNT),
-        (Rcpt, "550 5.7.1 <a@b.example>: Recipient address rejected: Sending account locked", ACCOUNT),
-        (Rcpt, "550 5.7.1 The sender's account has been disabled", ACCOUNT),
-        (Data, "502 5.7.0 Your SMTP account is not yet activated. Please contact us at a@b.example", ACCOUNT),
-        (Rcpt, "550 Your account is pending approval", ACCOUNT),
-        (FinalDot, "550 The account is not activated", ACCOUNT),
-        (Rcpt, "550 Outgoing mail from \"shop@b.example\" has been suspended.", ACCOUNT),
-        (Rcpt, "550 Domain b.example has an outgoing mail suspension. Message discarded.", ACCOUNT),
-        (FinalDot, "552 Message would take you over your relay quota of 500 Current quota used: 487", QUOTA),
-        (Rcpt, "550 This message takes you over your quota", QUOTA),
+        (FinalDot, "550 5.2.253 Sender throttled due to continuous invalid license errors", ACCOUNT_MISCONFIGURED),
+        (Rcpt, "550 5.7.1 <a@b.example>: Recipient address rejected: Sending account locked", ACCOUNT_MISCONFIGURED),
+        (Rcpt, "550 5.7.1 The sender's account has been disabled", ACCOUNT_MISCONFIGURED),
+        (
+            Data,
+            "502 5.7.0 Your SMTP account is not yet activated. Please contact us at a@b.example",
+            ACCOUNT_MISCONFIGURED,
+        ),
+        (Rcpt, "550 Your account is pending approval", ACCOUNT_MISCONFIGURED),
+        (FinalDot, "550 The account is not activated", ACCOUNT_MISCONFIGURED),
+        (Rcpt, "550 Outgoing mail from \"shop@b.example\" has been suspended.", ACCOUNT_MISCONFIGURED),
+        (Rcpt, "550 Domain b.example has an outgoing mail suspension. Message discarded.", ACCOUNT_MISCONFIGURED),
+        (FinalDot, "552 Message would take you over your relay quota of 500 Current quota used: 487", QUOTA_USED_UP),
+        (Rcpt, "550 This message takes you over your quota", QUOTA_USED_UP),
         // Our sender domain.
-        (FinalDot, "550 5.7.1 Unconfigured Sending Domain <b.example>", SENDER_DOMAIN),
+        (FinalDot, "550 5.7.1 Unconfigured Sending Domain <b.example>", SENDER_DOMAIN_MISCONFIGURED),
         // The recipient.
         (Rcpt, "550 The account is not activated", RECIPIENT_REJECTED),
         (Rcpt, "550 Your message to this account was refused: it is locked", RECIPIENT_REJECTED),

@@ -295,7 +295,7 @@ pub(super) const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        reason: RefusalReason::SomeAccount,
+        reason: RefusalReason::UnspecifiedAccount,
         codes: &[],
         phrases: &[
             "this account",
@@ -318,7 +318,7 @@ pub(super) const RULES: &[Rule] = &[
     },
     Rule { reason: RefusalReason::Content, codes: &[], phrases: &["message is likely"] },
     Rule {
-        reason: RefusalReason::ClientAddress,
+        reason: RefusalReason::OurIpAddress,
         // 7.25 is about the reverse DNS name of our address. Exchange Online uses 7.606 to 7.649 for banned addresses.
         codes: &[(7, 25..=25), (7, 511..=511), (7, 513..=513), (7, 606..=649), (7, 708..=708)],
         phrases: &[
@@ -368,7 +368,7 @@ pub(super) const RULES: &[Rule] = &[
     },
     Rule { reason: RefusalReason::BlockList, codes: &[], phrases: &["reputation"] },
     Rule {
-        reason: RefusalReason::Form,
+        reason: RefusalReason::Malformed,
         codes: &[(6, 0..=999), (7, 512..=512)],
         phrases: &["rfc 5322", "rfc5322", "rfc 2822", "rfc2822", "malformed", "bare lf", "invalid header"],
     },
@@ -447,7 +447,7 @@ pub(super) const RULES: &[Rule] = &[
 pub(super) const POSTFIX_PREFIXES: [(&str, RefusalReason); 4] = [
     ("recipient address rejected", RefusalReason::Recipient),
     ("sender address rejected", RefusalReason::Sender),
-    ("client host rejected", RefusalReason::ClientAddress),
+    ("client host rejected", RefusalReason::OurIpAddress),
     ("helo command rejected", HELLO_NAME_REFUSED),
 ];
 

@@ -14,7 +14,7 @@ use crate::{
     delivery::{DeliveryEventKind, EventCause},
     message::address_key,
     provider_health::demotion::{
-        Decision, DecisionInput, Demotion, DemotionSettings, EVIDENCE_LASTS, EmailFacts, MAX_EMAILS, MAX_REPORTS,
+        Decision, DecisionInput, Demotion, DemotionSettings, EmailFacts, MAX_EMAILS, MAX_EVIDENCE_AGE, MAX_REPORTS,
         ReportedEvent, SentEmail, decide,
     },
     rfc3339, sha256,
@@ -194,7 +194,7 @@ impl DemotionCheck {
         let statement = sqlx::query_file!(
             "src/store/events/demotion_check/emails.sql",
             self.provider,
-            now - EVIDENCE_LASTS,
+            now - MAX_EVIDENCE_AGE,
             self.settings.sample_until(now),
             MAX_EMAILS as i64,
             MAX_SCANNED,

@@ -7,7 +7,9 @@ use serde_json::Value;
 
 use crate::{
     delivery::EventCause,
-    provider_health::demotion::{AddressResult, DecisionState, DemotionScope, EmailFacts, RememberedEnd, ResultWindow},
+    provider_health::demotion::{
+        AddressResult, DecisionState, DemotionScope, EmailFacts, RecentlyEndedDemotion, ResultWindow,
+    },
     store::cluster::demotions::StoredTime,
 };
 
@@ -121,7 +123,7 @@ struct StoredEnd {
 }
 
 impl StoredEnd {
-    fn new(ended: &RememberedEnd) -> Self {
+    fn new(ended: &RecentlyEndedDemotion) -> Self {
         let DemotionScope { recipient_domain, sender_domain } = ended.scope.clone();
         Self {
             recipient_domain,
@@ -131,9 +133,9 @@ impl StoredEnd {
         }
     }
 
-    fn read(self) -> RememberedEnd {
+    fn read(self) -> RecentlyEndedDemotion {
         let scope = DemotionScope { recipient_domain: self.recipient_domain, sender_domain: self.sender_domain };
-        RememberedEnd { scope, ended_at: self.ended_at.0, trial_interval: self.trial_interval }
+        RecentlyEndedDemotion { scope, ended_at: self.ended_at.0, trial_interval: self.trial_interval }
     }
 }
 
@@ -164,7 +166,7 @@ mod tests {
             last_sender_domain: Some("news.example".to_owned()),
             sender_changed_at: Some(at(7)),
             windows: [(scope.clone(), ResultWindow { since: at(8), results })].into(),
-            ended: vec![RememberedEnd { scope, ended_at: at(9), trial_interval: Duration::from_millis(1_500) }],
+            ended: vec![RecentlyEndedDemotion { scope, ended_at: at(9), trial_interval: Duration::from_millis(1_500) }],
         };
         assert_eq!(read_state(&write_state(&state)), state);
         assert_eq!(read_state(&serde_json::json!({ "windows": 1 })), DecisionState::default());
