@@ -321,7 +321,7 @@ mod tests {
         let redacted_after = |change: fn(&mut Draft)| {
             let mut request = EmailRequest { sensitive: true, ..request() };
             change(request.email.as_mut().expect("an email"));
-            redacted(&request).expect("it is sensitive")
+            redacted_fingerprint(&request).expect("it is sensitive")
         };
         let other_body = redacted_after(|email| {
             (email.text, email.html) = ("123456".into(), "123456".into());
@@ -330,7 +330,7 @@ mod tests {
         assert_eq!(other_body, redacted_after(|_| {}));
         assert_ne!(redacted_after(|email| email.to.truncate(1)), other_body);
         assert_ne!(redacted_after(|email| email.subject.push('!')), other_body);
-        assert_eq!(redacted(&request()), None);
+        assert_eq!(redacted_fingerprint(&request()), None);
     }
 
     #[test]

@@ -16,7 +16,7 @@ pub(super) fn find(process: ProcessState) -> Option<Problem> {
 
 /// The problem for a database that has been in `state` since `since`; `None` if it is healthy.
 pub(crate) fn database_problem(state: DatabaseState, since: OffsetDateTime) -> Option<Problem> {
-    (state != DatabaseState::Healthy).then(|| Problem { since: Some(since), ..database(state) })
+    (state != DatabaseState::Healthy).then(|| Problem { since: Some(since), ..problem_for_state(state) })
 }
 
 fn problem_for_state(state: DatabaseState) -> Problem {
