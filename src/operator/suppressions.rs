@@ -210,8 +210,8 @@ impl Operator {
         let (entries, skipped, invalid) = (&file.entries, file.skipped, file.invalid);
         if invalid > 0 && !request.skip_invalid {
             let mut violations = Violations::default();
-            for problem in file.row_errors {
-                violations.add("csv", problem);
+            for error in file.row_errors {
+                violations.add("csv", error);
             }
             return Err(Error::Invalid(violations));
         }

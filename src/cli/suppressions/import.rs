@@ -105,7 +105,7 @@ impl ImportFile {
         Ok(())
     }
 
-    /// Parses the file, and prints the detected format and any problems with its rows. Also returns the import ID.
+    /// Parses the file, and prints the detected format and any errors in its rows. Also returns the import ID.
     fn read(&self) -> Result<(Import<Entries>, String), CommandError> {
         let options = ImportOptions {
             client: self.for_client.as_deref().map(ClientId::new),
@@ -120,8 +120,8 @@ impl ImportFile {
         let import = Import::<Entries>::read(&bytes, options, OffsetDateTime::now_utc())
             .map_err(|cause| CommandError::Usage(format!("{name}: {cause}")))?;
         output::print_note(&format!("{name}: read as {}", import.format))?;
-        for problem in &import.problems {
-            output::print_note(&format!("{name}: {problem}"))?;
+        for error in &import.row_errors {
+            output::print_note(&format!("{name}: {error}"))?;
         }
         if import.invalid > 0 && !self.skip_invalid {
             let advice = "nothing was imported; correct them, or use --skip-invalid";
