@@ -5,7 +5,7 @@
 use ring::digest::{Context, SHA256};
 
 /// The length of a hash in bytes.
-pub(crate) const LENGTH: usize = 32;
+pub(crate) const HASH_BYTES: usize = 32;
 
 /// Hashes data that comes in parts. The result is the hash of their concatenation.
 pub(crate) struct Hasher(Context);
@@ -21,17 +21,17 @@ impl Hasher {
         self.0.update(data.as_ref());
     }
 
-    pub(crate) fn finish(self) -> [u8; LENGTH] {
+    pub(crate) fn finish(self) -> [u8; HASH_BYTES] {
         self.0.finish().as_ref().try_into().expect("SHA-256 has 32 bytes")
     }
 }
 
-pub(crate) fn hash(data: impl AsRef<[u8]>) -> [u8; LENGTH] {
+pub(crate) fn hash(data: impl AsRef<[u8]>) -> [u8; HASH_BYTES] {
     hash_parts([data])
 }
 
 /// Hashes the concatenation of `parts`.
-pub(crate) fn hash_parts(parts: impl IntoIterator<Item = impl AsRef<[u8]>>) -> [u8; LENGTH] {
+pub(crate) fn hash_parts(parts: impl IntoIterator<Item = impl AsRef<[u8]>>) -> [u8; HASH_BYTES] {
     let mut hasher = Hasher::default();
     for part in parts {
         hasher.update(part);

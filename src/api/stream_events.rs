@@ -90,7 +90,7 @@ impl EventStreams {
         request: pb::StreamEventsRequest,
     ) -> Result<BoxStream<'static, StreamItem>, Status> {
         let cursor = if request.cursor.is_empty() { None } else { Some(read_cursor(&client, &request.cursor)?) };
-        let selection = StreamSelection { client, has_status: request.status_events };
+        let selection = StreamSelection { client, includes_status_events: request.status_events };
         let polled = self.subscribe(&selection).ok_or_else(|| errors::too_many_watchers(self.limit))?;
         let bounds = self.events.poll_streams(slice::from_ref(&selection)).await?.pop().unwrap_or_default();
         let StreamBounds { removed, newest } = bounds;
@@ -229,7 +229,7 @@ impl EventStream {
             streamed_event(stored, self.cursor())
         });
         let events = events.collect();
-        pb::StreamEventsResponse { events, cursor: self.cursor(), status_events: self.selection.has_status }
+        pb::StreamEventsResponse { events, cursor: self.cursor(), status_events: self.selection.includes_status_events }
     }
 
     fn cursor(&self) -> String {

@@ -111,7 +111,7 @@ async fn test_content_store(settings: &Settings, store: Option<&Store>) -> Vec<C
         Err(error) => return vec![CheckStep::new("settings", StepResult::Failed, error.to_string())],
     };
     let Some(Store { outbox, .. }) = store else { return content_store.check().await };
-    let identity = outbox.identity().await.ok().flatten().unwrap_or_default();
+    let identity = outbox.content_folder_id().await.ok().flatten().unwrap_or_default();
     content_store.for_outbox(identity, outbox.clock().clone()).check().await
 }
 

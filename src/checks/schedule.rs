@@ -236,7 +236,7 @@ impl Schedule {
         let now = store.database.clock().now();
         let demotions = self.checker.registry.provider(adapter.name()).unwrap_or_default().demotions;
         if (is_email_due(settings.email_interval, record, now) || is_trial_due(&demotions, record, now))
-            && store.checks.claim_email(adapter.name(), record).await?
+            && store.checks.claim_test_email(adapter.name(), record).await?
         {
             let (checker, adapter) = (self.checker.clone(), adapter.clone());
             self.tasks.spawn(async move {

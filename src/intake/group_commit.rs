@@ -121,7 +121,7 @@ impl Shared {
         }
 
         if !tokens.is_empty() {
-            self.outbox.record_unconfirmed(lanes, tokens, started_at, self.lease_duration());
+            self.outbox.record_unconfirmed_leases(lanes, tokens, started_at, self.lease_duration());
         }
         self.notifier.rescan();
     }

@@ -54,7 +54,7 @@ pub(crate) use refusal_log::RefusalLog;
 use routes::Routes;
 pub use rules::IntakeRules;
 
-pub(crate) use crate::store::with_call_limit;
+pub(crate) use crate::store::with_call_timeout;
 
 /// Larger requests are hashed and checked on a blocking thread, so that they do not delay other calls.
 pub(crate) const LARGE_REQUEST_BYTES: usize = 256 * 1024;

@@ -15,7 +15,7 @@ pub trait FaultSwitch: Send + Sync {
     fn url(&self) -> &str;
 
     /// The faults that have a button on the inbox page, in the text form that [`FaultSwitch::switch_to`] accepts.
-    fn offered_faults(&self) -> &'static [&'static str];
+    fn button_faults(&self) -> &'static [&'static str];
 
     /// The active fault, in the text form that `switch_to` accepts.
     fn current(&self) -> String;

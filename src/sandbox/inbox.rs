@@ -125,7 +125,7 @@ pub struct Mail {
     /// How many duplicates of this email arrived.
     pub duplicates: u32,
     /// The headers of the HTTP request, names in lower case, without credentials. Empty for SMTP.
-    pub properties: Vec<(String, String)>,
+    pub http_headers: Vec<(String, String)>,
     /// The email as it was received, unless it was dropped to stay within `InboxLimits::bytes`.
     pub content: MailContent,
 }
@@ -143,7 +143,7 @@ impl Mail {
             subject: String::new(),
             received_at: OffsetDateTime::now_utc(),
             duplicates: 0,
-            properties: Vec::new(),
+            http_headers: Vec::new(),
             content,
         }
     }
@@ -158,8 +158,8 @@ impl Mail {
     }
 
     /// The header of the HTTP request with this name (in lower case).
-    pub fn property(&self, name: &str) -> Option<&str> {
-        self.properties.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
+    pub fn http_header(&self, name: &str) -> Option<&str> {
+        self.http_headers.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
     }
 }
 
@@ -243,7 +243,7 @@ struct InboxStore {
     counts: Counts,
     bytes: usize,
     /// The number of the first email whose content is still kept.
-    first_with_content: u64,
+    first_number_with_content: u64,
 }
 
 struct StoredMail {
@@ -306,31 +306,31 @@ impl InboxStore {
             self.evict_oldest();
         }
         while self.bytes > limits.bytes {
-            let Some(index) = self.index(self.first_with_content) else { return };
+            let Some(index) = self.index(self.first_number_with_content) else { return };
             if let Some(mail) = self.stored[index].mail.as_mut() {
                 self.bytes -= mail.content.len();
                 Arc::make_mut(mail).content = MailContent::Dropped;
             }
-            self.first_with_content += 1;
+            self.first_number_with_content += 1;
         }
     }
 
     fn evict_oldest(&mut self) {
-        let oldest = self.oldest();
+        let oldest = self.oldest_number();
         let Some(stored) = self.stored.pop_front() else { return };
         for key in stored.keys {
             self.numbers.remove(&key);
         }
         self.bytes -= stored.mail.map_or(0, |mail| mail.content.len());
-        self.first_with_content = self.first_with_content.max(oldest + 1);
+        self.first_number_with_content = self.first_number_with_content.max(oldest + 1);
     }
 
     fn index(&self, number: u64) -> Option<usize> {
-        usize::try_from(number.checked_sub(self.oldest())?).ok().filter(|index| *index < self.stored.len())
+        usize::try_from(number.checked_sub(self.oldest_number())?).ok().filter(|index| *index < self.stored.len())
     }
 
     /// The number of the oldest stored email.
-    fn oldest(&self) -> u64 {
+    fn oldest_number(&self) -> u64 {
         self.counts.mails - self.stored.len() as u64
     }
 }

@@ -15,10 +15,10 @@ use crate::plural::counted;
 pub(super) const STYLE: &str = include_str!("../console/assets/style.css");
 
 /// How many emails the page shows, newest first.
-const MAX_SHOWN: usize = 200;
+const MAX_SHOWN_EMAILS: usize = 200;
 
-/// The whole page. `sign_in` is the link that signs in to the console.
-pub(super) fn render(inbox: &Inbox, switches: &[Arc<dyn FaultSwitch>], sign_in: &Url) -> Markup {
+/// The whole page. `sign_in_url` is the link that signs in to the console.
+pub(super) fn render(inbox: &Inbox, switches: &[Arc<dyn FaultSwitch>], sign_in_url: &Url) -> Markup {
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -34,12 +34,12 @@ pub(super) fn render(inbox: &Inbox, switches: &[Arc<dyn FaultSwitch>], sign_in: 
                     nav aria-label="Pages" {
                         a href="/" aria-current="page" { "Inbox" }
                         a href="#faults" { "Faults" }
-                        a href=(sign_in) { "Console" }
+                        a href=(sign_in_url) { "Console" }
                     }
                 }
                 main {
                     h1 { "Inbox" }
-                    (emails_card(inbox, sign_in))
+                    (emails_card(inbox, sign_in_url))
                     div #faults .stack {
                         @for switch in switches { (faults_card(switch.as_ref())) }
                     }
@@ -49,7 +49,7 @@ pub(super) fn render(inbox: &Inbox, switches: &[Arc<dyn FaultSwitch>], sign_in: 
     }
 }
 
-fn emails_card(inbox: &Inbox, sign_in: &Url) -> Markup {
+fn emails_card(inbox: &Inbox, sign_in_url: &Url) -> Markup {
     let (counts, mails) = (inbox.counts(), inbox.all());
     html! {
         section.card {
@@ -58,7 +58,7 @@ fn emails_card(inbox: &Inbox, sign_in: &Url) -> Markup {
                 " for " (counted(counts.recipients, "recipient", "recipients"))
                 @if counts.duplicates > 0 { ", and recognized " (counted(counts.duplicates, "duplicate", "duplicates")) }
                 ". "
-                @if mails.len() > MAX_SHOWN { "The newest " (MAX_SHOWN) " are shown. " }
+                @if mails.len() > MAX_SHOWN_EMAILS { "The newest " (MAX_SHOWN_EMAILS) " are shown. " }
                 a href="/inbox" { "As JSON" }
             }
             @if !mails.is_empty() {
@@ -70,7 +70,7 @@ fn emails_card(inbox: &Inbox, sign_in: &Url) -> Markup {
                         }
                     }
                     tbody {
-                        @for mail in mails.iter().rev().take(MAX_SHOWN) { (row(mail, sign_in)) }
+                        @for mail in mails.iter().rev().take(MAX_SHOWN_EMAILS) { (row(mail, sign_in_url)) }
                     }
                 }
             }
@@ -78,13 +78,13 @@ fn emails_card(inbox: &Inbox, sign_in: &Url) -> Markup {
     }
 }
 
-fn row(mail: &Mail, sign_in: &Url) -> Markup {
+fn row(mail: &Mail, sign_in_url: &Url) -> Markup {
     let subject = if mail.subject.trim().is_empty() { "(no subject)" } else { &mail.subject };
     let received = mail.received_at.format(format_description!("[year]-[month]-[day] [hour]:[minute]:[second]"));
     html! {
         tr {
             td data-label="Subject" {
-                @if let Some(link) = message_link(mail, sign_in) { a href=(link) { (subject) } } @else { (subject) }
+                @if let Some(link) = message_link(mail, sign_in_url) { a href=(link) { (subject) } } @else { (subject) }
             }
             td data-label="To" { (mail.recipients.join(", ")) }
             td data-label="Provider" { (&*mail.provider) }
@@ -96,9 +96,9 @@ fn row(mail: &Mail, sign_in: &Url) -> Markup {
 }
 
 /// The link to an email's message in the console. `None` if Postrider did not send it.
-fn message_link(mail: &Mail, sign_in: &Url) -> Option<Url> {
+fn message_link(mail: &Mail, sign_in_url: &Url) -> Option<Url> {
     let id: Uuid = mail.id().parse().ok()?;
-    let mut link = sign_in.clone();
+    let mut link = sign_in_url.clone();
     link.query_pairs_mut().append_pair("next", &format!("message?id={id}"));
     Some(link)
 }
@@ -106,7 +106,7 @@ fn message_link(mail: &Mail, sign_in: &Url) -> Option<Url> {
 fn faults_card(switch: &dyn FaultSwitch) -> Markup {
     let (name, current) = (switch.name(), switch.current());
     // A script may have set a fault that has no button.
-    let unlisted = Some(current.as_str()).filter(|current| !switch.offered_faults().contains(current));
+    let unlisted = Some(current.as_str()).filter(|current| !switch.button_faults().contains(current));
     html! {
         section.card {
             h2 {
@@ -115,7 +115,7 @@ fn faults_card(switch: &dyn FaultSwitch) -> Markup {
             }
             p.muted { "Listens at " (switch.url()) }
             div.buttons {
-                @for fault in switch.offered_faults().iter().copied().chain(unlisted) {
+                @for fault in switch.button_faults().iter().copied().chain(unlisted) {
                     form method="post" action={ "/faults/" (path_segment(name)) "/" (path_segment(fault)) "#faults" } {
                         button aria-pressed=(fault == current) { (fault) }
                     }

@@ -37,17 +37,17 @@ pub struct InboxServer {
 struct Shared {
     inbox: Inbox,
     switches: Vec<Arc<dyn FaultSwitch>>,
-    sign_in: Url,
+    sign_in_url: Url,
 }
 
 impl InboxServer {
-    /// Starts the server at `address`, or on a free port of 127.0.0.1. `sign_in` is the link that signs in to the
+    /// Starts the server at `address`, or on a free port of 127.0.0.1. `sign_in_url` is the link that signs in to the
     /// console.
     pub async fn start(
         address: Option<SocketAddr>,
         inbox: Inbox,
         switches: Vec<Arc<dyn FaultSwitch>>,
-        sign_in: Url,
+        sign_in_url: Url,
     ) -> Result<Self, SandboxError> {
         let listener = FaultyListener::open_at(address)?;
         let router = Router::new()
@@ -57,7 +57,7 @@ impl InboxServer {
             .route("/inbox/{number}", get(show_email))
             .route("/faults/{provider}/{fault}", post(switch_fault))
             .layer(from_fn(reject_other_sites))
-            .with_state(Arc::new(Shared { inbox, switches, sign_in }));
+            .with_state(Arc::new(Shared { inbox, switches, sign_in_url }));
         Ok(Self { address: listener.address(), _accepting: AcceptLoop::start(&listener, serve_http(router)) })
     }
 
@@ -114,7 +114,7 @@ async fn switch_fault(State(shared): State<Arc<Shared>>, Path((provider, fault))
 }
 
 async fn page(State(shared): State<Arc<Shared>>) -> Html<String> {
-    Html(inbox_page::render(&shared.inbox, &shared.switches, &shared.sign_in).into_string())
+    Html(inbox_page::render(&shared.inbox, &shared.switches, &shared.sign_in_url).into_string())
 }
 
 fn received_at(mail: &Mail) -> String {

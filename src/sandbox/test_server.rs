@@ -15,7 +15,7 @@ use super::{
 };
 
 /// The maximum number of emails that a stalled provider holds. Beyond that, it drops the oldest.
-const MAX_STALLED: usize = 10_000;
+const MAX_STALLED_EMAILS: usize = 10_000;
 
 /// The faults that can be injected into one kind of test provider. The default value means no fault.
 pub trait ProviderFault:
@@ -25,7 +25,7 @@ pub trait ProviderFault:
     const REFUSE: Self;
 
     /// The faults that get a button on the inbox page.
-    const OFFERED: &'static [&'static str];
+    const BUTTON_FAULTS: &'static [&'static str];
 
     /// The effect of this fault on emails that were already accepted, if it has one.
     fn delivery_fault(&self) -> Option<&DeliveryFault>;
@@ -154,7 +154,7 @@ impl<F: ProviderFault> ServerState<F> {
 
     fn stall(&self, mail: Mail, identity: &str) {
         let mut stalled = self.stalled.lock();
-        if stalled.len() == MAX_STALLED {
+        if stalled.len() == MAX_STALLED_EMAILS {
             stalled.pop_front();
         }
         stalled.push_back((mail, identity.to_owned()));
@@ -200,8 +200,8 @@ impl<F: ProviderFault> FaultSwitch for ServerState<F> {
         &self.url
     }
 
-    fn offered_faults(&self) -> &'static [&'static str] {
-        F::OFFERED
+    fn button_faults(&self) -> &'static [&'static str] {
+        F::BUTTON_FAULTS
     }
 
     fn current(&self) -> String {

@@ -11,8 +11,8 @@ use crate::{
 
 /// The maximum number and total size of the requests that are decoded and stored in one chunk. These requests share the
 /// commit queue with `SendEmail` calls, so a backlog from a source must not fill that queue.
-const CHUNK_REQUESTS: usize = 256;
-const CHUNK_BYTES: usize = 2 * 1024 * 1024;
+const MAX_CHUNK_REQUESTS: usize = 256;
+const MAX_CHUNK_BYTES: usize = 2 * 1024 * 1024;
 
 /// IDs with a timestamp in the year 9999 or later are refused, because the outbox cannot create a daily partition for
 /// every such date.
@@ -65,7 +65,7 @@ impl Acceptor {
                 );
                 continue;
             }
-            if chunk.len() == CHUNK_REQUESTS || bytes + json.len() > CHUNK_BYTES {
+            if chunk.len() == MAX_CHUNK_REQUESTS || bytes + json.len() > MAX_CHUNK_BYTES {
                 self.accept_chunk(std::mem::take(&mut chunk)).await?;
                 bytes = 0;
             }

@@ -23,8 +23,8 @@ pub(super) struct ReaderContext {
 }
 
 impl ReaderContext {
-    pub(crate) fn report(&self, reporter: Reporter, problems: &[SourceFault]) {
-        self.health.report(&self.source.name, reporter, problems);
+    pub(crate) fn report(&self, reporter: Reporter, faults: &[SourceFault]) {
+        self.health.report(&self.source.name, reporter, faults);
     }
 
     /// Sleeps for `delay`, or until the process stops.
@@ -36,20 +36,20 @@ impl ReaderContext {
     pub(crate) async fn monitor(&self) {
         let mut connection = self.source.connection();
         loop {
-            let problems = self.check(&mut connection).await.unwrap_or_else(|problem| vec![problem]);
-            self.report(Reporter::Monitor, &problems);
+            let faults = self.find_faults(&mut connection).await.unwrap_or_else(|fault| vec![fault]);
+            self.report(Reporter::Monitor, &faults);
             sleep(self.source.settings.check_interval).await;
         }
     }
 
-    async fn check(&self, connection: &mut SourceConnection<'_>) -> Result<Vec<SourceFault>, SourceFault> {
+    async fn find_faults(&self, connection: &mut SourceConnection<'_>) -> Result<Vec<SourceFault>, SourceFault> {
         let state = SourceState::read(connection).await?;
         let retained_bytes = state.slot.as_ref().map_or(0, |slot| slot.retained_bytes);
         self.health.set_backlog(&self.source.name, state.oldest_seconds, retained_bytes);
-        let mut problems = state.warnings(&self.source.settings);
+        let mut faults = state.warnings(&self.source.settings);
         if !state.takes_writes {
-            problems.push(connection.close_read_only());
+            faults.push(connection.close_read_only());
         }
-        Ok(problems)
+        Ok(faults)
     }
 }

@@ -69,7 +69,9 @@ impl SourceState {
         if let Some(secret) = &self.secret {
             return Ok(secret.clone());
         }
-        Err(self.hidden_rows().unwrap_or_else(|| Reason::NotInstalled.with("postrider_intake.installation is empty")))
+        Err(self
+            .hidden_rows_fault()
+            .unwrap_or_else(|| Reason::NotInstalled.with("postrider_intake.installation is empty")))
     }
 
     /// Returns the slot if it is usable and reading from it would skip no request.
@@ -91,13 +93,13 @@ impl SourceState {
         }
     }
 
-    /// The problems that do not keep the source from being read.
+    /// The faults that do not keep the source from being read.
     pub(crate) fn warnings(&self, settings: &IntakeSource) -> Vec<SourceFault> {
         let mut warnings = Vec::new();
         if self.oldest_seconds >= settings.backlog_warning.as_secs() {
             warnings.push(Reason::Backlog.with(format_args!("the oldest is {} s old", self.oldest_seconds)));
         }
-        warnings.extend(self.hidden_rows());
+        warnings.extend(self.hidden_rows_fault());
         if settings.reader == IntakeReader::Log {
             warnings.extend(self.missing_for_log().map(|detail| Reason::NotInstalled.with(detail)));
         }
@@ -112,7 +114,7 @@ impl SourceState {
         warnings
     }
 
-    fn hidden_rows(&self) -> Option<SourceFault> {
+    fn hidden_rows_fault(&self) -> Option<SourceFault> {
         let table = self.table_with_hidden_rows.as_ref()?;
         Some(Reason::Unreadable.with(format_args!(
             "row-level security can hide rows of postrider_intake.{table} from this role: disable it for that table"

@@ -27,13 +27,13 @@ use crate::{message::MessageId, sha256, store::IntakePosition, telemetry};
 
 /// A batch ends when it reaches one of these limits. A transaction with one request produces three events: begin,
 /// message and commit.
-const BATCH_EVENTS: usize = 1500;
-const BATCH_BYTES: usize = 4 << 20;
+const MAX_BATCH_EVENTS: usize = 1500;
+const MAX_BATCH_BYTES: usize = 4 << 20;
 
-/// If the outbox cannot store a batch, the reader keeps retrying for `RETRY_DELAYS * Source::delay()`. Then the slot is
-/// released until the next try, so that requests use the table meanwhile and a source that shuts down does not wait for
-/// its reader.
-const RETRY_DELAYS: u32 = 3;
+/// If the outbox cannot store a batch, the reader keeps retrying for `RETRY_PERIOD_IN_DELAYS * Source::retry_delay()`.
+/// Then the slot is released until the next try, so that requests use the table meanwhile and a source that shuts down
+/// does not wait for its reader.
+const RETRY_PERIOD_IN_DELAYS: u32 = 3;
 
 /// Reads the log whenever its slot is free, until the process stops.
 pub(super) async fn run(context: &ReaderContext) {
@@ -41,7 +41,7 @@ pub(super) async fn run(context: &ReaderContext) {
     while !context.stop.is_cancelled() {
         let result = reader.read_if_free().await;
         context.report(Reporter::Log, result.err().as_slice());
-        context.sleep(context.source.delay()).await;
+        context.sleep(context.source.retry_delay()).await;
     }
 }
 
@@ -95,7 +95,7 @@ impl LogReader<'_> {
             secret,
             position,
             in_transaction: false,
-            confirm_at: Instant::now() + source.delay(),
+            confirm_at: Instant::now() + source.retry_delay(),
             lock: LogLock::new(acquired_slot),
         };
         let result = session.run(&mut self.connection).await;
@@ -198,7 +198,7 @@ impl LogSession<'_> {
                 LogEvent::Undecodable(failure) => return Ok((messages, Some(failure))),
             }
             events += 1;
-            if events < BATCH_EVENTS && bytes < BATCH_BYTES {
+            if events < MAX_BATCH_EVENTS && bytes < MAX_BATCH_BYTES {
                 next = self.stream.next().now_or_never().transpose()?;
             }
         }
@@ -236,7 +236,7 @@ impl LogSession<'_> {
 
     async fn accept(&mut self, requests: Vec<SqlRequest>) -> Result<(), SourceFault> {
         if !requests.is_empty() {
-            let delay = self.context.source.delay();
+            let delay = self.context.source.retry_delay();
             with_heartbeats(&mut self.stream, accept_with_retries(self.context, requests)).await?;
             self.confirm_at = self.confirm_at.min(Instant::now() + delay);
         }
@@ -254,10 +254,12 @@ impl LogSession<'_> {
 
 async fn accept_with_retries(context: &ReaderContext, requests: Vec<SqlRequest>) -> Result<(), SourceFault> {
     let started_at = Instant::now();
-    let delay = context.source.delay();
+    let delay = context.source.retry_delay();
     loop {
         match context.acceptor.accept(requests.clone()).await {
-            Err(error) if started_at.elapsed() < delay * RETRY_DELAYS => context.report(Reporter::Log, &[error.into()]),
+            Err(error) if started_at.elapsed() < delay * RETRY_PERIOD_IN_DELAYS => {
+                context.report(Reporter::Log, &[error.into()])
+            }
             accepted => return Ok(accepted?),
         }
         sleep(delay).await;
@@ -289,7 +291,7 @@ async fn with_heartbeats<T>(
 /// Parses and verifies a message as `install.sql` emits it: signature, ID and JSON. The outer hash has an input of
 /// fixed length, which prevents length extension attacks.
 fn signed_request(message: &Bytes, secret: &SecretSlice<u8>) -> Option<SqlRequest> {
-    let (signature, payload) = message.split_at_checked(sha256::LENGTH)?;
+    let (signature, payload) = message.split_at_checked(sha256::HASH_BYTES)?;
     let (id, json) = payload.split_first_chunk()?;
     let id = MessageId::from_uuid(Uuid::from_bytes(*id)).ok()?;
     let expected = sha256::hash_parts([secret.expose_secret(), sha256::hash(payload).as_slice()]);

@@ -14,7 +14,7 @@ use crate::{
     telemetry::{self, SourceGauges},
 };
 
-/// A kind of problem. The most serious come first.
+/// A kind of fault. The most serious come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Reason {
     SlotLost,
@@ -84,7 +84,7 @@ impl Reason {
         }
     }
 
-    /// A problem is critical if requests are waiting or may be missing.
+    /// A fault is critical if requests are waiting or may be missing.
     fn severity(self) -> Severity {
         if matches!(self, Self::SlotBehind | Self::SlotUnused) { Severity::Warning } else { Severity::Critical }
     }
@@ -123,7 +123,7 @@ impl Reason {
     }
 }
 
-/// A problem of a source. The detail holds no part of a request.
+/// A fault of a source. The detail holds no part of a request.
 #[derive(Clone, Debug)]
 pub(super) struct SourceFault {
     pub reason: Reason,
@@ -152,7 +152,7 @@ impl From<intake::Error> for SourceFault {
     }
 }
 
-/// The loop that found a problem. The same loop reports when the problem ends.
+/// The loop that found a fault. The same loop reports when the fault ends.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Reporter {
     Table,
@@ -160,17 +160,17 @@ pub(super) enum Reporter {
     Monitor,
 }
 
-/// The problems and measurements of all sources. Clones share them.
+/// The faults and measurements of all sources. Clones share them.
 #[derive(Clone)]
 pub(super) struct SourceHealth {
     sources: Arc<Mutex<BTreeMap<String, SourceRecord>>>,
-    /// Publishes the description of the most serious problem of any source.
+    /// Publishes the description of the most serious fault of any source.
     warning: watch::Sender<Option<&'static str>>,
 }
 
 #[derive(Default)]
 struct SourceRecord {
-    problems: BTreeMap<Reporter, Vec<SourceFault>>,
+    faults: BTreeMap<Reporter, Vec<SourceFault>>,
     /// When this source entered the list of problems; `None` while it is not listed.
     listed_since: Option<OffsetDateTime>,
     oldest_seconds: u64,
@@ -179,22 +179,22 @@ struct SourceRecord {
 
 impl SourceHealth {
     /// Creates the shared state, and registers the gauges of the sources with telemetry.
-    pub(crate) fn exported(warning: watch::Sender<Option<&'static str>>) -> Self {
+    pub(crate) fn with_gauges(warning: watch::Sender<Option<&'static str>>) -> Self {
         let health = Self { sources: Arc::default(), warning };
         let sources = health.sources.clone();
         telemetry::observe_sources(move || sources.lock().iter().map(|(name, record)| record.gauges(name)).collect());
         health
     }
 
-    /// Replaces the problems that `reporter` last reported for a source, and logs the problems that begin or end.
-    pub(crate) fn report(&self, source: &str, reporter: Reporter, problems: &[SourceFault]) {
+    /// Replaces the faults that `reporter` last reported for a source, and logs the faults that begin or end.
+    pub(crate) fn report(&self, source: &str, reporter: Reporter, faults: &[SourceFault]) {
         let mut sources = self.sources.lock();
         let record = sources.entry(source.to_owned()).or_default();
-        for SourceFault { reason, detail } in problems.iter().filter(|problem| !record.has(problem.reason)) {
+        for SourceFault { reason, detail } in faults.iter().filter(|fault| !record.has(fault.reason)) {
             tracing::error!(source, reason = reason.as_str(), detail, "SQL intake: {}", reason.describe());
         }
-        let before = record.problems.insert(reporter, problems.to_vec());
-        for SourceFault { reason, .. } in before.into_iter().flatten().filter(|problem| !record.has(problem.reason)) {
+        let before = record.faults.insert(reporter, faults.to_vec());
+        for SourceFault { reason, .. } in before.into_iter().flatten().filter(|fault| !record.has(fault.reason)) {
             tracing::info!(source, reason = reason.as_str(), "SQL intake: a problem has ended");
         }
         let worst = sources.values().flat_map(SourceRecord::reasons).min().map(Reason::describe);
@@ -218,9 +218,9 @@ impl ProblemSource for SourceHealth {
 }
 
 impl SourceRecord {
-    /// Returns the most serious problem, for the list of problems. The others usually follow from it.
+    /// Returns the most serious fault, for the list of problems. The others usually follow from it.
     fn worst_problem(&mut self, source: &str, now: OffsetDateTime) -> Option<Problem> {
-        let worst = self.problems.values().flatten().min_by_key(|problem| (problem.reason.severity(), problem.reason));
+        let worst = self.faults.values().flatten().min_by_key(|fault| (fault.reason.severity(), fault.reason));
         self.listed_since = worst.map(|_| self.listed_since.unwrap_or(now));
         let SourceFault { reason, detail } = worst?;
         let detail = format!("{}: {detail}.", reason.as_str());
@@ -228,7 +228,7 @@ impl SourceRecord {
     }
 
     fn reasons(&self) -> impl Iterator<Item = Reason> {
-        self.problems.values().flatten().map(|problem| problem.reason)
+        self.faults.values().flatten().map(|fault| fault.reason)
     }
 
     fn has(&self, reason: Reason) -> bool {

@@ -30,7 +30,7 @@ pub(crate) struct Readers {
 
 impl Readers {
     /// Creates the readers without connecting, so that a source that is down does not keep the process from starting.
-    /// `warning` receives the most serious problem of any source.
+    /// `warning` receives the most serious fault of any source.
     pub(crate) fn new(
         settings: &Settings,
         intake: &Intake,
@@ -38,7 +38,7 @@ impl Readers {
         warning: watch::Sender<Option<&'static str>>,
         stop: CancellationToken,
     ) -> Result<Self, SetupError> {
-        let health = SourceHealth::exported(warning);
+        let health = SourceHealth::with_gauges(warning);
         let mut sources = Vec::new();
         for name in settings.intake.keys() {
             let source = Source::new(settings, name)?;

@@ -79,20 +79,20 @@ pub(crate) async fn resume(settings: &Settings, name: &str) -> Result<ResumeResu
     }
     let url = settings.database.url.as_ref().ok_or(SetupError::Settings("database.url is not set"))?;
     let positions = Store::connect(&settings.database, url).await?.intake_positions;
-    let mut gap_begins_at = positions.intake_position(name).await?;
-    let Err(problem) = state.intact_slot(name, &positions).await else { return Ok(ResumeResult::NothingSkipped) };
-    match problem.reason {
+    let mut position_before_gap = positions.intake_position(name).await?;
+    let Err(fault) = state.intact_slot(name, &positions).await else { return Ok(ResumeResult::NothingSkipped) };
+    match fault.reason {
         Reason::SlotAdvanced => {}
         Reason::SlotMissing => create_slot(&mut connection).await?,
-        Reason::SlotStuck if !fails_to_decode(&mut connection).await => gap_begins_at = None,
+        Reason::SlotStuck if !fails_to_decode(&mut connection).await => position_before_gap = None,
         Reason::SlotLost | Reason::SlotStuck => {
             connection.transact(DROP_SLOT).await?;
             create_slot(&mut connection).await?;
         }
-        _ => return Err(problem.into()),
+        _ => return Err(fault.into()),
     }
     positions.remove_intake_position(name).await?;
-    Ok(gap_begins_at.map_or(ResumeResult::NothingSkipped, |stored| ResumeResult::AfterGap(stored.committed_at)))
+    Ok(position_before_gap.map_or(ResumeResult::NothingSkipped, |stored| ResumeResult::AfterGap(stored.committed_at)))
 }
 
 /// Tries to decode the slot once more, since the cause may be gone. A temporary error counts as success, because the

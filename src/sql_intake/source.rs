@@ -49,13 +49,13 @@ impl Source {
     }
 
     /// The delay before a retry, which is also the interval of work that is not urgent, such as waiting for the slot.
-    pub(crate) fn delay(&self) -> Duration {
+    pub(crate) fn retry_delay(&self) -> Duration {
         self.settings.check_interval.min(Duration::from_secs(1))
     }
 
     /// Returns the SQL that begins a transaction which the server ends if this process hangs. The SQL sets every
     /// parameter that the readers rely on, so the defaults of the database and the role do not matter.
-    pub(crate) fn begin(&self) -> String {
+    pub(crate) fn begin_sql(&self) -> String {
         let limit_ms = self.settings.timeout.as_millis();
         // Shorter than `timeout`, so that a statement that waits for a lock is not mistaken for a dead connection.
         let statement_ms = limit_ms * 9 / 10;
@@ -75,7 +75,7 @@ impl Source {
         if timed_out.is_cancelled() {
             *timed_out = CancellationToken::new();
         }
-        Ok(OpenConnection { connection, server: self.servers.first(), timed_out: timed_out.clone() })
+        Ok(OpenConnection { connection, server: self.servers.first_to_try(), timed_out: timed_out.clone() })
     }
 }
 
@@ -94,13 +94,13 @@ struct OpenConnection {
 impl SourceConnection<'_> {
     /// Opens the connection unless it is open.
     pub(crate) async fn connect(&mut self) -> sqlx::Result<()> {
-        self.open = Some(self.take().await?);
+        self.open = Some(self.take_or_open().await?);
         Ok(())
     }
 
     /// Runs statements in one round trip, and returns the rows of all of them.
     pub(crate) async fn run(&mut self, statements: &str) -> sqlx::Result<Vec<PgRow>> {
-        let mut open = self.take().await?;
+        let mut open = self.take_or_open().await?;
         let limit = self.source.settings.timeout;
         let answer = timeout(limit, open.connection.fetch_all(sqlx::raw_sql(AssertSqlSafe(statements))));
         let Some(Ok(answer)) = open.timed_out.run_until_cancelled(answer).await else {
@@ -119,13 +119,13 @@ impl SourceConnection<'_> {
 
     /// Runs statements as one transaction.
     pub(crate) async fn transact(&mut self, statements: &str) -> sqlx::Result<Vec<PgRow>> {
-        self.run(&format!("{} {statements}\n; commit", self.source.begin())).await
+        self.run(&format!("{} {statements}\n; commit", self.source.begin_sql())).await
     }
 
     /// Returns the options for opening another connection to the same server.
     pub(crate) fn options(&self) -> PgConnectOptions {
         let servers = &self.source.servers;
-        servers.options_of(self.open.as_ref().map_or(servers.first(), |open| open.server))
+        servers.options_of(self.open.as_ref().map_or(servers.first_to_try(), |open| open.server))
     }
 
     /// Returns a token that is canceled when this connection, or any other to the source, times out.
@@ -146,7 +146,7 @@ impl SourceConnection<'_> {
         Reason::Unreadable.with("the server takes no writes")
     }
 
-    async fn take(&mut self) -> sqlx::Result<OpenConnection> {
+    async fn take_or_open(&mut self) -> sqlx::Result<OpenConnection> {
         match self.open.take() {
             Some(open) => Ok(open),
             None => self.source.open().await,

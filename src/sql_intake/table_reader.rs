@@ -32,9 +32,9 @@ const BY_INDEX: &str = "set local enable_seqscan = off; set local enable_bitmaps
 
 enum Poll {
     Accepted,
-    /// There was no request; `cost` is how long the source took to find that out.
+    /// There was no request; `server_time` is how long the source took to find that out.
     Empty {
-        cost: Duration,
+        server_time: Duration,
     },
 }
 
@@ -44,37 +44,38 @@ pub(super) async fn run(context: &ReaderContext) {
     let max_delay = match source.settings.reader {
         IntakeReader::Table => source.settings.poll_longest,
         // The table gets requests only while nobody reads the log.
-        IntakeReader::Log => source.delay(),
+        IntakeReader::Log => source.retry_delay(),
     };
     let mut connection = source.connection();
     let mut delay = Duration::ZERO;
     while !context.stop.is_cancelled() {
         let read = read_batch(context, &mut connection).await;
         delay = match read {
-            Ok(Poll::Empty { cost }) => delay_after_empty_poll(delay, max_delay, cost),
+            Ok(Poll::Empty { server_time }) => delay_after_empty_poll(delay, max_delay, server_time),
             Ok(Poll::Accepted) => Duration::ZERO,
-            Err(_) => source.delay(),
+            Err(_) => source.retry_delay(),
         };
         context.report(Reporter::Table, read.err().as_slice());
         context.sleep(delay).await;
     }
 }
 
-fn delay_after_empty_poll(last_delay: Duration, max_delay: Duration, cost: Duration) -> Duration {
+fn delay_after_empty_poll(last_delay: Duration, max_delay: Duration, server_time: Duration) -> Duration {
     let usual = (last_delay * 2).max(MIN_POLL_DELAY).min(max_delay);
-    if cost > SLOW_POLL { usual.max((cost * SLOW_POLL_FACTOR).min(MAX_SLOW_POLL_DELAY)) } else { usual }
+    if server_time > SLOW_POLL { usual.max((server_time * SLOW_POLL_FACTOR).min(MAX_SLOW_POLL_DELAY)) } else { usual }
 }
 
 async fn read_batch(context: &ReaderContext, connection: &mut SourceConnection<'_>) -> Result<Poll, SourceFault> {
     connection.connect().await?;
     let started_at = Instant::now();
-    let rows = connection.run(&format!("{} {BY_INDEX} {}", context.source.begin(), include_str!("take.sql"))).await?;
+    let rows =
+        connection.run(&format!("{} {BY_INDEX} {}", context.source.begin_sql(), include_str!("take.sql"))).await?;
     if rows.is_empty() {
         let poll_time = started_at.elapsed();
         let commit_started_at = Instant::now();
         connection.run("commit").await?;
         // The empty commit measures one round trip. Subtract it, because network time is no load on the source.
-        return Ok(Poll::Empty { cost: poll_time.saturating_sub(commit_started_at.elapsed()) });
+        return Ok(Poll::Empty { server_time: poll_time.saturating_sub(commit_started_at.elapsed()) });
     }
     let accepted = accept(context, rows).await;
     connection.run(if accepted.is_ok() { "commit" } else { "rollback" }).await?;
@@ -99,8 +100,14 @@ mod tests {
     #[test]
     fn a_slow_empty_poll_is_followed_by_a_longer_delay() {
         let ms = Duration::from_millis;
-        for (last_delay, cost, delay) in [(0, 1, 5), (40, 1, 80), (100, 70, 1400), (1400, 9000, 5000), (5000, 1, 100)] {
-            assert_eq!(delay_after_empty_poll(ms(last_delay), ms(100), ms(cost)), ms(delay), "{last_delay}, {cost}");
+        for (last_delay, server_time, delay) in
+            [(0, 1, 5), (40, 1, 80), (100, 70, 1400), (1400, 9000, 5000), (5000, 1, 100)]
+        {
+            assert_eq!(
+                delay_after_empty_poll(ms(last_delay), ms(100), ms(server_time)),
+                ms(delay),
+                "{last_delay}, {server_time}"
+            );
         }
     }
 }

@@ -28,7 +28,7 @@ pub(super) fn pending_reason(
         Status::FailedRetriesExhausted => {
             let text = "manual action: the retries or the time to wait are used up";
             Some(match message.content_fault {
-                Some(fault) => format!("{text}; its content could not be read{}", fault_text(fault)),
+                Some(fault) => format!("{text}; its content could not be read{}", content_fault_text(fault)),
                 None if message.skipped.is_empty() => text.to_owned(),
                 None => format!("{text}; {}", skips_text(message)),
             })
@@ -93,7 +93,7 @@ fn waiting_for_dispatcher(message: &MessageStatus, registry: &ProviderRegistry, 
     }
     reasons.extend(unavailable_providers(message, registry, now));
     if let Some(fault) = message.content_fault {
-        reasons.push(format!("its content, which could not be read{}", fault_text(fault)));
+        reasons.push(format!("its content, which could not be read{}", content_fault_text(fault)));
     }
     if let Some(due_at) = future_due_at {
         reasons.push(due_text(message, due_at));
@@ -111,7 +111,7 @@ fn due_text(message: &MessageStatus, due: OffsetDateTime) -> String {
     }
 }
 
-fn fault_text(fault: ContentFault) -> &'static str {
+fn content_fault_text(fault: ContentFault) -> &'static str {
     match fault {
         ContentFault::StoreUnavailable => " because the content store is unavailable",
         ContentFault::Missing => " because its body is missing from the content store",

@@ -39,9 +39,9 @@ enum Progress {
 pub(super) fn summary(message: &MessageStatus, waiting_for: &str, disclosure: Disclosure) -> String {
     let recipients = recipients(message);
     let text = match (message.status, &recipients[..]) {
-        (Status::SuccessSent, [only]) => sent_to_one(only, disclosure),
+        (Status::SuccessSent, [only]) => describe_sent_to_one(only, disclosure),
         (Status::SuccessSent, all) => format!("Results for {}", describe_results(all, disclosure)),
-        (_, all) => not_sent(message, all, waiting_for, disclosure),
+        (_, all) => describe_not_sent(message, all, waiting_for, disclosure),
     };
     let mut unmatched = message.delivery_events.iter().filter(|recorded| recorded.recipient_index.is_none());
     let has_unmatched_bounce = unmatched.any(|recorded| recorded.event.kind == DeliveryEventKind::Bounced);
@@ -50,7 +50,7 @@ pub(super) fn summary(message: &MessageStatus, waiting_for: &str, disclosure: Di
     format!("{text}{bounce}{copy}.")
 }
 
-fn sent_to_one(recipient: &Recipient<'_>, disclosure: Disclosure) -> String {
+fn describe_sent_to_one(recipient: &Recipient<'_>, disclosure: Disclosure) -> String {
     let address = disclosure.address(recipient).unwrap_or("the recipient");
     let Some(event) = recipient.delivery else {
         let through = recipient.provider.map(|provider| format!(" through provider {provider}")).unwrap_or_default();
@@ -81,7 +81,12 @@ fn bounce_cause(event: &DeliveryEvent) -> &'static str {
 }
 
 /// Describes a message that has not been sent, or not to all of its recipients.
-fn not_sent(message: &MessageStatus, all: &[Recipient<'_>], waiting_for: &str, disclosure: Disclosure) -> String {
+fn describe_not_sent(
+    message: &MessageStatus,
+    all: &[Recipient<'_>],
+    waiting_for: &str,
+    disclosure: Disclosure,
+) -> String {
     let reply = last_failure(message, all).map(|(code, detail)| disclosure.reply(code, detail));
     let text = match (message.status, reply) {
         (Status::Canceled, _) => "Canceled before it was sent".to_owned(),
@@ -123,7 +128,7 @@ fn first_verdict<'a>(recipients: &[Recipient<'a>], state: RecipientState) -> Opt
 }
 
 /// Counts the recipients by their progress, as in "3 recipients: 2 delivered, 1 bounced (ada@example.org)". A recipient
-/// is named if it is the only one with a problem of its kind.
+/// is named if it is the only one with a bad result of its kind.
 fn describe_results(all: &[Recipient<'_>], disclosure: Disclosure) -> String {
     let mut groups: BTreeMap<Progress, Vec<&Recipient<'_>>> = BTreeMap::new();
     for recipient in all {
@@ -133,7 +138,7 @@ fn describe_results(all: &[Recipient<'_>], disclosure: Disclosure) -> String {
     let mut parts = Vec::new();
     for (progress, members) in groups {
         let address = match members[..] {
-            // `Delayed` and all later variants are problems.
+            // `Delayed` and all later variants are bad results.
             [only] if progress >= Progress::Delayed => disclosure.address(only),
             _ => None,
         };

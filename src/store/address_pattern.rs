@@ -48,12 +48,12 @@ impl AddressPattern {
     pub(super) fn new(address: &str) -> Self {
         let key = address_key(address);
         let (local, domain) = key.rsplit_once('@').unwrap_or((&key, ""));
-        Self { local: letters(local), domain: domain.to_owned() }
+        Self { local: split_letters(local), domain: domain.to_owned() }
     }
 
     /// Matches a whole stored address that equals this one, in any letter case.
     pub(super) fn exact(&self) -> String {
-        format!("^{}@{}$", pattern(&self.local, literal), literal(&self.domain))
+        format!("^{}@{}$", build_pattern(&self.local, literal), literal(&self.domain))
     }
 
     /// Matches a text that contains the address anywhere, with its domain in Punycode or Unicode, and in composed (NFC)
@@ -62,8 +62,8 @@ impl AddressPattern {
         let mut domains = vec![self.domain.clone(), idna::domain_to_unicode(&self.domain).0];
         domains.dedup();
         let domains: Vec<String> =
-            domains.iter().map(|domain| pattern(&letters(domain), composed_or_decomposed)).collect();
-        format!("{}@(?:{})", pattern(&self.local, composed_or_decomposed), domains.join("|"))
+            domains.iter().map(|domain| build_pattern(&split_letters(domain), composed_or_decomposed)).collect();
+        format!("{}@(?:{})", build_pattern(&self.local, composed_or_decomposed), domains.join("|"))
     }
 
     /// Like [`anywhere`](Self::anywhere), but does not match within a longer address: one that goes on with a letter or
@@ -88,7 +88,7 @@ impl AddressPattern {
             lengths.push(format!("{}(?=(?:..){{{local_bytes}}}40)", hex(&varint)));
         }
 
-        let local = pattern(&self.local, |text| hex(text.as_bytes()));
+        let local = build_pattern(&self.local, |text| hex(text.as_bytes()));
         format!("0a(?:{}){local}40{}", lengths.join("|"), hex(self.domain.as_bytes()))
     }
 
@@ -110,7 +110,7 @@ impl AddressPattern {
 }
 
 /// Splits a key into letters, each with all its spellings that give the same key.
-fn letters(key: &str) -> Vec<Spellings> {
+fn split_letters(key: &str) -> Vec<Spellings> {
     // The lower case of "İ" has two characters.
     const DOTTED_I: &str = "i\u{307}";
     let (mut letters, mut start) = (Vec::new(), 0);
@@ -128,7 +128,7 @@ fn letters(key: &str) -> Vec<Spellings> {
 }
 
 /// Builds a regular expression with one group of alternatives for each letter. `write` converts one spelling.
-fn pattern(letters: &[Spellings], write: impl Fn(&str) -> String) -> String {
+fn build_pattern(letters: &[Spellings], write: impl Fn(&str) -> String) -> String {
     let mut groups = Vec::new();
     for letter in letters {
         let alternatives: Vec<String> = letter.iter().map(|form| write(form)).collect();
@@ -167,7 +167,7 @@ mod tests {
     fn every_letter_is_among_the_spellings_of_its_key() {
         for letter in ('!'..=char::MAX).filter(|&c| c.to_lowercase().ne([c]) && [c].into_iter().nfc().eq([c])) {
             for text in [format!("a{letter}"), format!("a{letter}a")] {
-                assert!(letters(&address_key(&text))[1].contains(&letter.to_string()), "{text}");
+                assert!(split_letters(&address_key(&text))[1].contains(&letter.to_string()), "{text}");
             }
         }
     }

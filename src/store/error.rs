@@ -167,8 +167,8 @@ pub(super) fn has_code(error: &sqlx::Error, codes: &[&str]) -> bool {
     code.is_some_and(|code| codes.contains(&code.as_ref()))
 }
 
-pub(super) fn unreadable(what: impl fmt::Display) -> StoreError {
-    StoreError::Unreadable(what.to_string())
+pub(super) fn unreadable(reason: impl fmt::Display) -> StoreError {
+    StoreError::Unreadable(reason.to_string())
 }
 
 /// Classifies by SQLSTATE (PostgreSQL documentation, appendix A).
@@ -191,6 +191,7 @@ fn from_sqlstate(error: &dyn sqlx::error::DatabaseError) -> StoreError {
         // A timeout configured on the server: for a statement, a lock or a transaction.
         "57014" | "55P03" | "25P03" | "25P04" => FaultKind::TimedOut,
         OUT_OF_CONNECTIONS => FaultKind::OutOfConnections,
+        // The server is shutting down, has crashed, is starting, or has ended an idle session.
         "57P01" | "57P02" | "57P03" | "57P05" => FaultKind::Unreachable,
         code if code.starts_with("08") => FaultKind::Unreachable,
         _ => FaultKind::Other,
@@ -256,6 +257,9 @@ pub enum StoreError {
 
 const UNTRANSLATABLE_CHARACTER: &str = "22P05";
 
+/// The SQLSTATE of a connection that the client could not establish.
+pub(in crate::store) const CANNOT_CONNECT: &str = "08001";
+
 /// The SQLSTATE of a server that takes no writes.
 pub(in crate::store) const READ_ONLY: &str = "25006";
 
@@ -285,9 +289,8 @@ impl ConnectError {
             }
             // A configuration error, such as a missing certificate file, maps to SQLSTATE `config_file_error`.
             sqlx::Error::Configuration(_) => ("F0000".into(), error.to_string()),
-            // The client could not establish the connection.
-            sqlx::Error::Io(cause) => ("08001".into(), cause.to_string()),
-            _ => ("08001".into(), error.to_string()),
+            sqlx::Error::Io(cause) => (CANNOT_CONNECT.into(), cause.to_string()),
+            _ => (CANNOT_CONNECT.into(), error.to_string()),
         };
         Self::with_code(code, format!("{}: {reason}", server))
     }

@@ -16,7 +16,7 @@ use super::{
     wait::{SessionEnd, Timer},
 };
 use crate::{
-    intake::{self, Caller, IntakeResult, Protocol, with_call_limit},
+    intake::{self, Caller, IntakeResult, Protocol, with_call_timeout},
     message::MessageId,
     net::{
         UnauthenticatedConnection,
@@ -404,7 +404,7 @@ impl Session {
         let caller = Caller { client, correlation_id: telemetry::trace_id(&trace).map(str::to_owned), trace };
         let limit = self.server.call_timeout;
         let answer =
-            self.timer.within(limit, with_call_limit(limit, self.server.intake.accept_mime(caller, request))).await;
+            self.timer.within(limit, with_call_timeout(limit, self.server.intake.accept_mime(caller, request))).await;
         drop(memory);
         match answer.ok_or(Refusal::DeadlinePassed)? {
             Ok(IntakeResult::New(id) | IntakeResult::Duplicate { id, .. }) => Ok(id),

@@ -26,7 +26,7 @@ struct Reader<'a> {
 }
 
 fn shop() -> StreamSelection {
-    StreamSelection { client: ClientId::new("shop"), has_status: true }
+    StreamSelection { client: ClientId::new("shop"), includes_status_events: true }
 }
 
 async fn bounds(db: &Database) -> StreamBounds {

@@ -10,7 +10,7 @@ const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 
 /// What the gateway gets besides the message: trace, correlation id and idempotency key.
 fn told(mail: &Mail) -> [&str; 3] {
-    ["traceparent", "x-correlation-id", "idempotency-key"].map(|name| mail.property(name).unwrap_or_default())
+    ["traceparent", "x-correlation-id", "idempotency-key"].map(|name| mail.http_header(name).unwrap_or_default())
 }
 
 #[tokio::test]
@@ -25,7 +25,7 @@ async fn the_callers_trace_and_correlation_id_reach_the_gateway() {
     let mail = &sink.inbox().all()[0];
     let [parent, correlation, key] = told(mail);
     assert_eq!((correlation, key), ("order 4711", ids[0].as_str()));
-    assert_eq!(mail.property("tracestate"), Some("shop=42"));
+    assert_eq!(mail.http_header("tracestate"), Some("shop=42"));
     assert_eq!(parent.split('-').nth(1), Some(TRACE), "{parent}");
     let client: String = program.database().scalar("select client from message").await;
     assert_eq!(client, "shop");

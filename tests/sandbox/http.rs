@@ -80,8 +80,8 @@ async fn an_email_is_stored_unchanged_and_a_duplicate_gets_the_first_response() 
     let [kept] = &inbox.by_message_id("<m1@shop.example>")[..] else { panic!("one mail") };
     assert_eq!(kept.recipients, ["a@example.org", "b@example.org"]);
     assert_eq!((kept.subject.as_str(), kept.sender.as_str(), kept.duplicates), ("Счёт", "shop@shop.example", 1));
-    assert_eq!(kept.property("idempotency-key"), Some("k1"));
-    assert_eq!(kept.property("authorization"), None, "credentials are not kept");
+    assert_eq!(kept.http_header("idempotency-key"), Some("k1"));
+    assert_eq!(kept.http_header("authorization"), None, "credentials are not kept");
     let content: Value = serde_json::from_slice(kept.content.bytes().expect("kept")).expect("JSON");
     assert_eq!(content, mail);
 

@@ -34,7 +34,7 @@ async fn each_refusal_is_a_failed_message_with_its_reason_and_disturbs_no_other(
     let service = service().await;
     let database = &service.database;
     database.execute("alter table message add check (correlation_id <> 'unwanted')").await;
-    let stream = [StreamSelection { client: ClientId::new("default"), has_status: true }];
+    let stream = [StreamSelection { client: ClientId::new("default"), includes_status_events: true }];
     database.store.events.poll_streams(&stream).await.unwrap();
     let invalid = [
         ("{\"email\": ".to_owned(), "request: is not JSON"),

@@ -13,7 +13,7 @@ use http::{HeaderMap, Request, Response};
 use tonic::body::Body;
 use tower::Service;
 
-use crate::{api::errors, intake::with_call_limit};
+use crate::{api::errors, intake::with_call_timeout};
 
 /// Ends each call at the caller's deadline or after `max_timeout`, whichever comes first.
 #[derive(Clone, Debug)]
@@ -43,7 +43,7 @@ where
             // Poll once without a timer: a timer rounds up to the next tick, which may be after the caller's deadline.
             return Box::pin(async move { answer.now_or_never().unwrap_or_else(deadline_response) });
         }
-        let answer = tokio::time::timeout(limit, with_call_limit(limit, answer));
+        let answer = tokio::time::timeout(limit, with_call_timeout(limit, answer));
         Box::pin(async move { answer.await.unwrap_or_else(|_| deadline_response()) })
     }
 }

@@ -39,12 +39,12 @@ struct Run<'a> {
 
 /// Returns the clients for which `policy.resend_blocked` is on.
 pub(crate) fn resending_clients(settings: &Settings) -> ResendingClients<'_> {
-    let is_default = settings.policy.resend_blocked;
+    let resends_by_default = settings.policy.resend_blocked;
     let exceptions = settings
         .clients
         .iter()
-        .filter(|(_, client)| client.policy.applied_to(&settings.policy).resend_blocked != is_default);
-    ResendingClients { is_default, exceptions: exceptions.map(|(name, _)| name.as_str()).collect() }
+        .filter(|(_, client)| client.policy.applied_to(&settings.policy).resend_blocked != resends_by_default);
+    ResendingClients { resends_by_default, exceptions: exceptions.map(|(name, _)| name.as_str()).collect() }
 }
 
 impl Operator {
@@ -99,7 +99,7 @@ impl Operator {
                 Ok(Ok(copy)) => {
                     tracing::info!(message_id = %copy, first_message_id = %id, %provider, "a blocked email was sent again");
                     run.count_copy(message, &recipients);
-                    self.store.events.settle_blocked(id, &recipients, Some(copy)).await?;
+                    self.store.events.dequeue_blocked(id, &recipients, Some(copy)).await?;
                 }
                 // The bounce arrived before the provider's response to the send was stored. The next run tries again.
                 Ok(Err(ResendSkip::NotAccepted)) if first.status == Status::InProcess => {}
@@ -116,7 +116,7 @@ impl Operator {
 
     async fn give_up(&self, id: MessageId, recipients: &[RecipientIndex], reason: &str) -> Result<(), StoreError> {
         tracing::info!(message_id = %id, reason, "a blocked email is not sent again");
-        self.store.events.settle_blocked(id, recipients, None).await
+        self.store.events.dequeue_blocked(id, recipients, None).await
     }
 }
 

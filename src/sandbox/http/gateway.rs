@@ -130,7 +130,7 @@ impl Gateway {
             message_id: message_id.to_owned(),
             postrider_id: email.message_id.clone(),
             subject: email.subject.clone(),
-            properties: headers_without_credentials(headers),
+            http_headers: headers_without_credentials(headers),
             ..Mail::new(self.server.name.clone(), MailContent::Json(body))
         };
         self.server.receive(mail, if key.is_empty() { message_id } else { key })

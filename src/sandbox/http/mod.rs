@@ -91,7 +91,7 @@ const KNOWN_FAULTS: &str = "none, refuse, status:503, status:503:30 (with Retry-
 impl ProviderFault for Fault {
     const REFUSE: Self = Fault::Refuse;
 
-    const OFFERED: &'static [&'static str] = &[
+    const BUTTON_FAULTS: &'static [&'static str] = &[
         "none",
         "refuse",
         "status:503",
@@ -175,7 +175,7 @@ mod tests {
 
     #[test]
     fn every_offered_fault_is_read_and_written_back() {
-        for text in Fault::OFFERED {
+        for text in Fault::BUTTON_FAULTS {
             let fault: Fault = text.parse().expect(text);
             assert_eq!(fault.to_string(), *text);
         }

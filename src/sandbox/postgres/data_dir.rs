@@ -15,7 +15,7 @@ use super::binaries::Account;
 use crate::sandbox::SandboxError;
 
 /// The prefix of temporary folders.
-const PREFIX: &str = "postrider-postgres-";
+const TEMPORARY_FOLDER_PREFIX: &str = "postrider-postgres-";
 
 const PASSWORD_FILE: &str = "password";
 
@@ -43,7 +43,7 @@ impl DataDir {
             Some(dir) => std::path::absolute(dir).map_err(folder_error(dir))?,
             None => {
                 remove_leftovers();
-                env::temp_dir().join(format!("{PREFIX}{}", random_hex(8)))
+                env::temp_dir().join(format!("{TEMPORARY_FOLDER_PREFIX}{}", random_hex(8)))
             }
         };
         // Postgres must be able to enter it when it runs as another account.
@@ -62,7 +62,7 @@ impl DataDir {
     }
 
     /// Where a cluster is created before it is renamed to `data`, so that an unfinished one is never used.
-    pub(super) fn unfinished(&self) -> PathBuf {
+    pub(super) fn unfinished_data(&self) -> PathBuf {
         self.path.join("data.new")
     }
 
@@ -99,13 +99,13 @@ impl DataDir {
 
     /// Creates an empty folder for a new cluster, owned by the account.
     pub(super) fn clear_unfinished(&self, account: Option<&Account>) -> Result<(), SandboxError> {
-        let path = self.unfinished();
+        let path = self.unfinished_data();
         create_empty_folder(&path, account).map_err(folder_error(&path))
     }
 
     /// Renames the finished cluster to `data`.
     pub(super) fn finish(&self) -> Result<(), SandboxError> {
-        fs::rename(self.unfinished(), self.data()).map_err(folder_error(&self.data()))
+        fs::rename(self.unfinished_data(), self.data()).map_err(folder_error(&self.data()))
     }
 
     /// Opens the log for appending.
@@ -183,7 +183,7 @@ fn set_owner(path: &Path, account: Option<&Account>) -> io::Result<()> {
 /// Removes the temporary folders that killed programs left behind. Errors are ignored.
 fn remove_leftovers() {
     let entries = fs::read_dir(env::temp_dir()).into_iter().flatten().flatten();
-    for entry in entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(PREFIX)) {
+    for entry in entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(TEMPORARY_FOLDER_PREFIX)) {
         // Remove only real folders that we own and nobody else can write to. In any other folder, another user could
         // have planted the content.
         let is_ours = entry.metadata().is_ok_and(|metadata| {
@@ -192,7 +192,7 @@ fn remove_leftovers() {
                 && metadata.permissions().mode() & 0o22 == 0
         });
         if is_ours
-            && is_older(&entry.path().join("lock"), CREATION_GRACE_PERIOD)
+            && is_older_than(&entry.path().join("lock"), CREATION_GRACE_PERIOD)
             && let Ok(Some(_lock)) = lock(&entry.path(), 1)
             && !entry.path().join("data/postmaster.pid").exists()
         {
@@ -201,7 +201,7 @@ fn remove_leftovers() {
     }
 }
 
-fn is_older(path: &Path, age: Duration) -> bool {
+fn is_older_than(path: &Path, age: Duration) -> bool {
     let modified = fs::metadata(path).and_then(|metadata| metadata.modified());
     modified.is_ok_and(|at| at.elapsed().is_ok_and(|elapsed| elapsed > age))
 }

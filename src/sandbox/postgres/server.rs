@@ -68,6 +68,7 @@ impl Server {
             _ => newest,
         };
         let password = folder.password(account.as_ref())?;
+        // `launch_at_a_free_port` sets the port.
         let running = Mutex::new(Running { port: 0, process: None });
         let settings = settings(options);
         let server = Self { binaries, account, password, settings, running, folder };
@@ -149,7 +150,7 @@ impl Server {
         self.folder.clear_unfinished(self.account.as_ref())?;
         self.check_access()?;
         let mut command = self.program("initdb");
-        command.arg("--pgdata").arg(self.folder.unfinished()).arg("--pwfile").arg(self.folder.password_file());
+        command.arg("--pgdata").arg(self.folder.unfinished_data()).arg("--pwfile").arg(self.folder.password_file());
         // Use cleartext password authentication over loopback, because SCRAM takes a debug build 0.2 s per connection.
         command.args(["--username=postgres", "--auth-local=scram-sha-256", "--auth-host=password"]);
         command.args(["--encoding=UTF8", "--locale=C"]);
@@ -163,7 +164,7 @@ impl Server {
     /// Checks that the account that Postgres runs as can enter the data folder.
     fn check_access(&self) -> Result<(), SandboxError> {
         let Some(account) = &self.account else { return Ok(()) };
-        let entered = prepare(Command::new("true"), Some(account), &self.folder.unfinished()).status();
+        let entered = prepare(Command::new("true"), Some(account), &self.folder.unfinished_data()).status();
         match entered {
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
                 Err(SandboxError::Unreachable(self.folder.path.clone(), account.name.clone()))
@@ -201,15 +202,15 @@ impl Server {
     }
 
     fn launch_at_a_free_port(&self, preferred: Option<u16>) -> Result<(), SandboxError> {
-        let mut tried = 0;
+        let mut tries = 0;
         loop {
             let preferred = preferred.filter(|&port| TcpListener::bind(("127.0.0.1", port)).is_ok());
             let port = preferred.map_or_else(free_port, Ok)?;
             self.running.lock().port = port;
-            tried += 1;
+            tries += 1;
             match self.launch() {
                 // Another process took the port first, so try another port.
-                Err(_) if tried < PORT_TRIES && TcpListener::bind(("127.0.0.1", port)).is_err() => {}
+                Err(_) if tries < PORT_TRIES && TcpListener::bind(("127.0.0.1", port)).is_err() => {}
                 result => return result,
             }
         }
@@ -232,8 +233,8 @@ impl Server {
             command.arg("-c").arg(format!("{name}={value}"));
         }
         let log = self.folder.open_log()?;
-        let copy = log.try_clone().map_err(|source| SandboxError::Folder(self.folder.log(), source))?;
-        command.stdin(Stdio::null()).stdout(copy).stderr(log).process_group(0);
+        let stdout = log.try_clone().map_err(|source| SandboxError::Folder(self.folder.log(), source))?;
+        command.stdin(Stdio::null()).stdout(stdout).stderr(log).process_group(0);
         Ok(prepare(command, self.account.as_ref(), &self.folder.data()))
     }
 
@@ -279,7 +280,7 @@ fn copy_cluster(template: &Path, folder: &DataDir, account: Option<&Account>) ->
     folder.copy_password(template)?;
     folder.clear_unfinished(account)?;
     let mut copy = prepare(Command::new("cp"), account, &folder.path);
-    copy.arg("-R").arg(template.join("data/.")).arg(folder.unfinished());
+    copy.arg("-R").arg(template.join("data/.")).arg(folder.unfinished_data());
     run("cp", copy)?;
     folder.finish()
 }
@@ -316,8 +317,8 @@ fn free_port() -> Result<u16, SandboxError> {
 
 /// Whether `setpriv` is available: with it the system stops the server when this program is killed (Linux).
 fn has_setpriv() -> bool {
-    let probe = Command::new("setpriv").args(["--pdeathsig", "INT", "--", "true"]).stderr(Stdio::null()).status();
-    probe.is_ok_and(|status| status.success())
+    let result = Command::new("setpriv").args(["--pdeathsig", "INT", "--", "true"]).stderr(Stdio::null()).status();
+    result.is_ok_and(|status| status.success())
 }
 
 /// A child process that is spawned and waited for by a dedicated thread.

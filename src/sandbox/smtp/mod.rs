@@ -81,7 +81,7 @@ impl SmtpServer {
         let headers = MessageParser::new()
             .header_id(HeaderName::MessageId)
             .header_text(HeaderName::Subject)
-            .header_raw(POSTRIDER_ID)
+            .header_raw(POSTRIDER_ID_HEADER)
             .default_header_ignore();
         let shared = Arc::new(Shared { server: server.clone(), options, tls, headers });
         let accepting =
@@ -91,7 +91,7 @@ impl SmtpServer {
 }
 
 /// The header that carries Postrider's message ID in a MIME email.
-const POSTRIDER_ID: &str = "X-Postrider-Id";
+const POSTRIDER_ID_HEADER: &str = "X-Postrider-Id";
 
 /// The state that all sessions of one server share.
 struct Shared {
@@ -123,7 +123,7 @@ impl Shared {
         let message_id = headers.as_ref().and_then(|headers| headers.message_id()).unwrap_or_default().to_owned();
         let subject = headers.as_ref().and_then(|headers| headers.subject()).unwrap_or_default().to_owned();
         let postrider_id =
-            headers.as_ref().and_then(|headers| headers.header_raw(POSTRIDER_ID)).unwrap_or_default().trim();
+            headers.as_ref().and_then(|headers| headers.header_raw(POSTRIDER_ID_HEADER)).unwrap_or_default().trim();
         // Deduplicate by Postrider's ID if there is one, because clients may give several emails the same Message-ID.
         let identity = if postrider_id.is_empty() { &message_id } else { postrider_id };
         let mail = Mail {

@@ -20,7 +20,7 @@ const MAX_DATA_LINE_BYTES: usize = 998;
 struct Session {
     shared: Arc<Shared>,
     stream: SmtpStream,
-    secure: bool,
+    is_tls: bool,
     greeted: bool,
     authenticated: bool,
     envelope: Option<Envelope>,
@@ -35,11 +35,11 @@ enum Next {
 
 /// Serves a connection to its end. An error affects only this connection.
 pub(super) async fn serve(shared: Arc<Shared>, mut stream: Box<dyn Transport>) -> io::Result<()> {
-    let secure = shared.options.is_implicit_tls();
-    if secure {
+    let is_tls = shared.options.is_implicit_tls();
+    if is_tls {
         stream = begin_tls(&shared, stream).await?;
     }
-    let mut session = Session::new(shared, stream, secure);
+    let mut session = Session::new(shared, stream, is_tls);
     let greeted = session.greet().await?;
     while greeted && session.run().await? {
         // STARTTLS restarts the session, without a second greeting (RFC 3207, section 4.2).
@@ -56,9 +56,9 @@ async fn begin_tls(shared: &Shared, stream: Box<dyn Transport>) -> io::Result<Bo
 }
 
 impl Session {
-    fn new(shared: Arc<Shared>, stream: Box<dyn Transport>, secure: bool) -> Self {
+    fn new(shared: Arc<Shared>, stream: Box<dyn Transport>, is_tls: bool) -> Self {
         let stream = SmtpStream::new(stream, Syntax::Strict);
-        Self { shared, stream, secure, greeted: false, authenticated: false, envelope: None }
+        Self { shared, stream, is_tls, greeted: false, authenticated: false, envelope: None }
     }
 
     /// Sends the greeting. Returns whether the session continues.
@@ -130,7 +130,7 @@ impl Session {
         if verb == Verb::Helo {
             return self.reply(format!("250 {}", self.shared.server.name));
         }
-        let extensions: &[&str] = if self.shared.tls.is_some() && !self.secure {
+        let extensions: &[&str] = if self.shared.tls.is_some() && !self.is_tls {
             &["STARTTLS"]
         } else if self.shared.options.credentials.is_some() {
             &[SaslCredentials::EXTENSION]
@@ -142,7 +142,7 @@ impl Session {
     }
 
     async fn start_tls(&mut self) -> io::Result<Next> {
-        if self.shared.tls.is_none() || self.secure {
+        if self.shared.tls.is_none() || self.is_tls {
             return self.reply("502 5.5.1 TLS is not available");
         }
         self.stream.reply("220 2.0.0 go ahead");
@@ -154,7 +154,7 @@ impl Session {
         let Some(credentials) = self.shared.options.credentials.clone() else {
             return self.reply("502 5.5.1 authentication is not available");
         };
-        if self.shared.tls.is_some() && !self.secure {
+        if self.shared.tls.is_some() && !self.is_tls {
             return self.reply("538 5.7.11 encryption is required");
         }
         if self.authenticated || self.envelope.is_some() {
@@ -298,11 +298,11 @@ impl Session {
         if has_long_line(&data) {
             return self.reply("554 5.6.0 a line is longer than 998 octets");
         }
-        self.dot(envelope, data.into()).await
+        self.reply_to_dot(envelope, data.into()).await
     }
 
     /// Replies to the final dot.
-    async fn dot(&mut self, envelope: Envelope, data: Bytes) -> io::Result<Next> {
+    async fn reply_to_dot(&mut self, envelope: Envelope, data: Bytes) -> io::Result<Next> {
         let fault = self.shared.server.fault();
         let delay = match &*fault {
             Fault::DropAfterDot { stored } => {

@@ -28,7 +28,11 @@ use super::{
     messages::{Frame, Frames},
 };
 
-const READ_BYTES: usize = 64 << 10;
+const READ_BUFFER_BYTES: usize = 64 << 10;
+
+/// The tags of frames from the server.
+const AUTHENTICATION: u8 = b'R';
+const READY_FOR_QUERY: u8 = b'Z';
 
 /// The codes of authentication requests.
 const AUTHENTICATED: i32 = 0;
@@ -39,7 +43,7 @@ const SASL: i32 = 10;
 /// A logged-in connection in replication mode. It has no timeouts of its own: callers must set them.
 pub(super) struct ReplicationConnection {
     socket: Box<dyn Socket>,
-    chunk: Vec<u8>,
+    read_buffer: Vec<u8>,
     frames: Frames,
 }
 
@@ -50,7 +54,7 @@ impl ReplicationConnection {
         // placeholders replace them.
         let url = options.clone().username("user").host("host").to_url_lossy();
         let socket = negotiate_tls(connect(options, &url).await?, options, &url).await?;
-        let mut connection = Self { socket, chunk: vec![0; READ_BYTES], frames: Frames::default() };
+        let mut connection = Self { socket, read_buffer: vec![0; READ_BUFFER_BYTES], frames: Frames::default() };
         let user = options.get_username();
         let timeout_ms = timeout.as_millis().to_string();
         let parameters = [
@@ -64,8 +68,7 @@ impl ReplicationConnection {
         connection.send(|out| frontend::startup_message(parameters, out)).await?;
         let password: Vec<u8> = percent_decode_str(url.password().unwrap_or_default()).collect();
         connection.log_in(user, &password).await?;
-        // Skip frames until ReadyForQuery.
-        while connection.receive().await?.into_result()?.tag != b'Z' {}
+        connection.wait_until_ready().await?;
         Ok(connection)
     }
 
@@ -81,9 +84,19 @@ impl ReplicationConnection {
             if let Some(frame) = self.frames.take()? {
                 return Ok(frame);
             }
-            match self.socket.read(&mut self.chunk.as_mut_slice()).await? {
+            match self.socket.read(&mut self.read_buffer.as_mut_slice()).await? {
                 0 => return Err(io::Error::other("the server has closed the replication connection").into()),
-                count => self.frames.add(&self.chunk[..count]),
+                count => self.frames.add(&self.read_buffer[..count]),
+            }
+        }
+    }
+
+    /// Skips the frames that follow the login, until the server is ready for a command.
+    async fn wait_until_ready(&mut self) -> sqlx::Result<()> {
+        loop {
+            let frame = self.receive().await?.into_result()?;
+            if frame.tag == READY_FOR_QUERY {
+                return Ok(());
             }
         }
     }
@@ -114,7 +127,7 @@ impl ReplicationConnection {
     /// Returns the code and the data of the server's next authentication request.
     async fn authentication_request(&mut self) -> sqlx::Result<(i32, Bytes)> {
         loop {
-            if let Frame { tag: b'R', mut body } = self.receive().await?.into_result()? {
+            if let Frame { tag: AUTHENTICATION, mut body } = self.receive().await?.into_result()? {
                 return Ok((body.try_get_i32().map_err(sqlx::Error::protocol)?, body));
             }
         }
@@ -150,6 +163,7 @@ async fn negotiate_tls(
     frontend::ssl_request(&mut request);
     write_all(&mut socket, &request).await?;
     socket.read(&mut answer.as_mut_slice()).await?;
+    // The server answers "S" if it supports TLS, and "N" if it does not.
     match (&answer, mode) {
         (b"S", _) => {}
         (b"N", PgSslMode::Prefer) => return Ok(socket),

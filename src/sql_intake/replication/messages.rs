@@ -17,6 +17,11 @@ const PREFIX: &[u8] = b"postrider_intake\0";
 
 pub(super) const POSTGRES_EPOCH: OffsetDateTime = datetime!(2000-01-01 0:00 UTC);
 
+/// The tag of a frame that reports an error, and the types of two of its fields.
+const ERROR_RESPONSE: u8 = b'E';
+const CODE_FIELD: u8 = b'C';
+const MESSAGE_FIELD: u8 = b'M';
+
 /// The SQLSTATE prefixes of transient errors: connection, transaction conflict, resources, the state of the slot,
 /// operator intervention, and I/O.
 const TEMPORARY_ERRORS: [&str; 6] = ["08", "40", "53", "55", "57", "58030"];
@@ -50,11 +55,11 @@ pub(super) struct Frame {
 impl Frame {
     /// The SQLSTATE, if this is an error.
     pub(crate) fn error_code(&self) -> Option<Cow<'_, str>> {
-        self.error_field(b'C')
+        self.error_field(CODE_FIELD)
     }
 
     pub(crate) fn into_result(self) -> sqlx::Result<Self> {
-        match self.error_field(b'M') {
+        match self.error_field(MESSAGE_FIELD) {
             Some(message) => Err(io::Error::other(message).into()),
             None => Ok(self),
         }
@@ -63,7 +68,7 @@ impl Frame {
     /// Decodes a frame of the replication stream.
     pub(crate) fn into_event(self) -> sqlx::Result<LogEvent> {
         if self.error_code().is_some_and(|code| !is_temporary(&code)) {
-            return Ok(LogEvent::Undecodable(self.error_field(b'M').unwrap_or_default().into_owned()));
+            return Ok(LogEvent::Undecodable(self.error_field(MESSAGE_FIELD).unwrap_or_default().into_owned()));
         }
         match self.into_result()? {
             // CopyData.
@@ -75,7 +80,7 @@ impl Frame {
     }
 
     fn error_field(&self, kind: u8) -> Option<Cow<'_, str>> {
-        if self.tag != b'E' {
+        if self.tag != ERROR_RESPONSE {
             return None;
         }
         let mut fields = self.body.split(|byte| *byte == 0);
@@ -153,6 +158,7 @@ fn decode_pgoutput(mut body: Bytes) -> Result<LogEvent, TryGetError> {
             let at = POSTGRES_EPOCH.saturating_add(time::Duration::microseconds(body.try_get_i64()?));
             Ok(LogEvent::Commit { end_lsn, at })
         }
+        // A logical decoding message.
         b'M' => {
             let is_transactional = body.try_get_u8()? == 1;
             let _lsn = body.try_get_i64()?;

@@ -26,6 +26,9 @@ pub(super) const APPLICATION_NAME: &str = "postrider intake";
 /// The SQLSTATE for a slot that another process reads.
 const OBJECT_IN_USE: &str = "55006";
 
+/// The first byte of the message in which a client reports its positions.
+const STANDBY_STATUS_UPDATE: u8 = b'r';
+
 /// A replication slot that is being read. Dropping it releases the slot.
 pub(super) struct LogStream {
     connection: ReplicationConnection,
@@ -90,7 +93,7 @@ impl LogStream {
     /// Sends a standby status update, which lets the slot advance to `flushed_lsn`.
     pub(crate) async fn confirm(&mut self, flushed_lsn: i64) -> sqlx::Result<()> {
         let now_us = (OffsetDateTime::now_utc() - POSTGRES_EPOCH).whole_microseconds() as i64;
-        let mut update = vec![b'r'];
+        let mut update = vec![STANDBY_STATUS_UPDATE];
         // The written, flushed and applied positions, then the current time.
         for field in [self.received_lsn, flushed_lsn, flushed_lsn, now_us] {
             update.put_i64(field);

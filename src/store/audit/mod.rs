@@ -161,6 +161,7 @@ impl AuditLog {
         message: Option<MessageId>,
     ) -> Result<(), StoreError> {
         let target = AuditTarget { messages: message.into_iter().collect(), ..AuditTarget::default() };
+        // The result is empty rather than `None`, which would mean that the action is still running.
         let entry = NewEntry { key: Uuid::now_v7(), actor, action, target: &target, result: Some("") };
         match message.filter(|_| action == AuditAction::ViewContent) {
             Some(id) => self.database.general_pool.with_retries("audit", || self.insert_view(&entry, id)).await,

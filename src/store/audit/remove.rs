@@ -12,22 +12,22 @@ pub struct AuditRetention {
     log: AuditLog,
     settings: config::Retention,
     /// The oldest day that the last complete run has kept.
-    done_until: Option<Day>,
+    last_cutoff_day: Option<Day>,
 }
 
 impl AuditRetention {
     /// Creates the job. It removes nothing until it is run.
     pub fn new(log: AuditLog, settings: config::Retention) -> Self {
-        Self { log, settings, done_until: None }
+        Self { log, settings, last_cutoff_day: None }
     }
 
     /// Removes the entries of whole days, in batches. After a complete run, it does nothing until the next day's
     /// entries have expired.
     pub async fn run_once(&mut self) -> Result<(), StoreError> {
-        if self.done_until == Some(Day::from_time(self.log.database.clock.now() - self.settings.audit_log)) {
+        if self.last_cutoff_day == Some(Day::from_time(self.log.database.clock.now() - self.settings.audit_log)) {
             return Ok(());
         }
-        let until = Day::from_time(self.log.database.read_time().await? - self.settings.audit_log);
+        let cutoff_day = Day::from_time(self.log.database.read_time().await? - self.settings.audit_log);
         let database = &self.log.database.slow_query_pool;
         let batch = self.settings.batch;
         let statement = || {
@@ -43,13 +43,13 @@ impl AuditRetention {
                     for update skip locked
                 ))
                 ",
-                until.start(),
+                cutoff_day.start(),
                 i64::from(batch)
             )
             .execute(database)
         };
         while database.with_retries("remove", statement).await?.rows_affected() == u64::from(batch) {}
-        self.done_until = Some(until);
+        self.last_cutoff_day = Some(cutoff_day);
         Ok(())
     }
 }

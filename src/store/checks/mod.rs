@@ -68,7 +68,7 @@ pub(crate) struct FailedAttempt {
 }
 
 /// How many of a provider's latest failed attempts are tracked.
-pub(super) const FAILED_ATTEMPTS: usize = 5;
+pub(super) const MAX_FAILED_ATTEMPTS: usize = 5;
 
 impl CheckStore {
     /// The record of each of these providers. Runs one SQL statement.
@@ -105,7 +105,7 @@ impl CheckStore {
     }
 
     /// Like `claim_check`, but for the regular test email.
-    pub(crate) async fn claim_email(
+    pub(crate) async fn claim_test_email(
         &self,
         provider: &ProviderName,
         record: &ProviderRecord,
@@ -276,7 +276,7 @@ impl CheckStore {
                 "#,
                 &ids,
                 provider,
-                FAILED_ATTEMPTS as i64
+                MAX_FAILED_ATTEMPTS as i64
             )
             .fetch_all(general)
         };

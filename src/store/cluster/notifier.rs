@@ -29,11 +29,14 @@ pub struct Notifier {
 #[derive(Debug, Default)]
 struct Shared {
     clock: Clock,
+    /// The reports that the dispatcher of this process has not read yet.
     due_work: Mutex<UnreadDueWork>,
     next_event: Notify,
+    /// The notifications that are still to be sent to other processes.
     for_others: Mutex<PeerMessage>,
     peer_message_ready: Notify,
     listening: AtomicBool,
+    /// The notifications from other processes that this one has not read yet.
     received: Mutex<PeerEvents>,
     has_received: Notify,
     test_request: Notify,

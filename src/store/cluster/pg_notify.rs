@@ -61,7 +61,7 @@ impl PeerListener {
 }
 
 /// A lane that has been due for longer than this is reported with its due time, so that receivers look back that far.
-const LATE: Duration = Duration::milliseconds(500);
+const LATE_AFTER: Duration = Duration::milliseconds(500);
 
 /// Encodes a notification: `7` for something due now in lane 7, `7@1764590400000` for something due at that many
 /// milliseconds since 1970 (in the future, or long ago), separated by commas.
@@ -91,7 +91,7 @@ fn encode(for_others: &PeerMessage) -> Option<String> {
 }
 
 fn encode_lane(lane: LaneId, due_at: OffsetDateTime, now: OffsetDateTime) -> String {
-    if due_at <= now && now - due_at < LATE {
+    if due_at <= now && now - due_at < LATE_AFTER {
         return lane.to_string();
     }
     format!("{lane}@{}", due_at.unix_timestamp_nanos() / 1_000_000)
@@ -113,6 +113,7 @@ fn decode(payload: &str, notifier: &Notifier) {
 fn decode_lane(entry: &str) -> Option<(LaneId, OffsetDateTime)> {
     let (lane, due_at) = match entry.split_once('@') {
         Some((lane, ms)) => (lane, OffsetDateTime::UNIX_EPOCH.checked_add(Duration::milliseconds(ms.parse().ok()?))?),
+        // `Notifier::add_due` reads `UNIX_EPOCH` as "due now".
         None => (entry, OffsetDateTime::UNIX_EPOCH),
     };
     Some((LaneId::new(lane.parse().ok()?), due_at))

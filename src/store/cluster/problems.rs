@@ -79,12 +79,12 @@ impl StoredProblem {
         Self {
             code: problem.code.as_str().to_owned(),
             severity: problem.severity.as_str().to_owned(),
-            subject: problem.subject.fields().map(|(name, value)| (name.to_owned(), storable(value))).collect(),
+            subject: problem.subject.fields().map(|(name, value)| (name.to_owned(), storable_text(value))).collect(),
             since: problem.since.map(StoredTime),
-            summary: storable(&problem.summary),
-            detail: storable(&problem.detail),
-            reply: storable(&problem.reply),
-            next_step: storable(&problem.next_step),
+            summary: storable_text(&problem.summary),
+            detail: storable_text(&problem.detail),
+            reply: storable_text(&problem.reply),
+            next_step: storable_text(&problem.next_step),
             example: problem.example.map(|id| id.to_string()),
         }
     }
@@ -105,7 +105,7 @@ impl StoredProblem {
 }
 
 /// Truncates a text and removes NUL, which would make Postgres refuse the JSON and with it the whole heartbeat.
-fn storable(text: &str) -> String {
+fn storable_text(text: &str) -> String {
     text.chars().filter(|character| *character != '\0').take(MAX_TEXT_CHARS).collect()
 }
 

@@ -57,7 +57,7 @@ impl Database {
             // Unnamed prepared statements are planned each time anyway.
             Pooling::Transaction => Runner::new(settings, servers, hot_path_size, Plans::PerCall),
         };
-        let slow_query_pool = general_pool.with_limit(LONG_TIMEOUT);
+        let slow_query_pool = general_pool.with_statement_timeout(LONG_TIMEOUT);
         Self {
             general_pool,
             hot_path_pool,
@@ -164,7 +164,7 @@ impl Database {
     }
 
     async fn migrate_in(&self, migrator: &mut Migrator, connection: &mut PgConnection) -> Result<(), MigrateError> {
-        sqlx::query!("select pg_advisory_xact_lock($1)", transaction::TABLES).execute(&mut *connection).await?;
+        sqlx::query!("select pg_advisory_xact_lock($1)", transaction::DDL_LOCK).execute(&mut *connection).await?;
         // Check first, because `create schema if not exists` needs the privilege to create schemas even if the schema
         // exists.
         let schema = quoted(&self.schema);

@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     config::{ClientIdentity, DatabaseTls, SslMode},
-    store::error::{ConnectError, has_code},
+    store::error::{CANNOT_CONNECT, ConnectError, has_code},
 };
 
 /// The SQLSTATE codes with which `pg_hba.conf` and PgBouncer refuse a connection because of TLS, among other reasons.
@@ -134,7 +134,7 @@ impl ServerEndpoint {
             _ => None,
         };
         let Some(cause) = cause else { return ConnectError::new(&self.name, error) };
-        let explained = ConnectError::with_code("08001", format!("{}: {}", self.name, tls::explain(cause)));
+        let explained = ConnectError::with_code(CANNOT_CONNECT, format!("{}: {}", self.name, tls::explain(cause)));
         match self.tls.mode {
             SslMode::Prefer => explained.with_note("sslmode=disable connects without TLS"),
             _ => explained,

@@ -27,7 +27,7 @@ pub(in crate::store) struct ListenConnection {
     server: usize,
     /// Notified when another connection of this process fails.
     suspects: watch::Receiver<Option<Instant>>,
-    limit: Duration,
+    statement_timeout: Duration,
 }
 
 impl Runner {
@@ -42,10 +42,10 @@ impl Runner {
     }
 
     async fn try_listen(&self, channel: &str) -> sqlx::Result<ListenConnection> {
-        let (servers, limit) = (self.servers.clone(), self.limit);
+        let (servers, limit) = (self.servers.clone(), self.statement_timeout);
         // Subscribe before connecting, so that the failure of another connection meanwhile is not missed.
         let suspects = servers.suspects.watch();
-        let server = servers.first();
+        let server = servers.first_to_try();
         let pool = PgPoolOptions::new()
             .max_connections(1)
             .idle_timeout(None)
@@ -56,7 +56,7 @@ impl Runner {
             let mut listener = PgListener::connect_with(&pool).await?;
             listener.eager_reconnect(false);
             listener.listen(channel).await?;
-            let mut listening = ListenConnection { listener, servers, server, suspects, limit };
+            let mut listening = ListenConnection { listener, servers, server, suspects, statement_timeout: limit };
             listening.expect_primary().await?;
             Ok::<_, sqlx::Error>(listening)
         };
@@ -81,7 +81,7 @@ impl ListenConnection {
     /// Fails if the server does not answer or is not the primary.
     async fn expect_primary(&mut self) -> sqlx::Result<()> {
         let answer = sqlx::raw_sql(WRITE_CHECK).fetch_one(&mut self.listener);
-        let row = timeout(self.limit, answer).await.map_err(|_| no_answer(self.limit))??;
+        let row = timeout(self.statement_timeout, answer).await.map_err(|_| no_answer(self.statement_timeout))??;
         let write_state: String = row.try_get(0)?;
         Ok(self.servers.expect_primary(self.server, &write_state)?)
     }

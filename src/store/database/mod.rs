@@ -52,7 +52,7 @@ const BACKOFF_DELAYS: [Duration; 4] =
     [Duration::from_millis(5), Duration::from_millis(20), Duration::from_millis(80), Duration::from_millis(320)];
 
 /// How many times a statement is retried immediately because its connection was unusable.
-const RECONNECTIONS: u32 = 2;
+const MAX_RECONNECTIONS: u32 = 2;
 
 /// The timeout for statements that read many rows or change tables. No caller waits for them.
 pub(super) const LONG_TIMEOUT: Duration = Duration::from_secs(10 * 60);
@@ -84,39 +84,43 @@ pub(super) struct Runner {
     servers: Arc<Servers>,
     pooling: Pooling,
     /// The SQL that applies the settings when a session begins; empty behind a pooler in transaction mode.
-    at_connect: Arc<str>,
+    session_setup_sql: Arc<str>,
     /// The SQL that applies the settings in each transaction; empty with session pooling.
-    at_begin: Arc<str>,
-    /// The timeout for each statement.
-    limit: Duration,
+    transaction_setup_sql: Arc<str>,
+    statement_timeout: Duration,
 }
 
 impl Runner {
     /// Creates the pool without connecting.
     pub(super) fn new(settings: &config::Database, servers: &Arc<Servers>, connections: u32, plans: Plans) -> Self {
-        let (at_connect, at_begin) = match settings.pooling {
+        let (session_setup_sql, transaction_setup_sql) = match settings.pooling {
             Pooling::Session => (session_settings_sql(settings, plans), String::new()),
             Pooling::Transaction => (String::new(), transaction_settings_sql(settings, plans)),
         };
-        let at_connect: Arc<str> = at_connect.into();
+        let session_setup_sql: Arc<str> = session_setup_sql.into();
         Self {
-            pool: ConnectionPool::new(servers.clone(), at_connect.clone(), connections, settings.acquire_timeout),
+            pool: ConnectionPool::new(
+                servers.clone(),
+                session_setup_sql.clone(),
+                connections,
+                settings.acquire_timeout,
+            ),
             servers: servers.clone(),
             pooling: settings.pooling,
-            at_connect,
-            at_begin: at_begin.into(),
-            limit: settings.statement_timeout,
+            session_setup_sql,
+            transaction_setup_sql: transaction_setup_sql.into(),
+            statement_timeout: settings.statement_timeout,
         }
     }
 
     /// Returns a runner on the same connections, with this timeout for each statement.
-    pub(super) fn with_limit(&self, limit: Duration) -> Self {
-        Self { limit, ..self.clone() }
+    pub(super) fn with_statement_timeout(&self, statement_timeout: Duration) -> Self {
+        Self { statement_timeout, ..self.clone() }
     }
 
     /// Returns a runner whose timeout is one second longer for each megabyte of parameters, to allow for slow networks.
     pub(super) fn for_payload_size(&self, bytes: usize) -> Self {
-        self.with_limit(self.limit + Duration::from_secs(bytes as u64 / 1_000_000))
+        self.with_statement_timeout(self.statement_timeout + Duration::from_secs(bytes as u64 / 1_000_000))
     }
 
     /// Opens a connection outside the pool, for statements that cannot run in a transaction. It has the session
@@ -124,14 +128,14 @@ impl Runner {
     /// timeout to each statement.
     pub(super) async fn dedicated_connection(&self) -> sqlx::Result<PgConnection> {
         let limit = self.pool.acquire_timeout();
-        let connected = timeout(limit, self.servers.connect(&self.at_connect)).await;
+        let connected = timeout(limit, self.servers.connect(&self.session_setup_sql)).await;
         Ok(connected.map_err(|_| self.servers.no_answer(limit))??.connection)
     }
 
     /// Begins a transaction of several statements. `settings` holds further settings, each ended by a semicolon. The
     /// transaction is rolled back if it is dropped without [`Tx::commit`].
     pub(super) async fn begin(&self, settings: &str) -> sqlx::Result<Tx> {
-        let mut connection = self.pool.borrow(self.limit).await?;
+        let mut connection = self.pool.borrow(self.statement_timeout).await?;
         let tx = connection.begin(self.begin_sql(settings), self.pool.acquire_timeout()).await;
         match tx {
             // Behind a pooler, `begin` is the statement that waits for a server connection.
@@ -147,12 +151,12 @@ impl Runner {
     /// Runs statements as one transaction in one round trip. Each ends with a semicolon and has no parameters; their
     /// results are ignored.
     pub(super) async fn transact(&self, statements: &str) -> sqlx::Result<()> {
-        self.pool.borrow(self.limit).await?.transact(self.begin_sql(&format!("{statements} commit"))).await
+        self.pool.borrow(self.statement_timeout).await?.transact(self.begin_sql(&format!("{statements} commit"))).await
     }
 
     /// The statements that begin a transaction, with further settings.
     pub(super) fn begin_sql(&self, settings: &str) -> AssertSqlSafe<String> {
-        AssertSqlSafe(format!("{BEGIN} {} {settings}", self.at_begin))
+        AssertSqlSafe(format!("{BEGIN} {} {settings}", self.transaction_setup_sql))
     }
 
     /// Runs a statement with retries. Retries a few times with backoff after a serialization failure or a deadlock, and
@@ -169,7 +173,7 @@ impl Runner {
         Run: Future<Output = sqlx::Result<T>>,
     {
         let mut delays = BACKOFF_DELAYS.into_iter();
-        let mut reconnections = 0..RECONNECTIONS;
+        let mut reconnections = 0..MAX_RECONNECTIONS;
         loop {
             match measured(operation, run()).await {
                 Err(error) if needs_another_connection(&error) => {
@@ -204,7 +208,7 @@ impl Runner {
         E: 'q + Execute<'q, Postgres>,
     {
         if self.pooling == Pooling::Session {
-            return self.pool.borrow(self.limit).await?.run(query).await;
+            return self.pool.borrow(self.statement_timeout).await?.run(query).await;
         }
         let mut tx = self.begin("").await?;
         let results = tx.run(query).await?;
@@ -222,7 +226,7 @@ impl Database {
             .max_connections(connections)
             .acquire_timeout(settings.acquire_timeout)
             .test_before_acquire(false)
-            .connect_lazy_with(servers.options_of(servers.first()).options(options))
+            .connect_lazy_with(servers.options_of(servers.first_to_try()).options(options))
     }
 }
 
@@ -282,13 +286,14 @@ impl<'c> Executor<'c> for &'c Runner {
     where
         'c: 'e,
     {
-        async move { self.pool.borrow(self.limit).await?.connection()?.prepare_with(sql, parameters).await }.boxed()
+        async move { self.pool.borrow(self.statement_timeout).await?.connection()?.prepare_with(sql, parameters).await }
+            .boxed()
     }
 
     fn describe<'e>(self, sql: SqlStr) -> BoxFuture<'e, sqlx::Result<Describe<Postgres>>>
     where
         'c: 'e,
     {
-        async move { self.pool.borrow(self.limit).await?.connection()?.describe(sql).await }.boxed()
+        async move { self.pool.borrow(self.statement_timeout).await?.connection()?.describe(sql).await }.boxed()
     }
 }

@@ -44,7 +44,7 @@ const PING_TIMEOUT: Duration = Duration::from_secs(2);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The maximum age of a connection, because the server's memory for a session only grows.
-const LIFETIME: Duration = Duration::from_secs(30 * 60);
+const MAX_CONNECTION_AGE: Duration = Duration::from_secs(30 * 60);
 
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 const MIN_CONNECT_DELAY: Duration = Duration::from_millis(10);
@@ -94,7 +94,7 @@ impl Manager for Connector {
     }
 
     async fn recycle(&self, open: &mut OpenConnection, _: &Metrics) -> RecycleResult<sqlx::Error> {
-        if open.opened_at.elapsed() > LIFETIME {
+        if open.opened_at.elapsed() > MAX_CONNECTION_AGE {
             return Err(RecycleError::message("the connection is too old"));
         }
         if self.servers.is_out_of_date(open.server, open.opened_at) {
@@ -169,7 +169,7 @@ impl ConnectionPool {
     }
 
     /// Lends a connection, with this timeout for each statement.
-    pub(super) async fn borrow(&self, limit: Duration) -> sqlx::Result<PooledConnection> {
+    pub(super) async fn borrow(&self, statement_timeout: Duration) -> sqlx::Result<PooledConnection> {
         let open = match timeout(self.acquire_timeout, self.connections.get()).await {
             Ok(Ok(open)) => open,
             Ok(Err(PoolError::Backend(error))) => return Err(error),
@@ -180,7 +180,7 @@ impl ConnectionPool {
         Ok(PooledConnection {
             open: Some(open),
             servers: self.connections.manager().servers.clone(),
-            limit,
+            statement_timeout,
             is_busy: false,
             is_in_transaction: false,
         })
@@ -226,7 +226,7 @@ pub(super) struct PooledConnection {
     /// `None` once the connection has turned out to be unusable.
     open: Option<Object<Connector>>,
     servers: Arc<Servers>,
-    limit: Duration,
+    statement_timeout: Duration,
     /// Whether a statement was started whose result is not known yet.
     is_busy: bool,
     is_in_transaction: bool,
@@ -238,7 +238,7 @@ impl PooledConnection {
     where
         E: Execute<'q, Postgres> + 'q,
     {
-        let (limit, servers) = (self.limit, self.servers.clone());
+        let (limit, servers) = (self.statement_timeout, self.servers.clone());
         let mut results = QueryResults::new();
         let mut stream = self.connection()?.fetch_many(query);
         let result = loop {
@@ -261,13 +261,13 @@ impl PooledConnection {
 
     /// Runs a whole transaction: `sql` contains all statements from `begin` to `commit`.
     pub(super) async fn transact(mut self, sql: AssertSqlSafe<String>) -> sqlx::Result<()> {
-        self.begin(sql, self.limit).await?;
+        self.begin(sql, self.statement_timeout).await?;
         self.is_in_transaction = false;
         Ok(())
     }
 
     pub(super) async fn commit(mut self) -> sqlx::Result<()> {
-        let (limit, servers) = (self.limit, self.servers.clone());
+        let (limit, servers) = (self.statement_timeout, self.servers.clone());
         let answer = wait_for(sqlx::raw_sql("commit").execute(self.connection()?), limit, &servers.suspects).await;
         self.discard_if_broken(answer)?;
         self.is_in_transaction = false;
@@ -306,7 +306,7 @@ impl Drop for PooledConnection {
         if !self.is_busy && !self.is_in_transaction {
             open.idle_since = Instant::now();
         } else if let Ok(runtime) = Handle::try_current() {
-            runtime.spawn(clean_up(open, self.servers.clone(), self.limit, self.is_in_transaction));
+            runtime.spawn(clean_up(open, self.servers.clone(), self.statement_timeout, self.is_in_transaction));
         } else {
             discard(open);
         }

@@ -16,7 +16,10 @@ use tokio::{sync::watch, task::spawn_blocking, time::sleep};
 use super::endpoint::ServerEndpoint;
 use crate::{
     config::{DatabaseUrl, Target, read_secret},
-    store::{StoreError, error::ConnectError},
+    store::{
+        StoreError,
+        error::{CANNOT_CONNECT, ConnectError},
+    },
 };
 
 /// The log target of earlier releases, kept so that operators' log filters still match.
@@ -123,7 +126,7 @@ impl Servers {
     /// Tries the servers in order, and returns the first connection that succeeds. The next try starts when a try has
     /// failed or has taken longer than `HEAD_START`.
     async fn connect_in_turn(&self, setup_sql: &str) -> Result<ServerConnection, ConnectError> {
-        let first = self.first();
+        let first = self.first_to_try();
         let mut remaining = (0..self.servers.len()).map(|index| (first + index) % self.servers.len()).peekable();
         let mut connecting = FuturesUnordered::new();
         let mut errors: Option<ConnectError> = None;
@@ -171,10 +174,13 @@ impl Servers {
 
     /// The error if no server has answered within `limit`.
     pub(in crate::store) fn no_answer(&self, limit: Duration) -> ConnectError {
-        ConnectError::with_code("08001", format!("{self}: no connection within {}", humantime::format_duration(limit)))
+        ConnectError::with_code(
+            CANNOT_CONNECT,
+            format!("{self}: no connection within {}", humantime::format_duration(limit)),
+        )
     }
 
-    pub(crate) fn first(&self) -> usize {
+    pub(crate) fn first_to_try(&self) -> usize {
         self.first.load(Ordering::Relaxed)
     }
 
@@ -188,7 +194,7 @@ impl Servers {
     /// Fails unless the server is the current primary. `write_state` is its answer to [`WRITE_CHECK`].
     pub(super) fn expect_primary(&self, server: usize, write_state: &str) -> Result<(), ConnectError> {
         let reason = match write_state {
-            "read-write" if self.first() == server => return Ok(()),
+            "read-write" if self.first_to_try() == server => return Ok(()),
             "read-write" => "another server is the primary",
             other => other,
         };
@@ -203,7 +209,7 @@ impl Servers {
         let check = if self.target == Target::Any { "" } else { WRITE_CHECK };
         let write_state = run_setup(&mut connection, &format!("{setup_sql} {check}")).await;
         let write_state = write_state.map_err(|error| ConnectError::new(name, &error))?;
-        if !accepts(self.target, write_state.as_deref()) {
+        if !matches_target(self.target, write_state.as_deref()) {
             server.record_read_only();
             return Err(ConnectError::read_only(name, write_state.as_deref().unwrap_or_default()));
         }
@@ -231,7 +237,7 @@ impl fmt::Display for Servers {
     }
 }
 
-fn accepts(target: Target, write_state: Option<&str>) -> bool {
+fn matches_target(target: Target, write_state: Option<&str>) -> bool {
     match target {
         Target::Any => true,
         Target::ReadWrite => write_state == Some("read-write"),

@@ -155,7 +155,7 @@ const SETTINGS: [(&str, &str); 5] = [
 
 /// The statements are written for this isolation level, whatever the server's default. Within a transaction, setting
 /// the default affects only the next one, so a transaction has to name the level when it begins.
-const SESSION_LEVEL: (&str, &str) = ("default_transaction_isolation", "\"read committed\"");
+const SESSION_ISOLATION_LEVEL: (&str, &str) = ("default_transaction_isolation", "\"read committed\"");
 
 pub(super) const BEGIN: &str = "begin isolation level read committed;";
 
@@ -168,15 +168,15 @@ const KEEP_MEMORY: &str = " select where octet_length(repeat(repeat('x', 1024), 
 
 /// The settings that a session begins with, each statement ended by a semicolon.
 pub(super) fn session_settings_sql(settings: &config::Database, plans: Plans) -> String {
-    statements("set", settings, &[plans.settings(), &[SESSION_LEVEL]].concat()) + KEEP_MEMORY
+    set_statements("set", settings, &[plans.settings(), &[SESSION_ISOLATION_LEVEL]].concat()) + KEEP_MEMORY
 }
 
 /// The settings that each transaction begins with behind a pooler in transaction mode.
 pub(super) fn transaction_settings_sql(settings: &config::Database, plans: Plans) -> String {
-    statements("set local", settings, plans.settings())
+    set_statements("set local", settings, plans.settings())
 }
 
-fn statements(set: &str, settings: &config::Database, more: &[(&str, &str)]) -> String {
+fn set_statements(set: &str, settings: &config::Database, more: &[(&str, &str)]) -> String {
     // Search `pg_temp` last instead of first, so that a leftover temporary table cannot shadow one of ours.
     let path = format!("{}, pg_temp", quoted(&settings.schema));
     let all = [&[("search_path", &*path)], &SETTINGS[..], more].concat();
@@ -190,20 +190,20 @@ pub(in crate::store) fn quoted(name: &str) -> String {
 
 /// The advisory lock for DDL: migrations and the creation of partitions. This lock and those below are all held for one
 /// transaction. The value is "postrid" in ASCII.
-pub(in crate::store) const TABLES: i64 = 0x0070_6f73_7472_6964;
+pub(in crate::store) const DDL_LOCK: i64 = 0x0070_6f73_7472_6964;
 
 /// The advisory lock for emptying the partitions of one day.
-pub(in crate::store) const EMPTY_DAY: i64 = TABLES + 1;
+pub(in crate::store) const EMPTY_DAY_LOCK: i64 = DDL_LOCK + 1;
 
 /// The advisory lock for compacting the tally.
-pub(in crate::store) const COMPACT_TALLY: i64 = TABLES + 2;
+pub(in crate::store) const COMPACT_TALLY_LOCK: i64 = DDL_LOCK + 2;
 
 /// The advisory lock for storing copies of messages, so that each process sees the copies of the others.
-pub(in crate::store) const COPIES: i64 = TABLES + 3;
+pub(in crate::store) const COPIES_LOCK: i64 = DDL_LOCK + 3;
 
 /// The advisory lock for assigning positions to delivery events and status events, so that they follow commit order.
-pub(in crate::store) const EVENT_POSITIONS: i64 = TABLES + 10;
+pub(in crate::store) const EVENT_POSITIONS_LOCK: i64 = DDL_LOCK + 10;
 
 /// The advisory lock for erasing delivery events. Code that stores events takes it in shared mode, so that a message is
 /// not erased between being read and getting its events.
-pub(in crate::store) const ERASE_EVENTS: i64 = TABLES + 11;
+pub(in crate::store) const ERASE_EVENTS_LOCK: i64 = DDL_LOCK + 11;

@@ -6,6 +6,8 @@
 --  $1, $2  the client of each stream, and whether the stream includes status events
 --  $3      the minimum remaining time of a subscription that needs no renewal
 --  $4      the number of kinds of status events
+--
+-- `status_log(client)` is the key under which `delivery_event_removed` records the removed status events of a client.
 select
     coalesce(removed.position, 0) as "removed!",
     greatest((select max(position) from delivery_event where client = input.client), removed.position, 0) as "newest!",

@@ -24,6 +24,7 @@ impl EventId {
     /// Parses an ID from its `Display` form.
     pub fn parse(text: &str) -> Option<Self> {
         let hex = text.strip_prefix("evt_")?;
+        // 32 hex digits for the message ID, and 16 for the fingerprint.
         if hex.len() != 48 {
             return None;
         }

@@ -11,18 +11,18 @@ use crate::{
 };
 
 /// An event younger than this may have arrived before the outcome of its attempt was written.
-const RECENT: Duration = Duration::from_secs(10);
+const RECENT_EVENT_AGE: Duration = Duration::from_secs(10);
 
 /// How long to wait before the message of a recent event is looked up a second time.
-const SETTLE_WAIT: Duration = Duration::from_secs(1);
+const SECOND_LOOKUP_DELAY: Duration = Duration::from_secs(1);
 
 impl EventLog {
     /// Fills in our message id for events that lack it, if their message is found. Runs no statement if all have it.
     pub(super) async fn add_message_ids(&self, events: &mut [IncomingEvent]) -> Result<(), StoreError> {
         self.look_up_provider_ids(events).await?;
-        let recent_since = self.database.clock.now() - RECENT;
+        let recent_since = self.database.clock.now() - RECENT_EVENT_AGE;
         if events.iter().any(|incoming| id_to_look_up(incoming).is_some() && incoming.event.at > recent_since) {
-            tokio::time::sleep(SETTLE_WAIT).await;
+            tokio::time::sleep(SECOND_LOOKUP_DELAY).await;
             self.look_up_provider_ids(events).await?;
         }
         Ok(())

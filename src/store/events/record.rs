@@ -28,10 +28,10 @@ use crate::{
 };
 
 /// The maximum number of events that one transaction stores.
-const BATCH: usize = 2_000;
+const MAX_BATCH_EVENTS: usize = 2_000;
 
 /// The maximum length of an event's code, in characters.
-const CODE_LIMIT: usize = 64;
+const MAX_CODE_CHARS: usize = 64;
 
 /// A timestamp further in the future than this is treated as wrong.
 const CLOCK_TOLERANCE: Duration = Duration::from_hours(24);
@@ -52,7 +52,7 @@ struct Call {
 impl EventRecorder {
     /// Starts a task, which ends when the last clone is dropped.
     pub fn new(log: EventLog, settings: &config::Suppression) -> Self {
-        let (queue, calls) = mpsc::channel(BATCH);
+        let (queue, calls) = mpsc::channel(MAX_BATCH_EVENTS);
         tokio::spawn(commit_in_groups(log.clone(), settings.complaints, calls));
         Self { log, queue }
     }
@@ -75,10 +75,10 @@ fn process_stopping() -> StoreError {
 
 async fn commit_in_groups(log: EventLog, complaints: ComplaintScope, mut calls: mpsc::Receiver<Call>) {
     let mut group: Vec<Call> = Vec::new();
-    while calls.recv_many(&mut group, BATCH).await > 0 {
+    while calls.recv_many(&mut group, MAX_BATCH_EVENTS).await > 0 {
         let events: Vec<&IncomingEvent> = group.iter().flat_map(|call| &call.events).collect();
         let mut result = Ok(());
-        for batch in events.chunks(BATCH) {
+        for batch in events.chunks(MAX_BATCH_EVENTS) {
             result =
                 log.database.general_pool.with_retries("record_events", || log.store_events(batch, complaints)).await;
             if result.is_err() {
@@ -96,7 +96,7 @@ impl EventLog {
     /// Stores a batch of events in one transaction.
     async fn store_events(&self, events: &[&IncomingEvent], complaints: ComplaintScope) -> sqlx::Result<()> {
         let lock_out_erasure =
-            format!("{BY_INDEX} select pg_advisory_xact_lock_shared({});", transaction::ERASE_EVENTS);
+            format!("{BY_INDEX} select pg_advisory_xact_lock_shared({});", transaction::ERASE_EVENTS_LOCK);
         let mut tx = self.database.general_pool.begin(&lock_out_erasure).await?;
         let messages = find_messages(&mut tx, events).await?;
 
@@ -115,7 +115,7 @@ impl EventLog {
             columns.push(&matched, now);
         }
 
-        let lock = format!("select pg_advisory_xact_lock({})", transaction::EVENT_POSITIONS);
+        let lock = format!("select pg_advisory_xact_lock({})", transaction::EVENT_POSITIONS_LOCK);
         sqlx::raw_sql(AssertSqlSafe(lock)).execute(&mut tx).await?;
         let stored = columns.insert(&mut tx, &suppressions).await?;
         record_suspensions(&mut tx, events).await?;
@@ -160,7 +160,8 @@ fn is_plausible(time: OffsetDateTime, now: OffsetDateTime) -> bool {
 }
 
 /// For each stored event that reports a suspended account, records the time of the suspension. Runs no statement if
-/// there is no such event. A duplicate event changes nothing, since the time comes from the stored event.
+/// there is no such event. A duplicate event changes nothing, since the time comes from the stored event. Such an event
+/// names no message, so it is stored under the nil UUID.
 async fn record_suspensions(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<()> {
     let suspensions = events.iter().copied().filter(|incoming| incoming.suspends_account());
     let fingerprints: Vec<i64> = suspensions.map(fingerprint).collect();
@@ -334,6 +335,7 @@ impl<'a> EventColumns<'a> {
         // Retention goes by the time in the message id, so it would never remove an event whose id is far in the
         // future.
         let message_id = message_id.filter(|id| is_plausible(id.time(), now));
+        // An event without a usable message id is stored under the nil UUID.
         self.message_id.push(message_id.map_or(Uuid::nil(), MessageId::as_uuid));
         self.fingerprint.push(matched.fingerprint);
         self.occurred_at.push(if is_plausible(event.at, now) { event.at } else { now });
@@ -345,7 +347,7 @@ impl<'a> EventColumns<'a> {
         self.client.push(matched.message.map(|message| message.client.as_str()));
         self.recipient.push(matched.recipient());
         self.provider.push(event.provider.as_str());
-        self.code.push(one_line(&event.code, CODE_LIMIT));
+        self.code.push(one_line(&event.code, MAX_CODE_CHARS));
         // The detail may quote an address, so it is dropped if the message was erased or removed.
         let keeps_detail = matched.message.is_some_and(|message| !message.is_erased);
         self.detail.push(if keeps_detail { one_line(&event.detail, Verdict::DETAIL_LIMIT) } else { String::new() });

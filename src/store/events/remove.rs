@@ -17,13 +17,13 @@ pub struct EventRetention {
     kept_for: Duration,
     messages: config::Retention,
     /// The oldest day that the last complete run has kept.
-    done_until: Option<Day>,
+    last_cutoff_day: Option<Day>,
 }
 
 impl EventRetention {
     /// Creates the job. It removes nothing until it is run.
     pub fn new(log: EventLog, events: &config::Events, messages: config::Retention) -> Self {
-        Self { log, kept_for: events.retention, messages, done_until: None }
+        Self { log, kept_for: events.retention, messages, last_cutoff_day: None }
     }
 
     /// Removes, in batches, old status events, and old delivery events whose messages are gone. Messages are removed by
@@ -34,10 +34,10 @@ impl EventRetention {
     pub async fn run_once(&mut self) -> Result<(), StoreError> {
         self.log.publish_status_events().await?;
         let age = self.kept_for.max(self.messages.finished);
-        if self.done_until == Some(Day::from_time(self.log.database.clock.now() - age)) {
+        if self.last_cutoff_day == Some(Day::from_time(self.log.database.clock.now() - age)) {
             return Ok(());
         }
-        let until = Day::from_time(self.log.database.read_time().await? - age);
+        let cutoff_day = Day::from_time(self.log.database.read_time().await? - age);
 
         let database = &self.log.database.slow_query_pool;
         let batch = i64::from(self.messages.batch);
@@ -45,13 +45,20 @@ impl EventRetention {
         let mut after = Some((Uuid::nil(), i64::MIN));
         while let Some((id, fingerprint)) = after {
             let statement = || {
-                sqlx::query_file!("src/store/events/remove.sql", id, fingerprint, until.first_id(), batch, kept_for)
-                    .fetch_optional(database)
+                sqlx::query_file!(
+                    "src/store/events/remove.sql",
+                    id,
+                    fingerprint,
+                    cutoff_day.first_id(),
+                    batch,
+                    kept_for
+                )
+                .fetch_optional(database)
             };
             after = database.with_retries("remove", statement).await?.map(|last| (last.message_id, last.fingerprint));
         }
         self.log.remove_status_events(self.kept_for, self.messages.batch).await?;
-        self.done_until = Some(until);
+        self.last_cutoff_day = Some(cutoff_day);
         Ok(())
     }
 }

@@ -21,7 +21,7 @@ pub struct StreamSelection {
     /// The client whose events are read.
     pub client: ClientId,
     /// Whether it also reads that client's status events.
-    pub has_status: bool,
+    pub includes_status_events: bool,
 }
 
 /// A position in a stream. Delivery events and status events have separate positions, since retention removes them
@@ -106,14 +106,14 @@ impl EventLog {
     }
 
     async fn read_bounds(&self, streams: &[StreamSelection]) -> Result<Vec<BoundsRow>, StoreError> {
-        let (clients, has_status): (Vec<&str>, Vec<bool>) =
-            streams.iter().map(|stream| (stream.client.as_str(), stream.has_status)).unzip();
+        let (clients, includes_status_events): (Vec<&str>, Vec<bool>) =
+            streams.iter().map(|stream| (stream.client.as_str(), stream.includes_status_events)).unzip();
         let statement = || {
             sqlx::query_file_as!(
                 BoundsRow,
                 "src/store/events/bounds.sql",
                 &clients as _,
-                &has_status,
+                &includes_status_events,
                 interval(self.subscription_length),
                 i64::try_from(StatusEventKind::ALL.len()).unwrap_or(i64::MAX)
             )
@@ -136,7 +136,7 @@ impl EventLog {
                 "src/store/events/stream.sql",
                 stream.client.as_str(),
                 after.delivery,
-                stream.has_status.then_some(after.status),
+                stream.includes_status_events.then_some(after.status),
                 i64::from(limit)
             )
             .fetch_all(&self.database.general_pool)

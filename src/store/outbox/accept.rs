@@ -25,7 +25,7 @@ use crate::{
 const MAX_TRIES: u32 = 3;
 
 /// Options that store messages without a lease and skip the clock check, by allowing a skew of 100 years.
-const ANY_TIME: InsertOptions =
+const NO_LEASE_OR_CLOCK_CHECK: InsertOptions =
     InsertOptions { lease: Duration::ZERO, max_clock_skew: Duration::from_secs(100 * 366 * 24 * 60 * 60) };
 
 /// How far the time in an id may be from the database's clock before the local clock counts as wrong.
@@ -48,6 +48,7 @@ struct InsertOptions {
     max_clock_skew: Duration,
 }
 
+/// The rows that exist under the given ids after an insert, including those that an earlier try has stored.
 pub(crate) type StoredMessages = HashMap<Uuid, StoredRow>;
 
 pub(crate) struct StoredRow {
@@ -89,7 +90,11 @@ impl Outbox {
                 .iter()
                 .map(|&i| NewRow { new: &messages[i], content: &contents[i], lane: lanes[i], claim: None })
                 .collect();
-            let stored = self.database.hot_path_pool.with_retries("accept", || self.insert(&rows, ANY_TIME)).await?;
+            let stored = self
+                .database
+                .hot_path_pool
+                .with_retries("accept", || self.insert(&rows, NO_LEASE_OR_CLOCK_CHECK))
+                .await?;
 
             let mut conflicts = Vec::new();
             for i in unresolved {
@@ -126,6 +131,8 @@ impl Outbox {
 
     /// Stores the messages whose idempotency keys are unused, and returns their ids. Skips messages whose id has a time
     /// far from the database's clock. Runs one SQL statement; a retry stores nothing twice.
+    ///
+    /// The commit queue calls this. Unlike [`Outbox::accept`], it leaves retries and used keys to the caller.
     pub(crate) async fn try_accept_once(
         &self,
         rows: &[NewRow<'_>],
@@ -143,7 +150,7 @@ impl Outbox {
 
     /// Remembers messages that may have been stored under leases that no dispatcher knows of, so that they can be
     /// released. `sent_at` is when the statement was sent.
-    pub(crate) fn record_unconfirmed(
+    pub(crate) fn record_unconfirmed_leases(
         &self,
         lanes: Vec<i32>,
         tokens: Vec<i64>,
@@ -246,16 +253,21 @@ struct MessageColumns<'a> {
     traceparent: Vec<&'a str>,
     tracestate: Vec<&'a str>,
     key: Vec<Option<&'a str>>,
+    /// A hash of the request, which tells a duplicate from a different request with the same key.
     fingerprint: Vec<Option<&'a [u8]>>,
     key_expires_at: Vec<Option<OffsetDateTime>>,
+    /// For a sensitive email, the fingerprint without its body.
     redacted_fingerprint: Vec<Option<&'a [u8]>>,
     content: Vec<&'a [u8]>,
     content_version: Vec<i16>,
     size_bytes: Vec<i64>,
     lane: Vec<i32>,
     send_at: Vec<OffsetDateTime>,
+    /// The client's deadline, after which the message must not be sent.
     expire_at: Vec<Option<OffsetDateTime>>,
+    /// When the message reaches `retry.longest_wait`.
     give_up_at: Vec<OffsetDateTime>,
+    /// The lease token of a claimed message.
     token: Vec<Option<i64>>,
     provider: Vec<Option<&'a str>>,
     sensitive_ids: Vec<Uuid>,

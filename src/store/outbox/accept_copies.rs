@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     message::MessageId,
-    store::{AcceptResult, LaneId, NewMessage, StoreError, database::transaction::COPIES},
+    store::{AcceptResult, LaneId, NewMessage, StoreError, database::transaction::COPIES_LOCK},
 };
 
 /// The result of storing a [`NewCopy`].
@@ -79,7 +79,7 @@ impl Outbox {
         let first_ids: Vec<MessageId> = copies.iter().map(|copy| copy.first).collect();
         let database =
             self.database.general_pool.for_payload_size(rows.iter().map(|row| row.content.row_bytes()).sum());
-        let lock = format!("select pg_advisory_xact_lock({COPIES});");
+        let lock = format!("select pg_advisory_xact_lock({COPIES_LOCK});");
         let mut tx = database.begin(&lock).await?;
         let links = copy_links::read(&mut tx, &first_ids).await?;
 

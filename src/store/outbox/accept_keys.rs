@@ -82,6 +82,7 @@ impl Outbox {
         for row in rows {
             let id = MessageId::from_uuid(row.message_id).map_err(unreadable)?;
             let status = row.status.as_deref().and_then(Status::parse);
+            // A key with a lifetime also expires when its message ends unsent. Other keys never expire.
             let is_key_expired = row.is_past_expiry.is_some_and(|is_past| is_past || has_ended_unsent(status));
             let index = usize::try_from(row.position - 1).unwrap_or(usize::MAX);
             if let Some(key) = keys.get(index) {
@@ -103,6 +104,7 @@ impl Outbox {
 
 struct KeyOwner {
     id: MessageId,
+    /// A hash of the request that created the message.
     fingerprint: Vec<u8>,
     status: Option<Status>,
     is_key_expired: bool,

@@ -174,7 +174,7 @@ impl Outbox {
 async fn create_day_partitions(database: &Database, day: Day) -> sqlx::Result<bool> {
     let mut tx =
         database.general_pool.begin(&format!("set local lock_timeout = {};", LOCK_TIMEOUT.as_millis())).await?;
-    sqlx::query!("select pg_advisory_xact_lock($1)", transaction::TABLES).execute(&mut tx).await?;
+    sqlx::query!("select pg_advisory_xact_lock($1)", transaction::DDL_LOCK).execute(&mut tx).await?;
 
     let mut created = false;
     for (parent, settings) in TABLES {
@@ -218,5 +218,5 @@ async fn create_day_partitions(database: &Database, day: Day) -> sqlx::Result<bo
 /// mode. Retention takes it exclusively while it copies a day's messages and puts them back; otherwise it could restore
 /// content that was removed meanwhile.
 pub(in crate::store) fn content_lock_key(day: Day) -> i64 {
-    transaction::TABLES + 1000 + i64::from(day.date().to_julian_day())
+    transaction::DDL_LOCK + 1000 + i64::from(day.date().to_julian_day())
 }

@@ -75,7 +75,7 @@ async fn is_worth_compacting(database: &Runner) -> sqlx::Result<bool> {
 async fn compact(database: &Runner) -> sqlx::Result<u64> {
     let mut tx = database.begin(BY_INDEX).await?;
     let has_lock =
-        sqlx::query_scalar!(r#"select pg_try_advisory_xact_lock($1) as "has_lock!""#, transaction::COMPACT_TALLY)
+        sqlx::query_scalar!(r#"select pg_try_advisory_xact_lock($1) as "has_lock!""#, transaction::COMPACT_TALLY_LOCK)
             .fetch_one(&mut tx)
             .await?;
     if !has_lock {

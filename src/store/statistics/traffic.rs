@@ -9,7 +9,7 @@ use crate::{
     message::MessageId,
     provider_health::FailureKind,
     rfc3339,
-    store::checks::FAILED_ATTEMPTS,
+    store::checks::MAX_FAILED_ATTEMPTS,
 };
 
 /// The latest attempts and the latest event of one provider.
@@ -37,7 +37,7 @@ impl LatestActivity {
         if attempt.outcome.verdicts.iter().any(|(_, verdict)| verdict.class != OutcomeClass::RecipientRejected) {
             self.failed_messages.retain(|earlier| *earlier != message);
             self.failed_messages.insert(0, message);
-            self.failed_messages.truncate(FAILED_ATTEMPTS);
+            self.failed_messages.truncate(MAX_FAILED_ATTEMPTS);
         }
     }
 
@@ -51,7 +51,7 @@ impl LatestActivity {
         self.last_event_at = self.last_event_at.max(later.last_event_at);
         self.failure = later.failure.clone().or(self.failure.take());
         self.failed_messages.splice(..0, later.failed_messages.iter().copied());
-        self.failed_messages.truncate(FAILED_ATTEMPTS);
+        self.failed_messages.truncate(MAX_FAILED_ATTEMPTS);
     }
 
     /// A row of `provider_traffic`, as `write.sql` reads it.

@@ -10,7 +10,7 @@ use super::{
     AttemptCounts, ClientCounts, DeliveryCounts, KEPT_INTERVALS, KEPT_MINUTES, STEPS, StatisticsStore,
     clients::ClientKey, counters::Minutes, deliveries, traffic::LatestActivity,
 };
-use crate::store::{StoreError, checks::FAILED_ATTEMPTS};
+use crate::store::{StoreError, checks::MAX_FAILED_ATTEMPTS};
 
 /// Writes what this process has counted, in numbered batches.
 pub struct StatisticsWriter {
@@ -62,7 +62,7 @@ impl StatisticsWriter {
                 KEPT_INTERVALS,
                 KEPT_MINUTES,
                 &traffic,
-                FAILED_ATTEMPTS as i32,
+                MAX_FAILED_ATTEMPTS as i32,
                 &reported,
                 deliveries::KEPT_MINUTES,
                 &clients,

@@ -16,10 +16,10 @@ use crate::{
 };
 
 /// How many positions of events one statement reads.
-const EVENT_BATCH: i64 = 5_000;
+const EVENT_BATCH_SIZE: i64 = 5_000;
 
 /// The maximum number of waiting recipients that one run reads. They are taken round-robin by domain.
-const MAX_WAITING: i64 = 1_000;
+const MAX_WAITING_RECIPIENTS: i64 = 1_000;
 
 /// How long a copy counts toward the limit of its domain.
 const COPY_LIMIT_PERIOD: Duration = Duration::from_mins(10);
@@ -30,7 +30,7 @@ const ABANDONED_AFTER: Duration = Duration::from_mins(10);
 /// The clients whose blocked emails are sent again.
 pub(crate) struct ResendingClients<'a> {
     /// If true, all clients except `exceptions` are included. If false, only `exceptions` are.
-    pub is_default: bool,
+    pub resends_by_default: bool,
     pub exceptions: Vec<&'a str>,
 }
 
@@ -52,11 +52,11 @@ pub(crate) struct BlockedMessage {
 
 impl ResendingClients<'_> {
     pub(crate) fn is_empty(&self) -> bool {
-        !self.is_default && self.exceptions.is_empty()
+        !self.resends_by_default && self.exceptions.is_empty()
     }
 
     pub(crate) fn contains(&self, client: &str) -> bool {
-        self.exceptions.contains(&client) != self.is_default
+        self.exceptions.contains(&client) != self.resends_by_default
     }
 }
 
@@ -87,9 +87,9 @@ impl EventLog {
         let statement = || {
             sqlx::query_file_scalar!(
                 "src/store/events/blocked/add.sql",
-                clients.is_default,
+                clients.resends_by_default,
                 &clients.exceptions as _,
-                EVENT_BATCH,
+                EVENT_BATCH_SIZE,
                 interval(COPY_LIMIT_PERIOD)
             )
             .fetch_optional(&self.database.slow_query_pool)
@@ -101,7 +101,7 @@ impl EventLog {
     /// The recipients that have waited longest at each domain. Runs one SQL statement.
     pub(crate) async fn blocked_recipients(&self) -> Result<BlockedRecipients, StoreError> {
         let statement = || {
-            sqlx::query_file!("src/store/events/blocked/waiting.sql", MAX_WAITING)
+            sqlx::query_file!("src/store/events/blocked/waiting.sql", MAX_WAITING_RECIPIENTS)
                 .fetch_all(&self.database.slow_query_pool)
         };
         let mut blocked = BlockedRecipients::default();
@@ -117,7 +117,7 @@ impl EventLog {
 
     /// Takes these recipients of the first message off the queue. `copy` is the copy that they got, or `None` if they
     /// get none. Runs one SQL statement.
-    pub(crate) async fn settle_blocked(
+    pub(crate) async fn dequeue_blocked(
         &self,
         first: MessageId,
         recipients: &[RecipientIndex],

@@ -28,7 +28,7 @@ use crate::{
 use state::{read_state, write_state};
 
 /// How many recent messages of all providers are scanned to find the latest ones of one provider.
-const MAX_SCANNED: i64 = 2_000;
+const MAX_SCANNED_MESSAGES: i64 = 2_000;
 
 /// Decides whether one provider is demoted, one run at a time. Any number of processes may run it concurrently.
 pub struct DemotionCheck {
@@ -111,6 +111,7 @@ impl DemotionCheck {
         let stored = lock_demotions(&mut tx, &self.provider).await?;
         input.reenabled_at = stored.put_back_at;
         let before = stored.all();
+        // The column `memory` holds the state that the previous run has saved.
         let decision = decide(before.clone(), read_state(&check.memory), &input);
         let has_changed = decision.demotions != before;
         if has_changed {
@@ -197,7 +198,7 @@ impl DemotionCheck {
             now - MAX_EVIDENCE_AGE,
             self.settings.sample_until(now),
             MAX_EMAILS as i64,
-            MAX_SCANNED,
+            MAX_SCANNED_MESSAGES,
             &trial_ids,
             &trial_domains as _
         );

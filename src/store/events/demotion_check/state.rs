@@ -23,8 +23,8 @@ pub(super) fn read_state(json: &Value) -> DecisionState {
         on_time_domains: stored.on_time_domains,
         last_sender_domain: stored.last_sender_domain,
         sender_changed_at: stored.sender_changed_at.map(|at| at.0),
-        windows: stored.windows.into_iter().map(StoredWindow::read).collect(),
-        ended: stored.ended.into_iter().map(StoredEnd::read).collect(),
+        windows: stored.windows.into_iter().map(StoredWindow::into_window).collect(),
+        ended: stored.ended.into_iter().map(StoredEnd::into_ended_demotion).collect(),
     }
 }
 
@@ -70,9 +70,9 @@ impl StoredWindow {
         Self { recipient_domain, sender_domain, since: StoredTime(window.since), results }
     }
 
-    fn read(self) -> (DemotionScope, ResultWindow) {
+    fn into_window(self) -> (DemotionScope, ResultWindow) {
         let scope = DemotionScope { recipient_domain: self.recipient_domain, sender_domain: self.sender_domain };
-        let results = self.results.into_iter().map(StoredResult::read).collect();
+        let results = self.results.into_iter().map(StoredResult::into_result).collect();
         (scope, ResultWindow { since: self.since.0, results })
     }
 }
@@ -102,7 +102,7 @@ impl StoredResult {
         }
     }
 
-    fn read(self) -> AddressResult {
+    fn into_result(self) -> AddressResult {
         let email = EmailFacts {
             sender_domain: self.sender_domain,
             recipient_domain: self.recipient_domain,
@@ -133,7 +133,7 @@ impl StoredEnd {
         }
     }
 
-    fn read(self) -> RecentlyEndedDemotion {
+    fn into_ended_demotion(self) -> RecentlyEndedDemotion {
         let scope = DemotionScope { recipient_domain: self.recipient_domain, sender_domain: self.sender_domain };
         RecentlyEndedDemotion { scope, ended_at: self.ended_at.0, trial_interval: self.trial_interval }
     }

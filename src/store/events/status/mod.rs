@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// The maximum number of events that one statement publishes.
-const BATCH: i64 = 2_000;
+const MAX_BATCH_EVENTS: i64 = 2_000;
 
 /// How much longer than `events.retention` a subscription lasts, so that it needs renewing only once per interval.
 const RENEWAL_INTERVAL: Duration = Duration::from_hours(1);
@@ -51,10 +51,14 @@ impl EventLog {
     /// Gives the staged events of all clients their positions. Runs one SQL statement for every 2,000 events.
     pub(in crate::store) async fn publish_status_events(&self) -> Result<(), StoreError> {
         let statement = || {
-            sqlx::query_file_scalar!("src/store/events/status/publish.sql", BATCH, transaction::EVENT_POSITIONS)
-                .fetch_one(&self.database.general_pool)
+            sqlx::query_file_scalar!(
+                "src/store/events/status/publish.sql",
+                MAX_BATCH_EVENTS,
+                transaction::EVENT_POSITIONS_LOCK
+            )
+            .fetch_one(&self.database.general_pool)
         };
-        while self.database.general_pool.with_retries("publish_events", statement).await? == BATCH {}
+        while self.database.general_pool.with_retries("publish_events", statement).await? == MAX_BATCH_EVENTS {}
         Ok(())
     }
 

@@ -34,7 +34,7 @@ use crate::{
 pub(crate) use encoding::encode_message;
 pub(super) use encoding::{parse, remove_body};
 pub(super) use packing::{Packing, into_location};
-pub(crate) use packing::{RowContent, with_call_limit};
+pub(crate) use packing::{RowContent, with_call_timeout};
 
 /// The newest content version that this build can read. Fields may be added within a version. A row gets a later
 /// version only if an older reader would send something other than what was accepted.
@@ -144,7 +144,8 @@ impl Outbox {
     }
 
     async fn read_contents(&self, ids: &[MessageId], reader: Reader) -> Result<Vec<MessageRead>, StoreError> {
-        let mut found: HashMap<Uuid, ContentRow> = self.rows(ids).await?.into_iter().map(|row| (row.id, row)).collect();
+        let mut found: HashMap<Uuid, ContentRow> =
+            self.read_content_rows(ids).await?.into_iter().map(|row| (row.id, row)).collect();
         let mut rows: Vec<Result<ParsedRow, StoreError>> = Vec::with_capacity(ids.len());
         for id in ids {
             rows.push(match found.remove(&id.as_uuid()) {
@@ -160,12 +161,12 @@ impl Outbox {
         for (&id, row) in ids.iter().zip(rows) {
             let is_in_store = row.as_ref().is_ok_and(|row| row.location().is_some());
             let part = if is_in_store { parts.next() } else { None };
-            reads.push(async move { row?.complete(id, part).await }.boxed());
+            reads.push(async move { row?.load_body(id, part).await }.boxed());
         }
         Ok(reads)
     }
 
-    async fn rows(&self, ids: &[MessageId]) -> Result<Vec<ContentRow>, StoreError> {
+    async fn read_content_rows(&self, ids: &[MessageId]) -> Result<Vec<ContentRow>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let (min_id, max_id) = id_range(&uuids);
         let statement = || async {
@@ -237,7 +238,7 @@ impl ParsedRow {
 
     /// Loads the body and builds the message. `part` is the pending read of the body from the content store. It is
     /// `None` if the body is not there, or if this process has no content store.
-    async fn complete(self, id: MessageId, part: Option<PartRead>) -> Result<MessageToSend, StoreError> {
+    async fn load_body(self, id: MessageId, part: Option<PartRead>) -> Result<MessageToSend, StoreError> {
         let part = match part {
             Some(part) => Some(part.await.map_err(|error| match error.kind {
                 RequestErrorKind::NotFound => StoreError::ContentMissing(error.to_string()),
@@ -247,7 +248,7 @@ impl ParsedRow {
         };
         let size_bytes = usize::try_from(self.row.size_bytes).unwrap_or(0);
         let Self { row, mut content, body } = self;
-        packing::run_by_size(size_bytes, move || {
+        packing::run_blocking_if_large(size_bytes, move || {
             match (&body, part) {
                 (Body::NotWanted | Body::Plain, _) => {}
                 (Body::Compressed(frame), _) => packing::add_body(&mut content, frame, size_bytes)?,

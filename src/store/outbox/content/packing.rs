@@ -37,7 +37,7 @@ const MIN_COMPRESSED_BYTES: usize = 2048;
 const MIN_GAIN_DIVISOR: usize = 50;
 
 /// Larger content is packed and unpacked on a blocking thread, so that it does not delay other tasks.
-const BLOCKING_BYTES: usize = 1024 * 1024;
+const MAX_INLINE_BYTES: usize = 1024 * 1024;
 
 /// During an erasure, a Postrider version that predates packing searches only this many bytes of packed content.
 /// Content with a longer head is not packed, so that no address is missed after a rollback to that version.
@@ -57,14 +57,14 @@ tokio::task_local! {
 
 /// Runs a call that times out after `limit`. Uploads to a slow content store within the call give up early enough to
 /// leave time for the response.
-pub(crate) fn with_call_limit<F: Future>(limit: Duration, call: F) -> impl Future<Output = F::Output> {
+pub(crate) fn with_call_timeout<F: Future>(limit: Duration, call: F) -> impl Future<Output = F::Output> {
     CALL_DEADLINE.scope(Instant::now() + limit, call)
 }
 
 /// How an outbox stores content. Clones share `common_version`.
 #[derive(Clone, Default)]
 pub(in crate::store::outbox) struct Packing {
-    is_off: bool,
+    is_compression_off: bool,
     /// The highest version that every running process reads; 0 before the first heartbeat.
     common_version: Arc<AtomicI16>,
     store: Option<Arc<ContentStore>>,
@@ -96,7 +96,7 @@ impl RowContent {
 impl Outbox {
     /// Turns the compression of content on or off. Without it nothing is uploaded either.
     pub(crate) fn with_compression(mut self, is_on: bool) -> Self {
-        self.packing.is_off = !is_on;
+        self.packing.is_compression_off = !is_on;
         self
     }
 
@@ -104,7 +104,7 @@ impl Outbox {
     /// if the outbox's folder has no name yet.
     pub async fn with_content_store(mut self, store: ContentStore) -> Result<Self, StoreError> {
         let identity = loop {
-            if let Some(identity) = self.identity().await? {
+            if let Some(identity) = self.content_folder_id().await? {
                 break identity;
             }
             let statement = || {
@@ -119,7 +119,7 @@ impl Outbox {
 
     /// Returns the name of the outbox's folder in the content store, or `None` if no process has ever used a content
     /// store. Runs one SQL statement.
-    pub(crate) async fn identity(&self) -> Result<Option<Uuid>, StoreError> {
+    pub(crate) async fn content_folder_id(&self) -> Result<Option<Uuid>, StoreError> {
         let statement =
             || sqlx::query_scalar!("select id from outbox_identity").fetch_optional(&self.database.general_pool);
         self.database.general_pool.with_retries("query", statement).await
@@ -134,7 +134,7 @@ impl Outbox {
     /// newest version.
     pub fn set_common_version(&self, version: i16) {
         let previous = self.packing.common_version.swap(version, Ordering::Relaxed);
-        if self.packing.is_off {
+        if self.packing.is_compression_off {
             return;
         }
 
@@ -151,9 +151,12 @@ impl Outbox {
     /// Prepares content for the row of message `id`. Uploads the body if it belongs in the content store. If the upload
     /// fails and the settings allow it, the body stays in the row.
     pub(crate) async fn pack(&self, id: MessageId, mut plain: PlainContent) -> Result<RowContent, StoreError> {
-        let Packing { is_off, common_version, store } = &self.packing;
+        let Packing { is_compression_off, common_version, store } = &self.packing;
         let size_bytes = plain.bytes.len();
-        if *is_off || common_version.load(Ordering::Relaxed) < NEWEST_VERSION || plain.head.end > MAX_HEAD_BYTES {
+        if *is_compression_off
+            || common_version.load(Ordering::Relaxed) < NEWEST_VERSION
+            || plain.head.end > MAX_HEAD_BYTES
+        {
             return Ok(plain.into());
         }
         if let Some(store) = store.as_ref().filter(|store| store.should_store(size_bytes)) {
@@ -172,7 +175,7 @@ impl Outbox {
         if size_bytes < MIN_COMPRESSED_BYTES {
             return Ok(plain.into());
         }
-        Ok(run_by_size(size_bytes, || plain.compressed()).await)
+        Ok(run_blocking_if_large(size_bytes, || plain.compressed()).await)
     }
 }
 
@@ -209,7 +212,8 @@ async fn upload(
     if let Err(error) = store.ensure_uploads_allowed() {
         return (plain, Err(error));
     }
-    let (part, plain) = run_by_size(plain.bytes.len(), || (SealedPart::seal(compress(plain.body())), plain)).await;
+    let (part, plain) =
+        run_blocking_if_large(plain.bytes.len(), || (SealedPart::seal(compress(plain.body())), plain)).await;
     let deadline = CALL_DEADLINE.try_with(|deadline| *deadline).ok();
     (plain, store.upload(day, part, deadline).await)
 }
@@ -225,8 +229,11 @@ pub(super) fn add_body(head: &mut stored::Content, frame: &[u8], size_bytes: usi
 }
 
 /// Runs `work` inline, or on a blocking thread if the content is large.
-pub(super) async fn run_by_size<T: Send + 'static>(size_bytes: usize, work: impl FnOnce() -> T + Send + 'static) -> T {
-    let result = blocking::run_if(size_bytes > BLOCKING_BYTES, work).await;
+pub(super) async fn run_blocking_if_large<T: Send + 'static>(
+    size_bytes: usize,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> T {
+    let result = blocking::run_if(size_bytes > MAX_INLINE_BYTES, work).await;
     match result.map_err(tokio::task::JoinError::try_into_panic) {
         Ok(result) => result,
         Err(Ok(panic)) => std::panic::resume_unwind(panic),

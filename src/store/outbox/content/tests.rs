@@ -25,7 +25,7 @@ async fn read(content: &RowContent, reader: Reader) -> Result<Message, StoreErro
         content: content.bytes.clone(),
         suppression_reasons: Vec::new(),
     };
-    Ok(row.parse(reader)?.complete(MessageId::new_at(OffsetDateTime::UNIX_EPOCH), None).await?.0)
+    Ok(row.parse(reader)?.load_body(MessageId::new_at(OffsetDateTime::UNIX_EPOCH), None).await?.0)
 }
 
 /// An email that compresses well, as fields and as MIME, each with its packed content.

@@ -7,7 +7,7 @@ use crate::delivery::{BlockReason, ProviderName, named_enum};
 use crate::store::{LaneId, Outbox, StoreError};
 
 /// The maximum size of a stored block reason in bytes. A longer one would not fit into the index.
-const MAX_BYTES: usize = 2000;
+const MAX_REASON_BYTES: usize = 2000;
 
 /// A stored block reason. The field names are stored data, and the column is named `obstacle`.
 #[derive(Serialize, Deserialize)]
@@ -150,7 +150,7 @@ pub(in crate::store) fn write(block_reason: &BlockReason) -> Option<String> {
         sender_domain: block_reason.sender_domain.clone(),
     };
     let json = serde_json::to_string(&stored).expect("texts can be written as JSON");
-    if json.len() > MAX_BYTES {
+    if json.len() > MAX_REASON_BYTES {
         return None;
     }
     Some(json)

@@ -105,7 +105,7 @@ impl Outbox {
         };
         let mut rows = self.database.hot_path_pool.with_retries("claim", statement).await?;
         let at = rows.first().map(|row| row.now).ok_or_else(|| unreadable("a claim returned no rows"))?;
-        rows.retain(|row| row.lane() < request.lanes.len());
+        rows.retain(|row| row.lane_index() < request.lanes.len());
         let lanes = lane_results(request, &rows);
         let to_reclaim = lanes_to_reclaim(request, &rows);
         let mut messages = self.read_claimed(rows, request).await;
@@ -158,6 +158,7 @@ impl Outbox {
         let lanes = LaneColumns {
             id: lanes.iter().map(|lane| lane.as_i32()).collect(),
             since: vec![OffsetDateTime::UNIX_EPOCH; lanes.len()],
+            // Nothing is claimed, so no provider is needed.
             provider: vec![""; lanes.len()],
         };
         let mut ended = 0;
@@ -375,7 +376,7 @@ impl ReclaimRow {
 
 impl ClaimRow {
     /// Returns the index of the message's lane in the request, or `usize::MAX` if no message was found.
-    fn lane(&self) -> usize {
+    fn lane_index(&self) -> usize {
         self.lane_ordinal.and_then(|index| usize::try_from(index - 1).ok()).unwrap_or(usize::MAX)
     }
 
@@ -384,7 +385,7 @@ impl ClaimRow {
     }
 
     fn into_claimed(self, id: Uuid, token: i64, request: &ClaimRequest) -> Result<ClaimedMessage, StoreError> {
-        let lane_claim = request.lanes.get(self.lane()).ok_or_else(missing_column)?;
+        let lane_claim = request.lanes.get(self.lane_index()).ok_or_else(missing_column)?;
         let deferred_by = self.deferred_by.as_deref().map(ProviderName::new);
         Ok(ClaimedMessage {
             lease: Lease { id: MessageId::from_uuid(id).map_err(unreadable)?, token },
@@ -420,7 +421,7 @@ fn lane_results(request: &ClaimRequest, found: &[ClaimRow]) -> Vec<LaneResult> {
         return Vec::new();
     }
     let is_limit_reached = found.len() >= request.limit;
-    let partly_scanned = if is_limit_reached { found.last().map(ClaimRow::lane) } else { None };
+    let partly_scanned = if is_limit_reached { found.last().map(ClaimRow::lane_index) } else { None };
     let scanned = partly_scanned.map_or(request.lanes.len(), |last| last + 1);
 
     let mut lanes: Vec<LaneResult> = request.lanes[..scanned]
@@ -428,15 +429,15 @@ fn lane_results(request: &ClaimRequest, found: &[ClaimRow]) -> Vec<LaneResult> {
         .map(|lane_claim| LaneResult { lane: lane_claim.lane, found: 0, remaining: Remaining::Nothing })
         .collect();
     for row in found {
-        let (lane, lane_claim) = (&mut lanes[row.lane()], &request.lanes[row.lane()]);
+        let (lane, lane_claim) = (&mut lanes[row.lane_index()], &request.lanes[row.lane_index()]);
         lane.found += 1;
-        if lane.found >= lane_claim.limit || partly_scanned == Some(row.lane()) {
+        if lane.found >= lane_claim.limit || partly_scanned == Some(row.lane_index()) {
             lane.remaining = Remaining::From(row.due_at());
         }
     }
     // The next scan of a lane begins at the first message that was not claimed.
     for row in found.iter().filter(|row| row.token.is_none()).rev() {
-        lanes[row.lane()].remaining = Remaining::From(row.due_at());
+        lanes[row.lane_index()].remaining = Remaining::From(row.due_at());
     }
     lanes
 }
@@ -444,6 +445,6 @@ fn lane_results(request: &ClaimRequest, found: &[ClaimRow]) -> Vec<LaneResult> {
 /// Returns the lanes that have messages to reclaim. Each scan starts at the due time of the first such message.
 fn lanes_to_reclaim(request: &ClaimRequest, found: &[ClaimRow]) -> Vec<LaneClaim> {
     let mut first: Vec<&ClaimRow> = found.iter().filter(|row| row.needs_reclaim).collect();
-    first.dedup_by_key(|row| row.lane());
-    first.iter().map(|row| LaneClaim { since: Some(row.due_at()), ..request.lanes[row.lane()].clone() }).collect()
+    first.dedup_by_key(|row| row.lane_index());
+    first.iter().map(|row| LaneClaim { since: Some(row.due_at()), ..request.lanes[row.lane_index()].clone() }).collect()
 }

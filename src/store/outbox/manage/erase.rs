@@ -228,7 +228,7 @@ impl Outbox {
         )
         .fetch_all(&mut tx)
         .await?;
-        sqlx::query!("select pg_advisory_xact_lock($1)", transaction::ERASE_EVENTS).execute(&mut tx).await?;
+        sqlx::query!("select pg_advisory_xact_lock($1)", transaction::ERASE_EVENTS_LOCK).execute(&mut tx).await?;
         let row = sqlx::query_file!(
             "src/store/outbox/manage/erase.sql",
             &sorted,

@@ -169,7 +169,7 @@ impl Outbox {
 
 async fn empty_day(tx: &mut Tx, day: Day, cutoff_day: Day, batch: u32) -> sqlx::Result<ExpiryResult> {
     let has_lock =
-        sqlx::query_scalar!(r#"select pg_try_advisory_xact_lock($1) as "has_lock!""#, transaction::EMPTY_DAY)
+        sqlx::query_scalar!(r#"select pg_try_advisory_xact_lock($1) as "has_lock!""#, transaction::EMPTY_DAY_LOCK)
             .fetch_one(&mut *tx)
             .await?;
     if !has_lock {
