@@ -233,7 +233,7 @@ impl OperatorService for OperatorApi {
             added: result.added,
             skipped,
             invalid,
-            problems,
+            problems: row_errors,
             format: format.into(),
             import_id: result.import_id,
         }))
