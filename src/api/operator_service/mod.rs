@@ -227,7 +227,7 @@ impl OperatorService for OperatorApi {
     ) -> Reply<pb::ImportSuppressionsResponse> {
         let (actor, request) = split_actor(request);
         let result = self.operator().import_suppressions(&actor, suppressions::read_import(request)?).await?;
-        let Import { format, found, skipped, invalid, row_errors: problems, entries: _ } = result.file;
+        let Import { format, found, skipped, invalid, row_errors, entries: _ } = result.file;
         Ok(Response::new(pb::ImportSuppressionsResponse {
             found,
             added: result.added,
