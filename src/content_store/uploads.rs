@@ -102,7 +102,7 @@ impl ContentStore {
     }
 
     /// Returns how much of a call's remaining time its upload may take, in whole milliseconds. The rest is for the
-    /// commit, which takes longer if it has to store the body.
+    /// database commit. The commit needs more time if a failed upload makes it store the body in the database.
     fn time_for_upload(&self, deadline: Instant) -> Duration {
         let remaining = deadline.saturating_duration_since(Instant::now());
         let share = match self.settings.when_unavailable {

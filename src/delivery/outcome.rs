@@ -157,7 +157,7 @@ impl Verdict {
     }
 
     /// Whether an attempt with this verdict counts as a round. An error that blames our account normally does not
-    /// count. It does if the provider accepts other messages, because the cause is then this message.
+    /// count. But if the provider accepts other messages, the cause must be this message, so the error counts.
     pub fn counts_as_round(&self) -> bool {
         self.class.counts_as_round() || self.scope == OutcomeScope::MessageAtProvider
     }

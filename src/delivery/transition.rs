@@ -270,9 +270,10 @@ fn uncounted_backoff_steps(state: &DeliveryState, round: &Round) -> u32 {
     if is_refused && !state.untried { 5 } else { 1 }
 }
 
-/// When the next try is due. After a round that counts, it is due after the backoff, unless every provider tried sent a
-/// Retry-After at least that long. In that case, and after a round that does not count, it is due as soon as a provider
-/// is available.
+/// When the next try is due. After a round that counts, the message normally waits for the backoff.
+///
+/// In two cases it is instead due as soon as a provider is available: the round does not count, or every provider that
+/// was tried sent a Retry-After at least as long as the backoff.
 fn next_try_at(
     round: &Round,
     backoff_steps: u32,
@@ -360,8 +361,9 @@ impl DeliveryState {
     }
 }
 
-/// Whether no provider of the chain can ever send the message to the open recipients: each was permanently skipped or
-/// declined it, or two have rejected its content, after which no other is tried.
+/// Whether no provider of the chain can ever send the message to the open recipients. That is so if every provider was
+/// permanently skipped or declined the message. It is also so if two providers have rejected the content, since no
+/// third one is tried.
 fn no_provider_is_left(round: &Round, open: &[RecipientIndex]) -> bool {
     let content_rejections = round.attempts.iter().filter(|attempt| attempt.declines_content()).count();
     if content_rejections > 1
@@ -409,9 +411,9 @@ fn provider_bound_to(round: &Round, open: &[RecipientIndex]) -> Option<ProviderN
 
 /// With [`UnknownOutcome::Resend`]: the provider that deferred the message or may have it.
 ///
-/// A provider that may have the message is retried first only once. If the outcome is unknown again, it may never work
-/// for this message, although its circuit stays closed because other messages succeed or there are few of them. In that
-/// case, after the backoff, the next provider is tried first, and this one last.
+/// A provider that may have the message is retried first only once. If the outcome is unknown again, that provider may
+/// never work for this message. Its circuit can stay closed all the same, because other messages succeed or there is
+/// little traffic. So after the backoff, the next provider is tried first, and this one last.
 fn provider_to_try_first(state: &DeliveryState, round: &Round, open: &[RecipientIndex]) -> Option<ProviderName> {
     let attempt = last_attempt(round, open, |attempt, class| match class {
         OutcomeClass::Deferred => true,

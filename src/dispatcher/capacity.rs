@@ -114,8 +114,8 @@ impl ContentMemory {
 #[derive(Clone)]
 pub(super) struct SendSlots {
     permits: Arc<Semaphore>,
-    /// Each message claimed from a `BULK` lane holds one of these permits until its content is read and shows that it
-    /// excludes no provider.
+    /// The limit for copies. Any message claimed from a `BULK` lane may be a copy, so each takes a permit. It returns
+    /// the permit early if its content, once read, shows that it excludes no provider.
     copy_permits: Arc<Semaphore>,
     /// How many slots are assigned to a message. This leaves out slots that are only reserved for a running claim.
     occupied: Arc<AtomicUsize>,

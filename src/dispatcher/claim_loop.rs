@@ -342,7 +342,8 @@ impl ClaimLoop<'_> {
     }
 
     /// Ends the overdue messages in lanes that cannot be claimed from, because they are paused or lack capacity. In
-    /// other lanes, the claim ends them.
+    /// other lanes, the claim ends them. A message is overdue if it has expired, was canceled, or was tried and has
+    /// reached its maximum waiting time.
     async fn end_overdue_in_unclaimable_lanes(&mut self, capacities: &ChainCapacities) -> Result<(), StoreError> {
         // Without free capacity nothing is claimed, so all lanes count as unclaimable.
         let no_chains = BTreeMap::new();
@@ -376,7 +377,8 @@ impl ClaimLoop<'_> {
             tracing::warn!(ahead_ms, "the local clock differed from the database's and was corrected");
         }
         if ahead.is_positive() {
-            // Messages accepted with the wrong clock become due within this time; the claim did not see them.
+            // Messages that were accepted while the clock was ahead have due times up to `ahead` in the future. The
+            // claim did not see them, so schedule a scan.
             self.poll_schedule.scan_within(ahead.unsigned_abs());
         }
     }
@@ -386,8 +388,8 @@ impl ClaimLoop<'_> {
 /// each finished message would trigger a claim of its own.
 const BATCH_WAIT: Duration = Duration::from_millis(5);
 
-/// Replaces `BATCH_WAIT` if messages are prefetched. Those messages keep their provider busy, so a claim can wait
-/// longer, until half of them have been sent too.
+/// Replaces `BATCH_WAIT` if messages are prefetched (claimed ahead). Those messages keep their provider busy, so a
+/// claim can wait longer. It then also waits for half of the prefetched messages to be sent.
 const PREFETCH_BATCH_WAIT: Duration = Duration::from_millis(20);
 
 /// The maximum time between checks of an unavailable chain or of blocked messages.

@@ -40,8 +40,10 @@ pub(super) struct Postponement {
 
 impl Postponement {
     /// The postponement after a failed read. `failing_for` is how long reads of the object have been failing, or `None`
-    /// if all reads are suspended. The delay equals that time, so it doubles with each retry, up to `max_delay`. It is
-    /// rounded down to whole seconds, so that one statement postpones many messages.
+    /// if all reads are suspended.
+    ///
+    /// The delay equals `failing_for`, so it doubles with each retry, up to `max_delay`. The delay is rounded down to
+    /// whole seconds, so that many messages share it and one statement postpones them all.
     pub(super) fn after_read(failing_for: Option<Duration>, max_delay: Duration) -> Self {
         let Some(failing_for) = failing_for else {
             return Self { fault: ContentFault::StoreUnavailable, delay: MAX_BLOCK_DURATION };

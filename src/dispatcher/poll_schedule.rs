@@ -7,8 +7,9 @@ use tokio::time::Instant;
 
 use crate::config;
 
-/// The minimum delay after a scan, or after ending overdue messages, as a multiple of the time that it took. The
-/// database thus spends at most one percent of the time on that work.
+/// The minimum delay after a scan, as a multiple of the time that the scan took. The same factor applies after ending
+/// overdue messages (expired, canceled, or past their maximum waiting time). The database thus spends at most one
+/// percent of the time on that work.
 const DELAY_FACTOR: u32 = 100;
 
 /// The upper limit of that delay after a scan, since a scan may have been slow only because it waited for a connection.

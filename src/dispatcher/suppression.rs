@@ -31,9 +31,9 @@ impl CheckedRecipients {
     pub(super) fn add_rejection(self, settlement: &mut Settlement) {
         let Some(rejection) = self.rejection else { return };
         match &mut settlement.next {
-            // No provider was called, so the rejection is not recorded; the next round checks the recipients again. As
-            // the last attempt, it would overwrite the record of which provider deferred the message or may have
-            // accepted it.
+            // No provider was called, so do not record the rejection. It would be the last attempt, and so overwrite
+            // the record of which provider deferred the message or may have accepted it. The next round checks the
+            // recipients again.
             Next::Retry { open, .. } if settlement.attempts.is_empty() => {
                 *open = self.open;
                 return;
@@ -108,9 +108,11 @@ impl Sender {
         forbidden
     }
 
-    /// Fails a message with an unknown outcome, so that an operator decides. A provider may have the message, and it
-    /// must not be sent twice. Retrying the same request could reach the rejected recipient, and the provider would not
-    /// deduplicate a request without that recipient.
+    /// Fails a message with an unknown outcome, so that an operator decides. A provider may have the message, which
+    /// must not be sent twice, and one of its recipients is suppressed or forbidden.
+    ///
+    /// No retry is safe. The same request could reach that recipient. A request without that recipient is a different
+    /// one, which the provider would not deduplicate.
     pub(super) async fn hold_for_operator(&self, claimed: &ClaimedMessage, recipients: CheckedRecipients) {
         let cause = if recipients.has_forbidden { "is not in policy.recipients" } else { "is on the suppression list" };
         let reason = format!("the request cannot be retried: a recipient {cause}");

@@ -46,8 +46,9 @@ pub(super) fn read(parts: &[Part], repairs: &mut Repairs) -> Option<DecodedConte
         repairs.insert(Repair::Alternatives);
     }
 
-    // A body without an alternative of the other kind goes into both the text and the HTML. `forms` has the index of
-    // each `multipart/alternative`, paired with `true` if it has HTML and with `false` if it has text.
+    // A text body without an HTML alternative goes into both the text and the HTML. So does an HTML body without a text
+    // alternative. `forms` records which kinds of body each `multipart/alternative` has, as pairs of (index of the
+    // multipart, whether the body is HTML).
     let forms: HashSet<(usize, bool)> =
         bodies.iter().filter_map(|(index, body)| Some((parts[*index].alternative?, body.is_html()))).collect();
     let lacks_alternative = |(index, body): &IndexedBody| {

@@ -102,8 +102,8 @@ fn unambiguous_value<'a>(
     Ok(value)
 }
 
-/// Whether two Content-Type values are equivalent: neither names a file, and either each is `text/plain` or
-/// `text/html`, or they have the same type and boundary.
+/// Whether two Content-Type values are equivalent. They are if they have the same type and boundary. `text/plain` and
+/// `text/html` also count as equivalent. A value that names a file is never equivalent to another.
 fn is_same_type(one: &[u8], other: &[u8]) -> bool {
     let (Some(one), Some(other)) = (type_and_boundary(one), type_and_boundary(other)) else { return false };
     one == other || (is_body_type(&one.0) && is_body_type(&other.0))

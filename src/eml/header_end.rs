@@ -104,8 +104,8 @@ fn without_bcc(section: &HeaderSection<'_>) -> Option<Vec<u8>> {
     Some(email)
 }
 
-/// Whether a line of the text is the header that marks a sensitive email. Any value but `false` counts, since a
-/// mistake would show the body to operators.
+/// Whether a line of the text is the header that marks a sensitive email. Any value but `false` counts as a mark, since
+/// overlooking one would show the body to operators.
 pub(super) fn has_sensitive_mark(text: &[u8]) -> bool {
     let starts = memmem::find_iter(text, b"\n").map(|end| end + 1).chain([0]);
     starts.map(|start| &text[start..]).filter(|line| starts_with_ignore_case(line, own_headers::SENSITIVE)).any(

@@ -269,8 +269,10 @@ pub(super) const TEXT_TYPES: [(&str, &str); 4] =
     [("text", "text/plain"), ("plain", "text/plain"), ("plain/text", "text/plain"), ("html", "text/html")];
 
 /// Prepares a header with parameters for the parser: replaces unregistered text types by the registered ones, and
-/// escapes the backslashes of paths. A `multipart/related` with a `start` parameter becomes `multipart/mixed`, because
-/// its text may be a later part, and the parser would take only the first.
+/// escapes the backslashes of paths.
+///
+/// A `multipart/related` with a `start` parameter becomes `multipart/mixed`. With `start`, the body may be in a later
+/// part, but the parser looks for the body of a `multipart/related` only in the first part.
 fn prepare_for_parser(value: &str) -> String {
     let essence = value.split(';').next().unwrap_or_default().trim();
     let has_start = split_parameters(value).any(|part| part.trim().to_ascii_lowercase().starts_with("start="));

@@ -222,8 +222,8 @@ impl ResendSelection {
     fn result_page(&self, progress: &Progress, last_step: &BulkResendPage) -> Page {
         let is_below_confirmed = progress.remaining().is_some_and(|remaining| remaining > 0);
         let severity = if is_below_confirmed { Severity::Warning } else { Severity::Good };
-        // Build a filter that finds the copies. They were accepted after `counted_at`, and have the same values in
-        // these fields as their first messages.
+        // Build a filter that finds the copies. Each copy was accepted after `counted_at`, and shares these fields with
+        // the message that it was made from.
         let shared_fields = ["client", "recipient", "recipient_domain", "tag", "correlation_id", "document_type"];
         let copies = Parameters::from_pairs(&shared_fields.map(|name| (name, self.parameters.get(name))));
         let copies = copies.with("accepted_after", &filter::write_time(self.counted_at));

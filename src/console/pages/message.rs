@@ -32,8 +32,9 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
     let may_be_copied = match &content {
         Some(Ok(content)) => !content.message.sensitive,
         Some(Err(PageError::NotFound(_))) => false,
-        // Other errors and live updates do not tell whether a copy is possible. Assuming so is safe for a live update:
-        // it changes only elements that the page already has, so it cannot add the button.
+        // After another error, or in a live update, we do not know whether the message can be sent again, so we render
+        // the button. A live update only changes elements that the page already has, so it cannot add the button by
+        // mistake.
         _ => true,
     };
     let body = html! {
@@ -55,6 +56,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
         }
         @if let Some(content) = &content { (content::section(context, &id, content)) }
     };
+    // Keep the content's memory reserved until the response is sent.
     let memory = content.and_then(Result::ok).map(|content| content.memory);
     // The browser title leaves out the subject: browsers keep titles in their history, where Postrider cannot erase
     // them.

@@ -60,7 +60,7 @@ fn warning(context: &PageContext, message: &MessageStatus, suppressed: &Suppress
                     }
                     (entries(suppressed))
                 }
-                // No shortcut if the outcome is unknown: retrying may send a duplicate, so it needs its own
+                // Omit the button if the outcome is unknown. A retry may then send a duplicate, so it needs its own
                 // confirmation.
                 @if context.may(Access::Operate) && message.status != Status::FailedOutcomeUnknown {
                     a.button href=(link(PAGE, &[("id", &message.id.to_string())])) { "Remove from the list and retry…" }
