@@ -312,8 +312,8 @@ pub struct DraftPart {
     pub content_type: String,
     /// Every name that a mail client may give it, the usual one first.
     pub filenames: Vec<String>,
-    /// Its decoded content. A text or HTML body may be left encoded if the email is within the size limit even so, and
-    /// has no idempotency key.
+    /// Its decoded content. Exception: a text or HTML body may still be encoded. Bodies are decoded only if the
+    /// request has an idempotency key, or if the encoded email exceeds the size limit.
     pub content: Bytes,
 }
 

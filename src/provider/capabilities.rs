@@ -242,9 +242,11 @@ impl Capabilities {
         if self.separate_envelope { end > 0 } else { offered.iter().any(|recipient| usize::from(recipient.0) < end) }
     }
 
-    /// Returns the index below which offered recipients go into To. If all To recipients were rejected and the provider
-    /// requires one, the Cc recipients move to To, or else a single Bcc recipient. Several Bcc recipients never move,
-    /// since they must not see each other.
+    /// Returns the recipient index at which the To field ends: offered recipients with a lower index go into To.
+    ///
+    /// If all To recipients were rejected and the provider requires one, the Cc recipients move to To. Without a Cc
+    /// recipient, a single Bcc recipient moves there. Several Bcc recipients never move, since they must not see each
+    /// other.
     pub(super) fn to_field_end(&self, email: &Email, offered: &[RecipientIndex]) -> usize {
         let has_offered_in_to = offered.iter().any(|recipient| usize::from(recipient.0) < email.to.len());
         if self.sends_separately(email, offered) {

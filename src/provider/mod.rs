@@ -81,9 +81,10 @@ pub struct SendRequest {
     pub conversion: ConversionCache,
     /// The rendered MIME of the message, which the attempts of a round share.
     pub mime: MimeCache,
-    /// The recipients that are still open, at least one. An adapter without a separate envelope names only these in the
-    /// headers, so it is given a subset of the recipients only if all the other recipients were rejected, or if it
-    /// sends to each recipient separately.
+    /// The recipients that are still open, at least one.
+    ///
+    /// An adapter without a separate envelope names only these recipients in the headers. So it gets a subset of the
+    /// recipients in only two cases: all the other recipients were rejected, or it sends to each recipient separately.
     pub recipients: Vec<RecipientIndex>,
     /// When the adapter must have finished.
     pub deadline: Instant,

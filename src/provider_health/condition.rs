@@ -180,7 +180,8 @@ impl Evidence {
         self.check.map(|(at, _)| at)
     }
 
-    /// Whether the last check failed, and an operator cleared that before any email was accepted.
+    /// Whether the last check failed, no email was accepted since, and an operator has cleared the provider's problems
+    /// after that check.
     pub(crate) fn is_failed_check_cleared(&self) -> bool {
         let Some((at, StepResult::Failed)) = self.check else { return false };
         !self.accepted_since(at) && self.cleared_at.is_some_and(|cleared_at| cleared_at > at)

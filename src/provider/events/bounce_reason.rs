@@ -134,7 +134,8 @@ impl Evidence {
         contains_any_phrase(&self.text, phrases)
     }
 
-    /// Like [`Self::mentions`], but no word inside the phrase or after it may change its meaning.
+    /// Like `mentions`, but stricter. A phrase does not count if a word inside it or after it changes its meaning, as
+    /// in "invalid mailbox format".
     fn states(&self, phrases: &[&str]) -> bool {
         phrases.iter().any(|phrase| self.states_phrase(phrase))
     }

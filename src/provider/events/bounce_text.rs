@@ -242,7 +242,8 @@ fn read_paragraph<'a>(texts: &[&'a str], sender_addresses: &HashSet<String>) -> 
     for text in without_quoted_headers(texts) {
         let code = code_position(text);
         let previous = lines.last().map_or("", |line| line.text);
-        // An address in the continuation of a reply or of advice is not a recipient.
+        // An address is not a recipient if its line continues a server's reply, or a sentence that says whom to
+        // contact for help.
         let is_continuation = if is_in_reply {
             indentation(text) > indent || ends_with_code(previous)
         } else {

@@ -157,7 +157,7 @@ fn starts_with_code(text: &str) -> bool {
     let is_other_number = match rest.as_bytes() {
         // A telephone number, but not "550-5.1.1".
         [b'-', b'0'..=b'9', b'0'..=b'9', ..] => true,
-        // The ports for submission.
+        // 465 and 587 are the SMTP submission ports, and a number before "bytes" is a size.
         _ => matches!(number, "465" | "587") || rest.starts_with(" bytes"),
     };
     let is_whole = rest.chars().next().is_none_or(|next| next.is_whitespace() || "-:,;".contains(next));

@@ -97,7 +97,8 @@ fn outcome(context: &RequestContext<'_>, response: &ApiResponse) -> Outcome {
     let report = GatewayResponse::read(response.bytes());
     let classification = classify(context, response, report.as_ref());
     let report = report.unwrap_or_default();
-    // If the gateway gives an error code, the generic cause is dropped below, because the code is more specific.
+    // The gateway's own error code is more specific than our generic cause. So if there is a code, the outcome gets no
+    // cause.
     let has_code = report.refusal.as_ref().is_some_and(|refusal| refusal.code.is_some());
     let others = verdict_for_unnamed_recipients(context, &report, classification.verdict(response));
 

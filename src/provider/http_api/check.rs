@@ -33,8 +33,8 @@ impl HttpApiProvider {
         let connect_deadline = Instant::now() + self.check_client.connect_timeout;
         let (step, mut finding) = match self.check_client.exchange(request, deadline).await {
             Ok(response) => ("login", self.api.classify_check(&response, classify_response(&*self.api, &response))),
-            // This timeout came after the connection was made: either the shorter connect timeout did not fire, or
-            // sending the body had begun.
+            // The connection was made before this timeout. Either sending the body had begun, or the connect timeout
+            // is the shorter one and would have fired first.
             Err(RequestFailure::Timeout)
                 if connect_deadline < deadline || body_started.progress() == BodyProgress::Started =>
             {

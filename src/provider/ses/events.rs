@@ -61,8 +61,8 @@ struct Tags {
     postrider_id: Vec<String>,
 }
 
-/// The details of an event. Their JSON key depends on the event type (`bounce`, `delivery`, …), and each type sets only
-/// some of these fields.
+/// The details of an event. Their JSON key depends on the event type, such as `bounce` or `delivery`. Each type sets
+/// only some of these fields.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct Details {

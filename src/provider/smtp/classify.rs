@@ -60,7 +60,8 @@ const DEFERRED: SmtpClassification =
 const DEFERRED_UNEXPLAINED: SmtpClassification =
     (OutcomeClass::Deferred, OutcomeScope::RecipientAtProvider, ProviderSignal::Deferring);
 const UNAVAILABLE: SmtpClassification = (OutcomeClass::Unavailable, OutcomeScope::Provider, FAILING);
-/// `others`, the number of our other connections, is not known here. Only [`connection_limit_reached`] sets it.
+/// `others` is the number of our other connections. The 0 is a placeholder: only [`connection_limit_reached`] sets the
+/// real number.
 const CONNECTION_LIMIT: SmtpClassification =
     (OutcomeClass::Throttled, OutcomeScope::Provider, ProviderSignal::ConnectionLimit { others: 0 });
 const THROTTLED: SmtpClassification = (OutcomeClass::Throttled, OutcomeScope::Provider, COOLDOWN);
@@ -273,7 +274,7 @@ fn classify_temporary(stage: Stage, reply: &Reply, reason: Option<RefusalReason>
 /// Classifies a permanent (5xx) refusal of MAIL or a later command that is not about our account or sender.
 fn classify_permanent(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> SmtpClassification {
     match (reason, stage) {
-        // After the content, a block list may be about a link in it.
+        // Once the server has seen the content, the entry on the block list may be a link in the email.
         (Some(RefusalReason::BlockList), Stage::Body | Stage::FinalDot) => DECLINED,
         (Some(RefusalReason::OurIpAddress | RefusalReason::BlockList), _) => AMBIGUOUS_REFUSAL,
         // The server has not seen the content yet, so it must regard us, this sender or this recipient as a source of

@@ -104,8 +104,9 @@ impl Envelope {
     /// Builds the result after DATA or the content was answered. `classified` applies to all recipients whose RCPT was
     /// accepted. Recipients that did not fit into this envelope get another envelope.
     ///
-    /// A server that refuses a recipient only after the content does not say which one, so the message goes to the next
-    /// provider, which may say which recipient it refuses.
+    /// A server may refuse a recipient only after it has received the content. That reply does not say which recipient
+    /// it means. So if there are several, the message goes to the next provider, which may name the one that it
+    /// refuses.
     pub(super) fn finish_sent(self, mut classified: ClassifiedReply, message_id: Option<String>) -> TransactionResult {
         let accepted = self.0.iter().filter(|(_, state)| matches!(state, State::Accepted)).count();
         if classified.verdict.class == OutcomeClass::RecipientRejected && accepted > 1 {

@@ -1,8 +1,8 @@
 //! Sends one message in a session: MAIL, RCPT for each recipient, DATA, the content and the final dot.
 //!
 //! If the server supports pipelining (RFC 2920), MAIL, RCPT and DATA are sent together. A message then needs two round
-//! trips, whatever the number of its recipients. The content is sent only after the replies to DATA and to at least one
-//! accepted recipient.
+//! trips, whatever the number of its recipients. The content is sent only after the server has accepted at least one
+//! recipient and has replied to DATA.
 
 use std::time::Duration;
 

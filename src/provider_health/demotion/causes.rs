@@ -34,9 +34,9 @@ const RULES_FOR_ALL_DOMAINS: &[Rule] = &[
 /// The rules for scopes that cover one recipient domain.
 const RULES_FOR_ONE_DOMAIN: &[Rule] = &[Rule { hits: 3, examined: 6, domains: 1, cause: None }];
 
-/// A rule applies only if at least one in this many of the scope's results since the last decision is a hit. With
-/// little traffic, a single hit satisfies this. With much traffic, it rules out a few hits that are close together by
-/// chance.
+/// A rule applies only if enough of the scope's results since the last decision are hits: at least one in this many.
+/// With little traffic, a single hit is enough. With much traffic, this condition keeps a few hits that are close
+/// together by chance from causing a demotion.
 const MAX_RESULTS_PER_HIT: usize = 4;
 
 const MAX_WINDOWS: usize = 200;

@@ -119,7 +119,8 @@ pub fn decide(demotions: Vec<Demotion>, state: DecisionState, input: &DecisionIn
 
 impl Decision {
     fn keep_or_end(&mut self, mut demotion: Demotion, input: &DecisionInput) {
-        // A demotion for silence always needs a reported delivery to pass a trial, however long the silence lasts.
+        // If the provider is demoted for silence, only a reported delivery passes a trial. This holds even after a
+        // silence so long that `expects_deliveries` has become false.
         let is_silent = input.settings.can_report_deliveries && demotion.reason == DemotionReason::Silent;
         trials::advance(&mut demotion, input, is_silent || self.state.expects_deliveries(input));
         let Some(end) = end_reason(&demotion, input) else {

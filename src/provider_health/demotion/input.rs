@@ -158,8 +158,8 @@ impl EmailFacts {
     }
 }
 
-/// The times up to which sent emails are ignored as evidence, because they are too old or a demotion for them has ended
-/// since.
+/// The cutoff times for evidence: an email sent up to its cutoff is ignored. Either the email is too old, or a
+/// demotion that covered it has ended since it was sent.
 pub(super) struct Cutoffs {
     /// The cutoff that applies to every email, regardless of its domains.
     pub(super) for_all_emails: OffsetDateTime,

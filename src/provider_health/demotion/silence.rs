@@ -24,8 +24,8 @@ struct Rule {
     outside_worst_domain: usize,
 }
 
-/// The rule for the addresses since the last email that has an event. It gets stricter with traffic: more emails follow
-/// the overdue ones, and an event for any of them ends the series.
+/// The rule for the addresses that were sent to after the last email that has an event. An event for any later email
+/// restarts the count. More traffic means more later emails, so the rule gets stricter with traffic.
 const RULE_SINCE_LAST_EVENT: Rule = Rule { overdue: 4, outside_worst_domain: 2 };
 
 /// The rule for the last [`EXAMINED_ADDRESSES`] addresses. It detects a provider that still delivers some emails.
@@ -36,8 +36,8 @@ const EXAMINED_ADDRESSES: usize = 50;
 /// The maximum number of domains that are remembered as delivering on time.
 const MAX_ON_TIME_DOMAINS: usize = 100;
 
-/// A domain that is missing from the on-time list counts as always slow only if the list has at least this many
-/// domains.
+/// A domain counts as always slow if it is missing from the list of on-time domains. This applies only once the list
+/// has at least this many domains.
 const MIN_ON_TIME_DOMAINS: usize = 10;
 
 /// How much further back the estimated start of a silence is moved. Earlier decisions may have seen the start of a

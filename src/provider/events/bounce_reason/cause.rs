@@ -89,7 +89,8 @@ pub(in crate::provider::events) fn cause_of_reply(
         evidence.reason(),
         Some(BounceReason::NoSuchAddress | BounceReason::MailboxFull | BounceReason::Content)
     );
-    // `reason` lets any sign of a block outrank an unknown mailbox. Here a reply with both counts as ambiguous.
+    // If a reply suggests both a block and an unknown mailbox, `evidence.reason()` reports the block. Here such a
+    // reply is ambiguous and gets no cause, so look for an unknown mailbox separately.
     if has_other_reason || evidence.states(UNKNOWN_MAILBOX) || contains_any_phrase(text, NOT_THE_PROVIDER) {
         return None;
     }

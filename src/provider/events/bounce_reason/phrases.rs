@@ -220,7 +220,7 @@ pub(super) const UNKNOWN_MAILBOX: &[&str] = &[
     "usuario desconocido",
     "destinatario desconocido",
     "utente sconosciuto",
-    // Domino may fold the line after the first word.
+    // The Domino mail server may fold the line after the first word.
     "ディレクトリ _ には見つかりません",
     "ディレクトリ _ のリストにありません",
 ];

@@ -96,8 +96,8 @@ pub(super) const RULES: &[Rule] = &[
     },
     Rule {
         reason: RefusalReason::Recipient,
-        // 2.121 and 2.122: Exchange Online, for recipients that receive too many emails. 7.124 and 7.133 to 7.136:
-        // Exchange Online, for recipients that accept only some senders.
+        // These are codes of Exchange Online: x.2.121 and x.2.122 for recipients that receive too many emails; x.7.124
+        // and x.7.133 to x.7.136 for recipients that accept only some senders.
         codes: &[(1, 1..=999), (2, 1..=4), (2, 121..=122), (7, 124..=124), (7, 133..=136)],
         phrases: &["storedrv.deliver", "send to this", "send to the"],
     },
