@@ -43,8 +43,8 @@ impl Identity {
         clients.is_empty() || self.is_known(clients)
     }
 
-    /// Logs in with the password as the API key. The key replaces a certificate even if it is unknown: otherwise emails
-    /// would be sent as a different client than the sender expects.
+    /// Logs in with the password as the API key. Even an unknown key replaces the client certificate as the credential.
+    /// Otherwise emails would be sent as a different client than the sender expects.
     pub(super) fn log_in(&mut self, password: &[u8], clients: &ClientDirectory) -> Result<(), ErrorReply> {
         *self = Self { credential: Credential::Key(KeyHash::from_key(password.trim_ascii())), last_client: None };
         self.authorize(clients).map(drop)

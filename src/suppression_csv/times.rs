@@ -159,9 +159,11 @@ fn parse_date(text: &str, order: DateOrder) -> Option<Date> {
     Date::from_calendar_date(year.into(), month, day).ok()
 }
 
-/// Returns the month that is named among the words of a date. Only a day of the week may precede the month, even if it
-/// looks like a month: "mar." is also Tuesday in French. Any other extra word gives `None`, because that word may be
-/// the real month in an unknown language.
+/// Returns the month that is named among the words of a date.
+///
+/// The month may follow a day of the week. That first word is ignored even if it looks like a month: "mar." is also
+/// Tuesday in French. Any other extra word gives `None`, because that word may be the real month in an unknown
+/// language.
 fn named_month(text: &str, words: &[&str]) -> Option<u16> {
     let words: Vec<&str> = words.iter().copied().filter(|word| !FILLER_WORDS.contains(word)).collect();
     match words[..] {

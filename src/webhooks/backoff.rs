@@ -20,14 +20,17 @@ pub(super) fn retry_delay(settings: &config::Webhook, attempts: u32, random: f64
 }
 
 /// Limits this process's requests to one endpoint. A failing endpoint gets one request (a probe) at a time, with
-/// exponential backoff. As long as the failures may be specific to single events, only retries are limited.
+/// exponential backoff.
+///
+/// If the failures may be specific to single events, this limit applies only to retries. If they show an outage, it
+/// applies to first attempts too.
 pub(super) struct Throttle {
     concurrency: usize,
     first_delay: Duration,
     max_delay: Duration,
     /// Failures in a row.
     failures: u32,
-    /// How many consecutive failures, up to the latest, indicate that the endpoint accepts no events at all.
+    /// How many of the latest failures in a row show an outage: the endpoint accepts no events at all.
     outages: u32,
     /// How many events were refused since the last success.
     refusals: u32,

@@ -76,10 +76,11 @@ impl Outbox {
         self.database.general_pool.with_retries("lanes", statement).await
     }
 
-    /// Pauses or resumes a lane, and creates it if it does not exist. No later claim takes anything from a paused lane,
-    /// but a process that has not rescanned its lanes may still immediately send the messages that it accepts itself.
-    /// Returns `false`, and does nothing, if the chain has no lane and is in no process's settings. Runs one SQL
-    /// statement.
+    /// Pauses or resumes a lane, and creates it if it does not exist. Returns `false`, and does nothing, if the chain
+    /// has no lane and is in no process's settings. Runs one SQL statement.
+    ///
+    /// No later claim takes anything from a paused lane. But until a process has rescanned its lanes, it may still send
+    /// the messages that it accepts itself, on the express path.
     pub async fn set_lane_mode(
         &self,
         chain: &str,

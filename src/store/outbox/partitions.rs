@@ -20,9 +20,11 @@ pub(super) const TABLES: [(&str, &str); 2] = [
     ("event", "autovacuum_vacuum_insert_threshold = -1"),
 ];
 
-/// The columns of `message` whose length varies. They get the storage MAIN: Postgres compresses a row of over 2 KB, and
-/// moves values out of line only if it still does not fit a page. A row in one piece takes less work to write and read.
-/// A column that is missing here would be moved out of line before the content is even compressed.
+/// The columns of `message` whose length varies. They get the storage mode MAIN, which keeps a row in one piece where
+/// possible. Such a row takes less work to write and read.
+///
+/// With MAIN, Postgres compresses a row of over 2 KB. It moves values to the TOAST table only if the row still does not
+/// fit a page. A column that is missing from this list would be moved there before the content is even compressed.
 const INLINE_COLUMNS: [&str; 11] = [
     "client",
     "chain",

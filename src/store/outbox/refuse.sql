@@ -8,7 +8,8 @@
 --  $17, $18   the code and the text of the reason
 --  $19        the time for which it was scheduled
 --  $20        whether it is sensitive
---  $21        for a sensitive message, the fingerprint of its key without the body
+--  $21        for a sensitive message, the hash of the request without the body. It identifies a duplicate after the
+--             body is removed
 with new_key as (
     insert into idempotency (client, key, message_id, fingerprint, redacted_fingerprint)
     select $2::text, $11::text, $1::uuid, $12::bytea, $21::bytea

@@ -27,8 +27,9 @@ impl Outbox {
     /// call it concurrently; only one compacts at a time.
     ///
     /// After compacting, a count reads only the latest sums for each day and status, and the deltas written since.
-    /// While a session holds a snapshot, the replaced rows stay on disk, but they come before the latest sums in the
-    /// index and are not read. Rows written since the oldest open write transaction began are still read.
+    /// The replaced rows stay on disk while a session holds a snapshot. A count skips them, because they come before
+    /// the latest sums in the index. The exception is rows that were written after the oldest open write transaction
+    /// began: a count still reads those.
     pub async fn compact_tally(&self) -> Result<u64, StoreError> {
         let mut compacted = 0;
         while is_worth_compacting(&self.database.slow_query_pool).await? {

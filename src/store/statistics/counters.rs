@@ -71,8 +71,8 @@ impl StatisticsStore {
         });
     }
 
-    /// Records that a provider has just reported events of this kind. Only the `with_message` events that belong to a
-    /// stored message are counted.
+    /// Records that a provider has just reported events of this kind. `with_message` is how many of them belong to a
+    /// stored message. Only those are counted.
     pub(in crate::store) fn count_events(&self, provider: ProviderName, kind: DeliveryEventKind, with_message: u64) {
         let now = self.database.clock.now();
         self.counters.update(minute_of(now), |minute| {

@@ -169,9 +169,11 @@ impl SuppressionList {
         Ok(self.database.general_pool.with_retries("suppression", statement).await?.rows_affected())
     }
 
-    /// Removes the entries that `filter` has found, unless their reason has changed since. If an address was suppressed
-    /// a second time and the filter does not match that second suppression, it replaces the entry instead. Returns how
-    /// many entries were removed or replaced. Runs one SQL statement.
+    /// Removes the entries that `filter` has found, unless their reason has changed since. Returns how many entries
+    /// were removed or replaced. Runs one SQL statement.
+    ///
+    /// An entry may record that its address was added a second time. If the filter does not match that second addition,
+    /// the second addition replaces the entry, and the address stays suppressed.
     pub(crate) async fn remove_entries(
         &self,
         entries: &[SuppressionEntry],

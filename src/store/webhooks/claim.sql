@@ -1,6 +1,6 @@
 -- Claims due webhooks. A webhook whose event was removed is not returned.
 --
---  $1      the client
+--  $1      the client. Its status events are queued under a second name, `status_log($1)`
 --  $2      the maximum number of webhooks
 --  $3, $4  the token and the length of the lease
 --  $5      whether to claim only webhooks that were never tried

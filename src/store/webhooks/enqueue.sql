@@ -1,7 +1,7 @@
 -- Advances a client's cursor over its next events, and adds those of the given kinds to the queue. A missing cursor is
 -- created after the newest event. Does nothing while another process advances the cursor.
 --
---  $1  the client
+--  $1  the client. The cursor and the queue rows of its status events use a second name, `status_log($1)`
 --  $2  the kinds of events
 --  $3  the maximum number of events to read
 --  $4  true for status events, false for delivery events

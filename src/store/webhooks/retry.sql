@@ -1,6 +1,6 @@
 -- Requeues a batch of a client's failed webhooks, and returns their positions.
 --
---  $1      the client
+--  $1      the client. Its status events are queued under a second name, `status_log($1)`
 --  $2      the position after which the batch begins
 --  $3, $4  the message id and the fingerprint of the only event to requeue; null for all
 --  $5      true for status events, false for delivery events

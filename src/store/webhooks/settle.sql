@@ -1,7 +1,7 @@
 -- Stores the outcomes of attempts. An accepted webhook is deleted, even if its lease was lost. A failure is stored only
 -- if the lease is still held. A failed webhook is given up if it has no retry delay, or has been queued for too long.
 --
---  $1       the client
+--  $1       the client. Its status events are queued under a second name, `status_log($1)`
 --  $2 … $5  for each attempt: the position, the lease token, the error (null if accepted), and the retry delay
 --  $6       how long after it was queued a webhook is still retried
 with outcome as (

@@ -1,6 +1,6 @@
 -- Returns the pending work for each webhook, in input order: whether events wait to be queued, whether a queued webhook
 -- is due, whether its subscription to status events must be begun or renewed, and whether status events wait to be
--- published.
+-- published (to get their positions). A client's status events are queued under a second name, `status_log(client)`.
 --
 --  $1, $2  the client of each, and the kinds of status events that it posts, separated by commas
 --  $3      the minimum remaining time of a subscription that needs no renewal

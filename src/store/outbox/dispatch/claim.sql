@@ -53,7 +53,8 @@ claimed as (
         status = 'IN_PROCESS',
         due_at = now() + $6::interval,
         token = ($7::bigint[])[found.ordinal],
-        -- With RESEND the first attempt may begin immediately. With HOLD its start is recorded separately.
+        -- `hold` is the policy HOLD, which forbids resending after an unknown outcome. With HOLD, the start of the
+        -- first attempt is recorded separately. With the policy RESEND, the attempt may begin immediately.
         begun_at = case when not found.hold then now() end,
         provider = found.provider
     from found

@@ -30,8 +30,7 @@ cross join lateral (
             or pending.expire_at <= now()
             or (
                 pending.give_up_at <= now()
-                -- When messages are only ended ($4), a message that was never tried keeps waiting, so it is left out of
-                -- the batch.
+                -- If $4 is true, leave out a message that was never tried and may wait once more: it must not be ended.
                 and not ($4 and $6 and pending.rounds = 0 and pending.begun_at is null and not pending.waits_again)
             )
             or (not $4 and pending.status = 'IN_PROCESS')

@@ -70,9 +70,11 @@ impl Outbox {
         Ok(sent.into_iter().map(|row| (row.id, row.token)).collect())
     }
 
-    /// Begins a transaction that locks the history of these messages. The lock makes retries safe: a statement sees
-    /// only what was committed before it began, so a retry would write everything twice if the first try were still
-    /// running on a server that has not noticed the lost connection.
+    /// Begins a transaction that locks the history of these messages.
+    ///
+    /// The lock makes retries safe. After a lost connection, the first try may still be running on the server. A
+    /// statement sees only what was committed before it began. So without the lock, a retry would write everything
+    /// twice.
     pub(in crate::store) async fn begin_with_message_locks(&self, ids: &[Uuid]) -> sqlx::Result<Tx> {
         // The transaction needs no settings of its own.
         let mut tx = self.database.general_pool.begin("").await?;

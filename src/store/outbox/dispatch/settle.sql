@@ -8,7 +8,8 @@
 -- and it is not reopened. A message without open recipients counts as sent.
 --
 --  $1 … $15   the attempts that are not stored yet
---  $16 … $29  the outcomes
+--  $16 … $29  the outcomes. `closed` is true if the last attempt left none of its recipients open. `obstacle` is the
+--             block reason
 --  $30, $31   the lowest and the highest id, so that only the partitions between them are read
 with outcome as materialized (
     select

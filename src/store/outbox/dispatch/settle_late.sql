@@ -2,8 +2,8 @@
 -- input. Returns the messages that still exist.
 --
 -- Newer state is never overwritten. But accepted recipients are closed, and a message without open recipients counts as
--- sent. If another process is sending that message, it loses its lease, and its outcome will be late too. That outcome
--- may never arrive, so the interrupted attempt is recorded here as a `TAKEOVER` entry.
+-- sent. Another process may be sending such a message. That process loses its lease, so its own outcome is late too, or
+-- never arrives. Its interrupted attempt is therefore recorded here as a `TAKEOVER` entry.
 --
 --  $1 … $15   the attempts
 --  $16, $17   messages, and for each the accepted recipients

@@ -9,7 +9,7 @@
 --  $7, $8   for each message that ends: its status, and the event that ends it, if there is one
 --  $9       for each lane: the provider to try first
 --  $10      the length of the lease
---  $11      the extra time for a message that waits once more
+--  $11      the extra time for a message that waits once more: one that is overdue, but was never tried
 --  $12      for each message: the version of the row that was read
 with decided as materialized (
     select

@@ -118,8 +118,8 @@ impl RetentionJob {
         for set in [&mut self.postponed, &mut self.locked] {
             set.retain(|day| days.contains_key(day));
         }
-        // More messages pass retention only at midnight, so a processed day is skipped until then. But if failed
-        // messages were removed, a day may have become empty, so all days are processed again.
+        // The cutoff day changes only at midnight, so a processed day is skipped until then. But if failed messages
+        // were removed, a day may have become empty, so all days are processed again.
         self.processed.retain(|_, cutoff_used| *cutoff_used == cutoff_day && removed.unresolved == 0);
 
         days.retain(|day, _| !self.processed.contains_key(day));

@@ -23,8 +23,9 @@ const LOG_TARGET: &str = "postrider::outbox::retention";
 /// is a clone, the original writes a mark during that time.
 const WAIT_ON_NEW_SERVER: Duration = Duration::from_secs(60 * 60);
 
-/// How long the mark of another database blocks deletion. That database may be a former primary whose last commit the
-/// standby has missed, or an original that is down for some days.
+/// How long the mark of another database blocks deletion. The block must end, because the mark may come from a former
+/// primary: its standby was promoted and has missed the last commit. The block must last for days, because the mark may
+/// come from the original database, which may be down that long.
 const MARK_LIFETIME: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 impl RetentionJob {

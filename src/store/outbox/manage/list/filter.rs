@@ -18,8 +18,11 @@ pub struct Filter {
     pub statuses: Vec<Status>,
     /// The client that sent it.
     pub client: Option<ClientId>,
-    /// The provider that was tried last. Together with `cause`, or with a `delivery` of NONE or BLOCKED, it means the
-    /// provider that reported on the recipient, or else the one that accepted the recipient.
+    /// The provider that was tried last.
+    ///
+    /// If `cause` is set, or `delivery` is NONE or BLOCKED, this condition is about a recipient instead. It then means
+    /// the provider that reported the recipient's latest event. For NONE, it means the provider that accepted the
+    /// recipient.
     pub provider: Option<LastProvider>,
     /// An address among its recipients, in upper or lower case.
     pub recipient: Option<String>,
@@ -45,8 +48,10 @@ pub struct Filter {
 }
 
 named_enum! {
-    /// A condition on what providers have reported. To match a kind of event, the filter takes the latest event of each
-    /// recipient that meets the other conditions, and compares the worst of these.
+    /// A condition on what providers have reported.
+    ///
+    /// To match a kind of event, the filter looks at the recipients that meet its other conditions. It takes the latest
+    /// event of each. The worst of these events must be of that kind.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum DeliveryFilter {
         /// See [`DeliveryEventKind::Delivered`].

@@ -39,8 +39,8 @@ const MAX_PAGE_WORK: usize = 20_000;
 /// One lookup in a day's indexes counts as much work as examining this many messages.
 const LOOKUP_WORK: usize = 50;
 
-/// After this time a page ends with its current window, but only once it has done a full window's work. This lets one
-/// call search a small outbox completely, even on a busy machine.
+/// After this time, a page ends as soon as its current window is done. The limit applies only once the page has done
+/// `MAX_WINDOW_WORK`, so that one call searches a small outbox completely, even on a busy machine.
 const PAGE_TIME_LIMIT: Duration = Duration::from_millis(300);
 
 /// A page ends after so many bytes of addresses, subjects and replies, well below the 4 MiB that gRPC clients accept.
@@ -65,8 +65,8 @@ pub struct Page {
     pub next: Option<PageCursor>,
     /// All newer matches are on this page or an earlier one. `None` at the end, and while exact matches are listed.
     pub searched_back_to: Option<OffsetDateTime>,
-    /// On the last page of a search, how far back it went: to the start of the oldest day that has messages in the
-    /// filter's statuses, or to the filter's own start if that is later. `None` if there is no such day.
+    /// How far back a search went; set only on its last page. This is the start of the oldest day that has messages in
+    /// the filter's statuses, or the filter's `accepted_after` if that is later. `None` if there is no such day.
     pub searched_since: Option<OffsetDateTime>,
     /// Whether it begins with exact matches of a search.
     pub has_exact_matches: bool,
