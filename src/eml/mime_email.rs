@@ -53,8 +53,10 @@ pub(super) const REPAIR_HEADER: &str = "X-Repaired-By-Postrider";
 const RECORDED_REPAIRS: [Repair; 4] =
     [Repair::BrokenHeader, Repair::HeaderLeftOut, Repair::FromRewritten, Repair::ReturnedPart];
 
-/// Repairs a MIME email, and reads it for the policy. `id` and `now` are written into its headers. The bodies are
-/// decoded only for an idempotency key, or if the email is larger than the policy allows and their size matters.
+/// Repairs a MIME email, and reads it for the policy. `id` and `now` are written into its headers.
+///
+/// The bodies are decoded in two cases only. If the email has an idempotency key, its fingerprint covers the decoded
+/// bodies. If the encoded email exceeds the policy's size limit, the decoded size matters.
 ///
 /// Fails if the email does not have exactly one sender, or if its MIME structure is ambiguous. A panic of a decoder is
 /// returned as a violation too.
@@ -109,7 +111,7 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
         mime = with_repair_header(&mime, Repair::FromRewritten);
     }
     let (mut reader, parts) = read_parts(&mut mime, &decoder, policy)?;
-    // The data is owned only if line ends were repaired, which would have corrupted a binary part.
+    // `data` is `Cow::Owned` only if line ends were repaired. That repair corrupts a binary part, so refuse such parts.
     if matches!(data, Cow::Owned(_)) {
         parts.iter().try_for_each(Part::check_binary)?;
     }

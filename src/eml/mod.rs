@@ -146,8 +146,8 @@ fn on_one_line(text: &str) -> String {
     text.replace(|c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}'), " ")
 }
 
-/// The charset of a text part. If the file was saved with a byte-order mark or as UTF-16, a part without a transfer
-/// encoding was transcoded with it and is UTF-8 here, whatever it declares.
+/// The charset of a text part. A file that was saved with a byte-order mark or as UTF-16 has been converted to UTF-8 as
+/// a whole. Its parts without a transfer encoding are therefore UTF-8, whatever charset they declare.
 fn declared_charset<'a>(source: &Source, part: &'a MessagePart<'_>) -> Option<&'a str> {
     if source.is_utf8_throughout && part.encoding == Encoding::None {
         return Some("utf-8");

@@ -358,8 +358,8 @@ fn has_content_headers_after(text: &[u8], delimiter: &str) -> bool {
     memmem::find(text, delimiter.as_bytes()).is_some_and(|at| has_content_headers(&text[at..]))
 }
 
-/// Whether the body of a multipart is really encoded, so that mail clients could find different parts, depending on
-/// whether they decode it.
+/// Whether decoding would change the body of a multipart. Some mail clients decode such a body and others do not, so
+/// they could find different parts in it.
 fn is_encoded(body: &[u8], encoding: Encoding) -> bool {
     if encoding != Encoding::QuotedPrintable {
         return encoding == Encoding::Base64;
@@ -368,8 +368,8 @@ fn is_encoded(body: &[u8], encoding: Encoding) -> bool {
     has_escape || body.split(|byte| *byte == b'\n').any(is_changed_by_decoding)
 }
 
-/// Whether a quoted-printable line ends in a soft line break, or has only blanks. Decoding drops the blanks at the end
-/// of a line, and the empty line that remains would end headers.
+/// Whether a quoted-printable line ends in a soft line break, or has only blanks. Decoding turns a line of blanks into
+/// an empty line, and an empty line ends a header section.
 fn is_changed_by_decoding(line: &[u8]) -> bool {
     line.trim_ascii_end().ends_with(b"=") || (line.len() > 1 && line.trim_ascii().is_empty())
 }

@@ -117,8 +117,9 @@ impl RequestParser {
             None => self.message(EmailRequest { email: Some(to_draft(email)), ..request }, None)?,
         };
         let excluded_provider = self.provider_to_avoid(&new, options.exclusion)?;
-        // A past expiry is moved to the present. Claims read a lane onward from the due time that they last reached, so
-        // they would find an earlier time late.
+        // Move a past expiry to the present, because the message is due at its expiry at the latest. Each claim
+        // continues in a lane from the due time that the previous claim reached. A message with an earlier due time
+        // would be found only after a delay.
         new.expire_at = options.expire_at.map(|at| at.max(self.now).truncate_to_microsecond());
         let message = Arc::make_mut(&mut new.message);
         message.expire_at = new.expire_at;

@@ -20,7 +20,8 @@ use crate::{
     telemetry,
 };
 
-/// The maximum number of times that a message is stored again because of a wrong clock or a changing idempotency key.
+/// The maximum number of times that a message is stored again. That is needed if its id came from a wrong clock, or if
+/// its idempotency key was taken during the commit and is free again afterwards.
 const MAX_TRIES: u32 = 3;
 
 const MIN_BACKOFF: Duration = Duration::from_millis(20);

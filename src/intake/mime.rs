@@ -73,8 +73,9 @@ impl RequestParser {
     }
 }
 
-/// Returns the client's idempotency key, or else derives one from the data. No key is derived unless the email has both
-/// Message-ID and Date, because equal data could then be a second email, such as the same warning an hour later.
+/// Returns the client's idempotency key, or else derives one from the data. A key is derived only if the email has both
+/// Message-ID and Date. Without those headers, two separate emails can have equal data, such as the same warning sent
+/// an hour later.
 fn idempotency_key(draft: &MimeDraft, data: &[u8]) -> Option<IdempotencyKey> {
     if !draft.request.unreadable.is_empty() {
         return None;

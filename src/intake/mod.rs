@@ -414,8 +414,9 @@ impl RequestParser {
         // The database stores microseconds.
         let scheduled_for = request.send_at.map(OffsetDateTime::truncate_to_microsecond);
         let send_at = scheduled_for.map_or(self.now, |at| at.max(self.now));
-        // A past expiry is moved to the present. Claims read a lane onward from the due time that they last reached, so
-        // they would find an earlier time late.
+        // Move a past expiry to the present, because the message is due at its expiry at the latest. Each claim
+        // continues in a lane from the due time that the previous claim reached. A message with an earlier due time
+        // would be found only after a delay.
         let expire_at = request.expire_at.map(|at| at.max(self.now).truncate_to_microsecond());
 
         let message = Message {

@@ -133,7 +133,8 @@ impl RefusedEmail<'_> {
             || self.reason.ends_with("_UNAVAILABLE")
     }
 
-    /// Scanners try logins and relaying on any SMTP port that they can reach, but they do not call `SendEmail`.
+    /// Whether the caller may be a scanner: a bot that tries logins and relaying on any SMTP port that it can reach.
+    /// Scanners do not call `SendEmail`.
     fn may_be_a_scanner(&self) -> bool {
         self.client.is_none() && self.protocol == Protocol::Smtp && !self.from.is_some_and(is_private)
     }

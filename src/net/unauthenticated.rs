@@ -13,8 +13,8 @@ use tokio_util::sync::CancellationToken;
 /// KB.
 const MAX_UNFINISHED_HEADERS: usize = 100;
 
-/// The most concurrent calls that need no authentication, such as health watches, on an unauthenticated connection. It
-/// is enough to watch each name of the health service and to use reflection.
+/// Some calls need no authentication, such as `Watch` of the gRPC health service. This is how many of them an
+/// unauthenticated connection may have open. It is enough to watch each service name and to use reflection.
 const MAX_CALLS_BEFORE_AUTH: usize = 8;
 
 /// The same limit for a connection that has made an authenticated call.

@@ -104,7 +104,8 @@ impl NoticeSender {
         let sends_itself = settings.process.roles.has(Role::Dispatch) && candidate.adapter.is_some();
         if let Some((store, notifier)) = self.cluster.as_ref().filter(|_| candidate.is_in_use && !sends_itself) {
             let request = ProviderRequest::Notice(email.clone());
-            // Check the step names: an older version treats the request as a check, and sends no notice.
+            // An older version mistakes the request for a provider check, and sends no notice. The names of the
+            // returned steps show whether the other process has handled it as a notice.
             if let Ok(Some(steps)) = ask_another_process(&store.checks, notifier, &candidate.name, &request).await
                 && steps.iter().all(|step| step.name == NOTICE_STEP)
             {

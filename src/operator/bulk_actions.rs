@@ -91,7 +91,8 @@ impl Operator {
         let description = if from.is_none() { "messages of one address" } else { "messages of one address, continued" };
         let entry = self.begin_audit(actor, AuditAction::EraseMessages, target::described(description)).await?;
         let erased = self.erase_page(address, from, limit, erasure).await;
-        // An erasure in a large outbox has thousands of pages, and most of them find nothing.
+        // Keep no audit entry for a later page that found nothing. An erasure in a large outbox has thousands of pages,
+        // and most of them find nothing.
         if from.is_some() && erased.as_ref().is_ok_and(|page| page.count + page.still_on_their_way == 0) {
             entry.discard().await;
             return erased;

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::{Availability, Operator, ProviderView};
 use crate::{config::Settings, provider_health::DemotionScope};
 
-/// The states in which a provider still gets emails, best first. Each entry also says how good a fallback a provider in
-/// that state is, and has the caveat that is printed after the provider's name.
+/// The states in which a provider still gets emails, best first. Columns: the state; how good a fallback such a
+/// provider is; the caveat that is printed after the provider's name.
 const ALTERNATIVES: [(Availability, Fallback, &str); 7] = [
     (Availability::Available, Fallback::Working, ""),
     (Availability::Untested, Fallback::Uncertain, ", which is not known to work"),

@@ -107,8 +107,8 @@ pub(crate) fn http_client_builder(ca_file: Option<&Path>) -> Result<reqwest::Cli
         .no_proxy()
         .redirect(redirect::Policy::none())
         .retry(retry::never())
-        // Without this header the server may use any encoding (RFC 9110, section 12.5.3), and a refusal that cannot
-        // be read may be taken for an acceptance.
+        // Ask for uncompressed responses. Without this header the server may use any encoding (RFC 9110, section
+        // 12.5.3). We could then fail to read a refusal in the body, and take it for an acceptance.
         .default_headers(HeaderMap::from_iter([(ACCEPT_ENCODING, HeaderValue::from_static("identity"))]))
         .pool_idle_timeout(IDLE_TIMEOUT)
         .tcp_nodelay(true)

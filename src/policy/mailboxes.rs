@@ -156,8 +156,9 @@ impl RecipientAllowlist {
     }
 }
 
-/// Whether a local part contains the address of another mailbox. By default, Postfix forwards `ada%shop.example` and
-/// `"ada@shop.example"` at one of its own domains to `ada@shop.example`, and `shop.example!ada` too.
+/// Whether a local part contains the address of another mailbox. The local parts `ada%shop.example`,
+/// `"ada@shop.example"` and `shop.example!ada` do. If Postfix receives one of them at one of its own domains, it
+/// forwards the email to `ada@shop.example` by default.
 fn is_source_route(local: &str) -> bool {
     local.contains(['%', '!', '@'])
 }

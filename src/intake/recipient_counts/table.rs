@@ -15,8 +15,8 @@ const HOUR_MS: u64 = 60 * 60 * 1000;
 /// limit is higher, that limit is used.
 const ORDINARY_EMAILS_PER_HOUR: u32 = 1_200;
 
-/// The size of the leaky bucket that detects loops, as the time it needs to drain at the ordinary rate. That equals 200
-/// emails. Each email adds to the bucket, and a full bucket means a mail loop.
+/// A leaky bucket detects mail loops: each email adds to it, it drains at the ordinary rate, and a full bucket means a
+/// loop. This is the bucket's size, as the time that a full bucket needs to drain. Ten minutes equal 200 emails.
 const BUCKET_SIZE_MS: u64 = 10 * 60 * 1000;
 
 pub(super) struct RecipientTable {

@@ -59,7 +59,8 @@ pub(super) fn unencoded<'a>(content: &'a [u8], seed: &str) -> Option<Cow<'a, str
 
 struct QuotedPrintable<'a> {
     out: &'a mut String,
-    /// The length of the current line, without the two characters that an escape of an unsafe start adds.
+    /// The length of the current line. It does not count the two characters that are added if the line's first
+    /// character is escaped (see `has_unsafe_start`).
     column: usize,
 }
 

@@ -51,7 +51,7 @@ impl Operator {
     /// Records that an export of the suppression list begins.
     pub(super) async fn record_export(&self, actor: &Actor, target: AuditTarget) {
         let action = AuditAction::ExportSuppressions;
-        // The result is empty, because `None` would mark an action that is about to begin.
+        // Record an empty string as the result. An entry with `None` would look like an action that has not finished.
         record_read(actor, action, self.store.audit.add_audit_entry(actor, action, &target, Some(""))).await;
     }
 }

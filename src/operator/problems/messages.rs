@@ -1,5 +1,7 @@
-//! Finds messages that have failed or expired, and failed webhooks. Wrong addresses are a problem only above a certain
-//! rate. None of these problems is critical: they describe past failures, and stay until somebody deals with them.
+//! Finds messages that have failed or expired, and failed webhooks. Messages that failed because their recipients were
+//! rejected or suppressed ("wrong addresses") are a problem only above a certain rate.
+//!
+//! None of these problems is critical: they describe past failures, and stay until somebody deals with them.
 
 use time::{Date, Duration, OffsetDateTime};
 

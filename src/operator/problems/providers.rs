@@ -122,8 +122,9 @@ fn cause(view: &ProviderView) -> String {
     causes.map(|cause| format!("{}.", wording::capitalized(cause))).collect::<Vec<_>>().join(" ")
 }
 
-/// Whether this provider's state leaves a chain unable to send. A provider that throttles, or that waits for its next
-/// call, has not failed. `PartlyAvailable` never stops a chain, since one email with a wrong sender can cause it.
+/// Whether this provider's state leaves a chain unable to send. A provider does not count as failed if it only
+/// throttles us, or is only waiting for its next call. `PartlyAvailable` never stops a chain, since a single email with
+/// a wrong sender can put a provider into that state.
 fn stops_chain(state: Availability, condition: Condition, fallback: Fallback) -> bool {
     match state {
         Availability::Off | Availability::Draining => fallback == Fallback::None,

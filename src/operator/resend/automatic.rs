@@ -20,8 +20,9 @@ use crate::{
     store::{BlockedMessage, MessageStatus, ResendingClients, StoreError},
 };
 
-/// In each run, a recipient domain may get this many copies, plus one for each recent copy sent since the domain last
-/// refused a copy. So the allowance doubles with each run, as long as no copy is refused.
+/// The base allowance of copies for a recipient domain in each run. Each recent copy to that domain raises the
+/// allowance by one. When the domain refuses a copy, the earlier copies stop counting. So the allowance doubles with
+/// each run, as long as no copy is refused.
 const BASE_COPIES_PER_RUN: u64 = 3;
 
 /// An email gets no copy if its first attempt is older than this.

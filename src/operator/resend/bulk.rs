@@ -219,7 +219,8 @@ impl BulkResendPage {
         }
     }
 
-    /// Adds a warning unless it is already there. Warnings about duplicates and providers ignore `MAX_WARNINGS`.
+    /// Adds a warning unless it is already there, or the page has `MAX_WARNINGS` warnings. That limit does not apply to
+    /// the warnings about duplicates and providers.
     fn warn(&mut self, warning: &str) {
         let has_room =
             self.warnings.len() < MAX_WARNINGS || [MAY_ARRIVE_TWICE, SAME_PROVIDER, NO_PROVIDER_ON].contains(&warning);

@@ -76,8 +76,8 @@ impl Operator {
         let first_id = self.message(request.id).await?.id;
         let memory = self.reserve_content(&[first_id]).await?;
         let (operator, actor) = (self.clone(), actor.clone());
-        // The resend runs in a separate task, so that a caller who stops waiting cannot leave the copy stored and the
-        // first message still retryable.
+        // The resend runs in a separate task, so that it finishes even if the caller stops waiting. Otherwise it could
+        // stop after storing the copy and before canceling the first message, which could then still be retried.
         let task = tokio::spawn(async move {
             let _memory = memory;
             Box::pin(operator.resend_once(&actor, &request)).await

@@ -398,9 +398,11 @@ fn has_program_name(declared: &MediaType, content: &[u8], allowed: &AllowedTypes
     names.any(|(_, value)| refused_extension(value, content, allowed).is_some())
 }
 
-/// Decides the file's type. If the content reveals no specific type, the declared type is used, or else the extension.
-/// A declared type is ignored if real content of that type would have been recognized. For binary content, the settings
-/// must name the type. For text, they must allow the declared type, unless it is executable.
+/// Decides the file's type. If the content reveals no specific type, the declared type is used, or else the type of the
+/// extension. A declared type is ignored if real content of that type would have been recognized.
+///
+/// For binary content, a declared type or an extension counts only if the settings allow that type by name. For text,
+/// the declared type counts if the settings allow it, or if it is executable.
 fn resolve_type<'a>(detected: Detected, filename: &str, declared: Option<&'a str>, allowed: &AllowedTypes) -> &'a str {
     let declared_ole = declared.filter(|essence| OLE_EXTENSIONS.iter().any(|(_, media)| media == essence));
     let declared = declared.filter(|essence| !is_recognizable(essence));
