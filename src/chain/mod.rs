@@ -160,8 +160,9 @@ pub struct Offer {
     /// The provider to try before the others, if it is available: it deferred the message or may have it. If it is
     /// busy, it is waited for, whatever its settings say.
     pub try_first: Option<ProviderName>,
-    /// The provider to try after the others: it may have the message and its outcome stayed unknown on a retry, or it
-    /// deferred the message repeatedly. The order starts with the provider after it.
+    /// The provider to try after the others. The order then starts with the provider that follows it in the chain. A
+    /// provider is tried last in two cases: it may have the message and a retry also had an unknown outcome, or it
+    /// deferred the message repeatedly.
     pub try_last: Option<ProviderName>,
     /// Whether only `try_first` may be tried: it may have the message, and the client does not want to risk a
     /// duplicate.
@@ -183,10 +184,11 @@ impl Offer {
 
 /// Records the steps of a round before they are taken.
 pub trait AttemptLog: Send + Sync {
-    /// Called before each attempt. `finished` are the attempts of this round. `open` are the recipients without a final
-    /// outcome, including those that this provider is not offered because another deferred them or may have them.
-    /// `skipped` are the providers skipped since the last attempt. [`Proceed::Stop`] ends the round without the
-    /// attempt.
+    /// Called before each attempt. [`Proceed::Stop`] ends the round without the attempt.
+    ///
+    /// `finished` are the attempts of this round. `skipped` are the providers skipped since the last attempt. `open`
+    /// are all recipients without a final outcome. Some of them may not be offered to `next`, because another provider
+    /// deferred them or may have them.
     fn before_attempt<'a>(
         &'a self,
         finished: &'a [Attempt],

@@ -43,8 +43,9 @@ impl Chain {
         provider.discards_emails() && !self.providers().all(|other| other.discards_emails())
     }
 
-    /// Whether this provider's availability is a reason to claim messages. An excluded sandbox is a reason only while
-    /// no real provider is available, so that each message gets a round that records why it waits.
+    /// Whether messages should be claimed for this provider. Messages are claimed for an excluded sandbox only while no
+    /// real provider is available. The sandbox does not get those messages, but each message gets a round that records
+    /// why it waits.
     pub(super) fn should_claim_for(&self, provider: &ManagedProvider) -> bool {
         if !provider.is_ready() {
             return false;

@@ -17,9 +17,9 @@ const CLAIM_DURATION: Duration = TEST_TIMEOUT.saturating_add(Duration::from_secs
 /// Whether this process should check now. If this process's last check failed, `local_failure_age` is the time since
 /// that check began.
 ///
-/// A provider may fail for only one process, for example one with an old key or in another network. So that process
-/// retries the check itself. The other processes wait twice as long, since a check that passes there would hide the
-/// failure.
+/// A provider may fail for only one process, for example one with an old key or in another network. The process that
+/// saw the failure should therefore retry first. While the last check has failed, the other processes double their
+/// interval: a check that passed for them would hide the failure.
 pub(super) fn should_check(
     interval: Duration,
     local_failure_age: Option<Duration>,
@@ -43,8 +43,8 @@ pub(super) fn is_email_due(interval: Duration, record: &ProviderRecord, now: Off
 /// Whether a provider that is demoted for all emails needs a test email as its trial.
 pub(super) fn is_trial_due(demotions: &[Demotion], record: &ProviderRecord, now: OffsetDateTime) -> bool {
     let Some(demotion) = demotions.iter().find(|demotion| demotion.scope.is_all()) else { return false };
-    // The demotion alone does not show whether a test email was just sent: it records the email as its trial only once
-    // the delivery event is due, and never if the email was refused. So look at `email_claimed_at` too.
+    // `demotion.is_trial_due` can stay true after a test email was sent. The demotion does not record the email as its
+    // trial until the delivery event is expected, and never records a refused email. So look at `email_claimed_at` too.
     demotion.is_trial_due(now) && !happened_within(record.email_claimed_at, demotion.trial_interval, now)
 }
 
@@ -58,12 +58,14 @@ fn is_check_due(interval: Duration, provider: &config::Provider, record: &Provid
     if has_claim_without_result(record) {
         return !is_check_running(record, now);
     }
+    // Back off if our credentials lack the permission for a check.
     if record.next_check_at.is_some_and(|at| at > now) {
         return false;
     }
     if !evidence.has_recent_failure() {
         let is_idle = !happened_within(evidence.checked_at(), interval, now)
             && !happened_within(evidence.accepted_at, interval, now);
+        // If an operator has cleared the provider's problems since the failed check, check again immediately.
         return is_idle || evidence.is_failed_check_cleared();
     }
     // Do not retry early: some relays count even a temporary login failure toward a ban.
@@ -170,6 +172,7 @@ mod tests {
 
     #[test]
     fn a_denied_check_is_not_due_before_its_backoff_ends() {
+        // The provider denied the check because our credentials lack the permission for it.
         let evidence = Evidence { check: Some((at(0), StepResult::Inconclusive)), ..Evidence::default() };
         let record = ProviderRecord { evidence, next_check_at: Some(at(900)), ..ProviderRecord::default() };
         assert_eq!((0..1_000).find(|second| is_check_due(INTERVAL, &relay(), &record, at(*second))), Some(900));
@@ -177,8 +180,10 @@ mod tests {
 
     #[test]
     fn the_process_that_has_seen_a_failure_checks_before_the_others() {
-        // Each row has the seconds from this process's failed check to the last check, the step at which the last check
-        // failed, and the seconds until the next one is due.
+        // The last check by any process ran at second 0. The columns are:
+        // - how many seconds earlier this process's own check failed (`None`: it did not fail);
+        // - the step at which the last check failed (empty: it passed);
+        // - the second at which this process checks again.
         for (local_failure_age, step, due) in
             [(None, "", 300), (Some(0), "TLS", 60), (None, "TLS", 120), (Some(9), "", 291)]
         {

@@ -27,8 +27,8 @@ pub(super) fn max_gap_in_series(account_cooldown: Duration) -> Duration {
 /// Whether this process must stop logging in because the logins of other processes were refused. It must stop when one
 /// more refusal would reach [`MAX_REFUSALS_PER_HOUR`].
 ///
-/// `trusted_at` is when the process read its settings or last logged in. If that was after the series began, it may
-/// have a different password, and need not stop.
+/// `trusted_at` is when the process read its settings or last logged in. If that was after the series began, the
+/// process may have a different password from the refused one. It then need not stop.
 pub(super) fn must_stop_logins(
     account_cooldown: Duration,
     trusted_at: OffsetDateTime,

@@ -68,9 +68,9 @@ impl ReportBounce {
     /// Reads the email up to the size limit. The rest is read and discarded, so that the mail server sees no broken
     /// pipe.
     fn read_email(&self) -> io::Result<Vec<u8>> {
-        // Always prepend the header, so that the body is never valid JSON. The signature does not cover the content
-        // type. Without the header, somebody could mail us JSON, and we would sign it as a valid request with delivery
-        // events.
+        // Always prepend the `X-Original-To` header, so that the request body is never valid JSON. Otherwise somebody
+        // could mail us JSON with forged delivery events, and we would sign it. The service could take that as a valid
+        // request, because the signature does not cover the content type.
         let recipient = self.recipient.as_deref().unwrap_or_default().replace(char::is_control, "");
         let mut email = format!("X-Original-To: {recipient}\n").into_bytes();
         let mut input = io::stdin().lock();

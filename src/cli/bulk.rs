@@ -309,7 +309,7 @@ impl Erase {
     }
 }
 
-/// Returns a warning if the address is the sender of `as_sender` emails, and that number is not zero. Erasing an
+/// Returns a warning if the address has sent any of the counted emails. `as_sender` is how many it has sent. Erasing an
 /// application's address erases its emails to many other people.
 fn sender_warning(as_sender: u64) -> Option<String> {
     let emails = counted(as_sender, "email", "emails");

@@ -249,7 +249,8 @@ impl LocalSystem {
         settings.events.trial_interval = interval;
         if options.is_none() {
             settings.policy.resend_blocked = true;
-            // Emails to blocked recipients are resent at least once per maintenance interval, so shorten that too.
+            // Shorten the maintenance interval too. An email to a blocked recipient may wait that long before it is
+            // resent.
             settings.retention.interval = interval;
         }
         let secret = random_secret();

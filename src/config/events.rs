@@ -15,8 +15,10 @@ section! {
         listen: Option<SocketAddr> => optional,
         /// How many connections that port keeps open.
         max_connections: usize = 512 => within(1..=100_000),
-        /// The minimum time that an event is kept, even if its message is removed earlier. Status events (how a
-        /// message ended) are stored for a client only if its stream or webhook has asked for them within this time.
+        /// The minimum time that an event is kept, even if its message is removed earlier.
+        ///
+        /// This time also applies to status events, which say how a message ended. They are stored for a client only if
+        /// its stream or webhook has asked for them within this time.
         retention: Duration = 7 * DAY => within(DAY..=YEAR),
         /// A sent message counts as unreported if it has no delivery event after this time.
         report_timeout: Duration = HOUR => within(SECOND..=12 * HOUR),

@@ -43,7 +43,8 @@ pub(crate) fn read_log_filter(text: &str) -> Result<EnvFilter, String> {
         }
     }
     match unknown {
-        // Without any level, an unknown word would count as a library's name and hide all of Postrider's log lines.
+        // Refuse an unknown word if the filter has no level at all. `tracing` would take the word as a library's name,
+        // and hide all of Postrider's log lines.
         Some(word) if !has_level => Err(unknown_level_error(word)),
         _ if directives.is_empty() => Err(EXPECTED.to_owned()),
         _ => EnvFilter::builder().parse(directives.join(",")).map_err(|_| EXPECTED.to_owned()),

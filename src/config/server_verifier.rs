@@ -40,8 +40,8 @@ impl ServerVerifier {
     ) -> Result<Self, VerifierBuilderError> {
         roots.add_parsable_certificates(pinned.iter().cloned());
         let builder = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(ring::default_provider()));
-        // The standard verifier refuses a CA certificate before it reads the revocation lists, so accepting one anyway
-        // would bypass them.
+        // Pin nothing if there are revocation lists. The standard verifier refuses a CA certificate before it reads
+        // those lists. Overriding that refusal for a pinned certificate would therefore skip the revocation check.
         let pinned = if revoked.is_empty() { pinned } else { Vec::new() };
         Ok(Self {
             standard: builder.with_crls(revoked).enforce_revocation_expiration().build()?,

@@ -132,9 +132,10 @@ where
     }
 }
 
-/// Returns the slot of a finished call. If the provider refused the call for too many connections, lowers the limit.
-/// Returns the signal to report: a short cooldown if this process has no other connection to the provider, otherwise
-/// `signal`.
+/// Releases the slot of a finished call, and returns the signal to report. That is usually `signal`.
+///
+/// If the provider refused the call for too many connections, the concurrency limit is lowered. If this process then
+/// has no other connection to the provider, the signal becomes a short cooldown.
 fn return_slot(slot: ConcurrencyPermit, signal: ProviderSignal) -> ProviderSignal {
     if let ProviderSignal::ConnectionLimit { others } = signal
         && !slot.report_refusal(others)

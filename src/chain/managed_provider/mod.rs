@@ -185,7 +185,8 @@ impl ManagedProvider {
     }
 
     /// Whether messages wait or go to the next provider while this one is busy. If this provider accepts fewer
-    /// connections than are configured, messages always go to the next one, which is faster for most of them.
+    /// connections than are configured, the setting is ignored and messages go to the next provider. Most messages are
+    /// sent sooner that way.
     pub(super) fn when_busy(&self) -> WhenBusy {
         if self.admission.concurrency.is_lowered() { WhenBusy::Next } else { self.settings.when_busy }
     }

@@ -33,8 +33,8 @@ impl ProviderRefusalLog {
 
     /// Logs a refusal, unless its code was logged lately.
     pub(super) fn record(&self, provider: &ProviderName, message: &Message, outcome: &Outcome) {
-        // `Refusing` means that the reply may be about our account or about the message. That reply is logged whatever
-        // its verdict says, within the quota.
+        // `Refusing` means that the reply may be about our account or about the message. Such a reply is logged
+        // whatever its verdict says. The limit of one log line per code and hour still applies.
         let is_unclear = outcome.signal == ProviderSignal::Refusing;
         let mut verdicts = outcome.verdicts.iter().map(|(_, verdict)| verdict);
         let Some(verdict) = verdicts.find(|verdict| is_unclear || refuses_message(verdict)) else { return };
@@ -50,7 +50,7 @@ impl ProviderRefusalLog {
         );
     }
 
-    /// Returns whether this code may be logged, and if so uses up its quota for the hour.
+    /// Returns whether this code may be logged. If so, it may not be logged again for an hour.
     fn try_take_log_permit(&self, code: &str) -> bool {
         if self.0.len() >= MAX_CODES {
             self.0.retain_recent();

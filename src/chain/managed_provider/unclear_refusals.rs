@@ -24,7 +24,8 @@ pub(super) struct UnclearRefusals {
     undecided: VecDeque<MessageId>,
     /// The refused emails that count toward [`MISCONFIGURED_THRESHOLD`], one for each [`similarity_hash`].
     streak: VecDeque<RefusedEmail>,
-    /// Messages that the provider refused before it accepted others, so the cause lies in these messages.
+    /// Messages that the provider refused, after which it accepted others. The cause therefore lies in the refused
+    /// messages.
     message_specific: VecDeque<MessageId>,
 }
 
@@ -101,12 +102,12 @@ impl UnclearRefusals {
     }
 }
 
-/// A hash that is equal for emails that a provider would probably refuse for the same reason. It covers the recipients
-/// that the refusal names, or else the sender, recipients and subject. It leaves out the body, because otherwise equal
-/// emails often differ by a timestamp there.
+/// A hash that is equal for emails that a provider would probably refuse for the same reason. If the refusal names
+/// recipients, the hash covers only those. Otherwise it covers the sender, the recipients and the subject. The body is
+/// left out, because two emails often differ only by a timestamp in the body.
 ///
-/// Refusals that name different recipients count as different emails, since a relay that refuses everything names each
-/// of them.
+/// Refusals that name different recipients count as different emails. This detects a relay that refuses everything,
+/// since such a relay names each recipient in turn.
 fn similarity_hash(email: &Email, outcome: &Outcome) -> u64 {
     let mut recipients: Vec<String> = email.recipients().map(|(_, mailbox)| mailbox.address.key()).collect();
     recipients.sort_unstable();

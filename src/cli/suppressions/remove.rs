@@ -154,8 +154,8 @@ impl Remove {
     }
 }
 
-/// Reads the entries of a file. Rejects a file that was imported, since some of its addresses may have been on the list
-/// before the import.
+/// Reads the entries of a file. Rejects a file that was imported. Some of its addresses may have been on the list
+/// before the import, and removing by file would remove those too.
 async fn read_entries(
     file: &Path,
     service: &ConnectionOptions,

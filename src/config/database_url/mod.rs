@@ -160,7 +160,8 @@ fn unescaped_password_character<'a>(authority: &str, path: &'a str) -> Option<&'
 impl Target {
     fn parse(word: &str) -> Result<Self, String> {
         match word {
-            // `prefer-standby` works like `any`: Postrider needs to write, so it would leave a standby anyway.
+            // `prefer-standby` works like `any`: Postrider needs to write, so it could not stay connected to a standby
+            // anyway.
             "any" | "prefer-standby" => Ok(Self::Any),
             "read-write" => Ok(Self::ReadWrite),
             "primary" => Ok(Self::Primary),

@@ -161,7 +161,8 @@ impl Parameter {
             }
             "statement-cache-capacity" => (value.parse::<usize>().is_ok(), "a whole number".to_owned()),
             "sslmode" => one_of(&["disable", "allow", "prefer", "require", "verify-ca"], "verify-full"),
-            // `Parameters::add` never stores ssl=true or requiressl=1 under these names, so only false and 0 are valid.
+            // `ssl=true` and `requiressl=1` are valid too, but never get here: `Parameters::add` handles them as
+            // `sslmode`.
             "ssl" => (value == "false", "true or false".to_owned()),
             "requiressl" => (value == "0", "1 or 0".to_owned()),
             "channel_binding" | "gssencmode" => one_of(&["disable", "prefer"], "require"),

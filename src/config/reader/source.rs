@@ -19,8 +19,8 @@ use crate::config::text_file::{find_typographic, read_text};
 
 const FILE_VARIABLE: &str = "POSTRIDER_CONFIG";
 
-/// The CLI's client commands read `POSTRIDER_CA_FILE` and `POSTRIDER_KEY_FILE`. These look like settings whose table
-/// was forgotten, but must not cause that warning.
+/// The CLI's client commands read `POSTRIDER_CA_FILE` and `POSTRIDER_KEY_FILE`. They are exempt from the warning about
+/// a variable that names a setting without its table.
 const CLIENT_COMMAND_VARIABLES: [&str; 2] = ["CA_FILE", "KEY_FILE"];
 
 /// Routes cannot be set in the environment, so this variable is reported as a problem.
@@ -76,9 +76,9 @@ impl Environment {
         Some(default.strip_prefix(".").unwrap_or(&default).to_owned())
     }
 
-    /// Overrides values in the tree with the environment variables. Names of providers, chains and clients are matched
-    /// to the names in the file ignoring case and treating `-` as `_`, since variable names are upper case and cannot
-    /// contain `-`.
+    /// Overrides values in the tree with the environment variables. A variable may name a provider, chain or client of
+    /// the file. Such names are compared ignoring case, and `-` equals `_`, since variable names are upper case and
+    /// cannot contain `-`.
     pub(crate) fn overlay(&self, tree: &mut Table, problems: &mut SettingsProblems) {
         if self.0.contains_key(ROUTES_VARIABLE) {
             let error_text = "routes cannot be set by a variable, expected each under [[routes]] in the file";

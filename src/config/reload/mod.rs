@@ -110,12 +110,14 @@ impl SettingsSource {
     ///
     /// # Errors
     ///
-    /// Fails if the loaded settings are invalid, or if the mix that would run is invalid: the reloadable settings as
-    /// loaded, and all others as they are in use. Also fails if the reload would turn authentication off.
+    /// Fails if the loaded settings are invalid, or if the reload would turn authentication off. A reload combines the
+    /// loaded values of the reloadable settings with the current values of all others. It also fails if that
+    /// combination is invalid.
     pub(crate) fn reload(&self, in_use: &Settings) -> Result<ReloadResult, SettingsErrors> {
         let (loaded, mut problems) = self.check()?;
         let mut settings = in_use.clone().with_reloaded(loaded.clone());
-        // A different content store needs a restart. Until then, its keys must not be sent to the current store.
+        // Switching to a different content store needs a restart. Until the restart, keep the current access keys: the
+        // keys for the other store must not be sent to the current one.
         if !loaded.content_store.is_same_store(&in_use.content_store) {
             settings.content_store = in_use.content_store.clone();
         }

@@ -40,8 +40,8 @@ pub(super) struct TrackerState {
     pub(super) trial_pacing: BTreeMap<DemotionScope, TrialPacing>,
     /// For each kind of unavailability (open circuit, misconfigured account, …), the provider error that led to it.
     pub(super) causes: BTreeMap<UnavailableReason, HealthCause>,
-    /// Whether the account was marked as misconfigured before this process read its settings, and no call or check has
-    /// confirmed that since.
+    /// Whether the account's misconfiguration is left over from before this process read its settings. It stops
+    /// counting as inherited once a call or a check confirms it.
     pub(super) is_misconfiguration_inherited: bool,
     pub(super) logged: LoggedHealth,
     /// When a message was last sent through another provider in the current outage.
