@@ -173,8 +173,8 @@ impl<F: ProviderFault> ServerState<F> {
     }
 
     fn set_fault(&self, fault: F) -> Result<(), SandboxError> {
-        // Hold the write lock until the port is closed or reopened. A request in flight must not be answered after the
-        // port closes, and two calls may switch concurrently.
+        // Hold the write lock until the port is closed or reopened. Otherwise a request in flight could be answered
+        // after the port closes, or two concurrent switches could interleave.
         let mut active = self.fault.write();
         let refuses = fault == F::REFUSE;
         *active = Arc::new(fault);

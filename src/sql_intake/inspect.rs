@@ -107,7 +107,7 @@ impl SourceState {
         if settings.reader == IntakeReader::Table {
             warnings.push(Reason::SlotUnused.with(name));
         }
-        // More retained than safe bytes means that half of `max_slot_wal_keep_size` is used.
+        // If `retained_bytes` exceeds `safe_bytes`, over half of `max_slot_wal_keep_size` is used.
         if *retained_bytes > settings.slot_warning_bytes.min(safe_bytes.unwrap_or(u64::MAX)) {
             warnings.push(Reason::SlotBehind.with(format_args!("{name} retains {retained_bytes} bytes")));
         }

@@ -57,8 +57,8 @@ impl LogLock {
 
     /// Releases the lock if reading has stalled. Disconnects from a former primary once its log has no more requests.
     ///
-    /// The position is compared with the end of the log at the previous check, so that an asynchronous commit has had
-    /// time to be flushed.
+    /// `read_lsn` is compared with the end of the log as it was at the previous check. An asynchronous commit from
+    /// before that check has had time to be flushed since.
     pub(crate) async fn check(
         &mut self,
         read_lsn: i64,

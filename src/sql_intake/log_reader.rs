@@ -31,8 +31,8 @@ const MAX_BATCH_EVENTS: usize = 1500;
 const MAX_BATCH_BYTES: usize = 4 << 20;
 
 /// If the outbox cannot store a batch, the reader keeps retrying for `RETRY_PERIOD_IN_DELAYS * Source::retry_delay()`.
-/// Then the slot is released until the next try, so that requests use the table meanwhile and a source that shuts down
-/// does not wait for its reader.
+/// Then it releases the slot until the next try. Meanwhile the SQL function writes requests to the table, and the
+/// source can shut down without waiting for the reader.
 const RETRY_PERIOD_IN_DELAYS: u32 = 3;
 
 /// Reads the log whenever its slot is free, until the process stops.
@@ -139,7 +139,7 @@ impl LogSession<'_> {
     async fn run(&mut self, connection: &mut SourceConnection<'_>) -> Result<Option<String>, SourceFault> {
         let timeout = self.context.source.settings.timeout;
         let timed_out = connection.timeout_token();
-        // While Postgres decodes a large transaction, it may answer only after half of its own timeout.
+        // While Postgres decodes a large transaction, it may stay silent for half of `wal_sender_timeout`.
         let silence_limit = timeout * 2;
         let mut last_event_at = Instant::now();
         while !self.context.stop.is_cancelled() {
@@ -288,8 +288,9 @@ async fn with_heartbeats<T>(
     }
 }
 
-/// Parses and verifies a message as `install.sql` emits it: signature, ID and JSON. The outer hash has an input of
-/// fixed length, which prevents length extension attacks.
+/// Parses and verifies a message as `install.sql` emits it: signature, ID and JSON. The signature is
+/// `sha256(secret || sha256(ID || JSON))`. The outer hash has an input of fixed length, which prevents length extension
+/// attacks.
 fn signed_request(message: &Bytes, secret: &SecretSlice<u8>) -> Option<SqlRequest> {
     let (signature, payload) = message.split_at_checked(sha256::HASH_BYTES)?;
     let (id, json) = payload.split_first_chunk()?;

@@ -95,8 +95,8 @@ pub(crate) async fn resume(settings: &Settings, name: &str) -> Result<ResumeResu
     Ok(position_before_gap.map_or(ResumeResult::NothingSkipped, |stored| ResumeResult::AfterGap(stored.committed_at)))
 }
 
-/// Tries to decode the slot once more, since the cause may be gone. A temporary error counts as success, because the
-/// log reader will run into a lasting failure again.
+/// Tries to decode the slot once more, since the cause may be gone. Returns `false` after a temporary error too. That
+/// is safe: if the slot still cannot be decoded, the log reader will find that out again.
 async fn fails_to_decode(connection: &mut SourceConnection<'_>) -> bool {
     matches!(connection.transact(PEEK_SLOT).await.map_err(SetupError::from), Err(SetupError::Refused(_)))
 }

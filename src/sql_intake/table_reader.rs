@@ -21,7 +21,8 @@ use crate::{config::IntakeReader, message::MessageId};
 const MIN_POLL_DELAY: Duration = Duration::from_millis(5);
 
 /// While a long transaction keeps vacuum from removing deleted rows, each poll scans all of them. So after an empty
-/// poll that takes longer than `SLOW_POLL`, the reader waits `SLOW_POLL_FACTOR` times as long, up to a limit.
+/// poll that takes longer than `SLOW_POLL`, the reader waits `SLOW_POLL_FACTOR` times as long as that poll took, up to
+/// `MAX_SLOW_POLL_DELAY`.
 const SLOW_POLL: Duration = Duration::from_millis(5);
 const SLOW_POLL_FACTOR: u32 = 20;
 const MAX_SLOW_POLL_DELAY: Duration = Duration::from_secs(5);

@@ -1,5 +1,5 @@
 //! Builds the regular expressions that SQL statements use to find an email address. The *key* of an address is its
-//! normalized lowercase form, and a *spelling* is any way to write it, or one of its letters, that gives the same key.
+//! normalized lowercase form. A *spelling* of an address or of a letter is any way to write it that gives the same key.
 //!
 //! Case-insensitive matching in Postgres depends on the locale of the database. So a pattern lists the spellings of
 //! each letter that [`address_key`] allows, and is matched case-sensitively.
@@ -93,7 +93,8 @@ impl AddressPattern {
     }
 
     /// Returns the spellings to look up in an index on `lower(address)`; `None` if there are too many. Several are
-    /// needed because locales agree on `lower` only for ASCII letters other than "I", which Turkish treats differently.
+    /// needed because the result of `lower` depends on the database's locale. Locales differ for non-ASCII letters, and
+    /// Turkish also differs for "I".
     pub(super) fn index_spellings(&self) -> Option<Vec<String>> {
         let mut spellings = vec![String::new()];
         for letter in &self.local {

@@ -94,7 +94,7 @@ pub(crate) struct AuditTarget {
     /// The target in words. It must contain no personal data, because an erasure does not clean it.
     pub description: String,
     pub address: Option<EmailAddress>,
-    /// The other search terms that may be personal data.
+    /// The conditions of the action's filter that may contain personal data, apart from `address`.
     pub terms: Option<String>,
     /// The messages that are named by id.
     pub messages: Vec<MessageId>,

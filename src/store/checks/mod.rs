@@ -231,7 +231,7 @@ impl CheckStore {
         Ok(())
     }
 
-    /// Marks the earlier failures of a provider as cleared. Runs one SQL statement.
+    /// Records that an operator has cleared the provider's earlier failures. Runs one SQL statement.
     pub(crate) async fn clear_failures(&self, provider: &ProviderName) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(

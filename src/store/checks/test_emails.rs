@@ -32,7 +32,8 @@ pub enum TestEmailAnswer {
 
 impl CheckStore {
     /// Records a test email before it is sent, and removes old ones. Of the accepted test emails that are over a day
-    /// old, the newest is kept, because it may be the last with a final result. Runs one SQL statement.
+    /// old, the newest is kept, because all later ones may still be waiting for their delivery events. Runs one SQL
+    /// statement.
     pub async fn add_test_email(
         &self,
         id: MessageId,

@@ -60,11 +60,12 @@ impl PeerListener {
     }
 }
 
-/// A lane that has been due for longer than this is reported with its due time, so that receivers look back that far.
+/// A lane that has been due for longer than this is reported with its due time, so that receivers scan the lane from
+/// that time on.
 const LATE_AFTER: Duration = Duration::milliseconds(500);
 
-/// Encodes a notification: `7` for something due now in lane 7, `7@1764590400000` for something due at that many
-/// milliseconds since 1970 (in the future, or long ago), separated by commas.
+/// Encodes a notification as entries separated by commas. `7` means that a message is due now in lane 7.
+/// `7@1764590400000` adds the due time in milliseconds since 1970, if that is in the future or long ago.
 fn encode(for_others: &PeerMessage) -> Option<String> {
     let mut entries = Vec::new();
     if for_others.events.membership {

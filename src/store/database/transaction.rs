@@ -121,7 +121,7 @@ impl<'c> Executor<'c> for &'c mut Tx {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::store) enum Plans {
     /// Each call is planned for its parameter values, so that only the relevant partitions are opened. A cached plan
-    /// would be made while the tables are empty, and then be kept.
+    /// would be made while the tables are empty, and would stay in use after they have grown.
     PerCall,
     /// One cached plan serves all calls. This suits frequent statements that take longer to plan than to run, and that
     /// have only one possible plan: they insert rows, or find each row by an index.
@@ -153,8 +153,8 @@ const SETTINGS: [(&str, &str); 5] = [
     ("client_connection_check_interval", "'1s'"),
 ];
 
-/// The statements are written for this isolation level, whatever the server's default. Within a transaction, setting
-/// the default affects only the next one, so a transaction has to name the level when it begins.
+/// The statements are written for this isolation level, whatever the server's default. A change of the default does not
+/// affect the transaction that is already running. So `BEGIN` names the level too.
 const SESSION_ISOLATION_LEVEL: (&str, &str) = ("default_transaction_isolation", "\"read committed\"");
 
 pub(super) const BEGIN: &str = "begin isolation level read committed;";

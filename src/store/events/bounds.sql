@@ -1,7 +1,7 @@
 -- For each event stream, in input order, returns the range of positions that can be read: the last position that was
--- removed, and the newest position. `to_subscribe` and `to_publish` say whether the caller must first renew the
--- client's subscription to status events or publish staged events (those that have no position yet), and then read the
--- bounds again.
+-- removed, and the newest position. If `to_subscribe` is true, the caller must renew the client's subscription to
+-- status events. If `to_publish` is true, it must publish the staged events (those that have no position yet). In both
+-- cases it must then read the bounds again.
 --
 --  $1, $2  the client of each stream, and whether the stream includes status events
 --  $3      the minimum remaining time of a subscription that needs no renewal

@@ -160,8 +160,8 @@ fn is_plausible(time: OffsetDateTime, now: OffsetDateTime) -> bool {
 }
 
 /// For each stored event that reports a suspended account, records the time of the suspension. Runs no statement if
-/// there is no such event. A duplicate event changes nothing, since the time comes from the stored event. Such an event
-/// names no message, so it is stored under the nil UUID.
+/// there is no such event. A duplicate event changes nothing, since the time comes from the stored event. An event
+/// about a suspension names no message, so it is stored under the nil UUID.
 async fn record_suspensions(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<()> {
     let suspensions = events.iter().copied().filter(|incoming| incoming.suspends_account());
     let fingerprints: Vec<i64> = suspensions.map(fingerprint).collect();

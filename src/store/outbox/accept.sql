@@ -45,8 +45,8 @@ new_key as (
     on conflict do nothing
     returning message_id
 ),
--- The steps from here on compare with arrays and use no joins. The plan expects one message, so a join would scan one
--- side again for each row of the other.
+-- The steps from here on compare with arrays and use no joins. The planner expects one message, so it would choose a
+-- nested loop, which scans one side of a join again for each row of the other.
 to_store as materialized (
     select
         ordinal, id, client, accepted_at, chain, priority, unknown_outcome, sender, recipients, tags, document_type,
@@ -90,7 +90,8 @@ queued as (
         expire_at, give_up_at,
         unknown_outcome = 'HOLD',
         size_bytes, token, provider,
-        -- With RESEND the first attempt may begin immediately. With HOLD its start is recorded separately.
+        -- With `unknown_outcome` RESEND, the first attempt of a claimed message may begin immediately. With HOLD, the
+        -- start of that attempt is recorded separately.
         case when token is not null and unknown_outcome <> 'HOLD' then now() end
     from to_store
     where id = any (array(select id from stored))

@@ -41,7 +41,8 @@ queued as (
         $17::timestamptz, $23::timestamptz,
         $6::text = 'HOLD',
         size_bytes, $19::bigint, $20::text,
-        -- With RESEND the first attempt may begin immediately. With HOLD its start is recorded separately.
+        -- With `unknown_outcome` RESEND, the first attempt of a claimed message may begin immediately. With HOLD, the
+        -- start of that attempt is recorded separately.
         case when $19::bigint is not null and $6::text <> 'HOLD' then now() end
     from stored
     returning id, status

@@ -91,8 +91,9 @@ impl Outbox {
         Ok(self.originals_of(&[id]).await?.remove(&id))
     }
 
-    /// Deletes, in batches, the aliases of that day's removed messages. `oldest` is the oldest day that has partitions.
-    /// For that day the call also covers all earlier days, because an older version may have dropped their partitions.
+    /// Deletes, in batches, the aliases of the removed messages of `day`. `oldest` is the oldest day that has
+    /// partitions. If `day` is `oldest`, the call also covers all earlier days, because an older version may have
+    /// dropped their partitions.
     pub(super) async fn remove_aliases(&self, day: Day, oldest: Option<Day>, batch: u32) -> Result<(), StoreError> {
         let (from, to) = day.ids();
         let from = if oldest == Some(day) { Uuid::nil() } else { from };

@@ -76,8 +76,8 @@ impl CopyLink {
 
 /// Reads the links to the copies of these messages, except for canceled copies. Runs one SQL statement.
 ///
-/// A `CANCELED` copy is left out because no provider can have received it, and nothing can retry it. It is included if
-/// it was itself resent. `manage/list/summaries.sql` has the same rule.
+/// A `CANCELED` copy is left out because no provider can have received it, and nothing can retry it. The exception is a
+/// canceled copy that has a copy of its own. `manage/list/summaries.sql` has the same rule.
 pub(super) async fn read<'e>(database: impl PgExecutor<'e>, first_ids: &[MessageId]) -> sqlx::Result<CopyLinks> {
     let ids: Vec<Uuid> = first_ids.iter().map(|id| id.as_uuid()).collect();
     let rows = sqlx::query!(
@@ -160,8 +160,9 @@ impl Outbox {
         self.database.general_pool.with_retries("query", || read(&self.database.general_pool, first_ids)).await
     }
 
-    /// Deletes, in batches, the links of that day's removed messages. `oldest` is the oldest day that has partitions.
-    /// For that day the call also covers all earlier days, because an older version may have dropped their partitions.
+    /// Deletes, in batches, the links of the removed messages of `day`. `oldest` is the oldest day that has partitions.
+    /// If `day` is `oldest`, the call also covers all earlier days, because an older version may have dropped their
+    /// partitions.
     pub(super) async fn remove_copy_links(&self, day: Day, oldest: Option<Day>, batch: u32) -> Result<(), StoreError> {
         let (from, to) = day.ids();
         let from = if oldest == Some(day) { Uuid::nil() } else { from };

@@ -84,7 +84,7 @@ select
     emails.sent_at as "sent_at!",
     reported.events > 0 or emails.test_delivered is not null as "has_event!",
     reported.causes > 0 as "has_cause!",
-    -- The event of a test email is not found here if it has only the provider's ID.
+    -- `reported` misses an event that has only the provider's ID. So a test email falls back on `test_delivered`.
     coalesce(reported.delivered_at, case when emails.test_delivered then emails.sent_at end) as "delivered_at?"
 from emails
 cross join lateral (

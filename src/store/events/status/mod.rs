@@ -18,7 +18,7 @@ use crate::{
 /// The maximum number of events that one statement publishes.
 const MAX_BATCH_EVENTS: i64 = 2_000;
 
-/// How much longer than `events.retention` a subscription lasts, so that it needs renewing only once per interval.
+/// A subscription lasts for `events.retention` plus this interval. So it needs renewing only once per interval.
 const RENEWAL_INTERVAL: Duration = Duration::from_hours(1);
 
 impl EventLog {

@@ -1,7 +1,7 @@
 -- Removes up to $2 status events of each client that are older than $1. Changes no row if there are none.
 --
--- It removes all events up to a position and leaves none out, because the webhooks up to that position are dropped.
--- That position is recorded in `delivery_event_removed`, under the key `status_log(client)`.
+-- It records the highest removed position in `delivery_event_removed`, under the key `status_log(client)`. All webhooks
+-- up to that position are then dropped. So every event up to that position is removed, whatever its age.
 with oldest as materialized (
     select known.client, max(candidate.position) as position
     from (select distinct client from status_subscription) as known

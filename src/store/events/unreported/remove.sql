@@ -56,7 +56,7 @@ too_old as materialized (
 removed as (
     delete from unreported
     where message_id = any (array(select message_id from reported union all select message_id from too_old))
-        -- Unlike `=`, this cannot use the index on `provider`, which would read all rows of the provider.
+        -- With `=`, Postgres could choose the index on `provider`, and read all rows of the provider.
         and provider is not distinct from $1
     returning message_id
 )

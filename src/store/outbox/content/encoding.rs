@@ -63,8 +63,8 @@ fn parse_without_body(version: i16, content: Vec<u8>) -> Option<Email> {
     into_email_without_body(content, ContentKind::from_version(version), None).ok()
 }
 
-/// Encodes an email. `flags` has the fields that come from its message. The document type is left out, because it has a
-/// column of its own.
+/// Encodes an email. `flags` has the fields that describe the message rather than the email, such as `sensitive`. The
+/// document type is left out, because it has a column of its own.
 pub(super) fn encode(email: &Email, flags: stored::Content) -> PlainContent {
     let head = head_of(email, flags);
     let body = stored::Content {

@@ -33,7 +33,7 @@ const ZSTD_LEVEL: i32 = 1;
 /// Smaller content is not compressed. Postgres keeps it in its row as it is.
 const MIN_COMPRESSED_BYTES: usize = 2048;
 
-/// Content stays uncompressed if compression saves less than its size divided by this (2 %).
+/// Content stays uncompressed if compression saves less than `size / MIN_GAIN_DIVISOR`, which is 2 %.
 const MIN_GAIN_DIVISOR: usize = 50;
 
 /// Larger content is packed and unpacked on a blocking thread, so that it does not delay other tasks.

@@ -110,8 +110,9 @@ impl Outbox {
         let to_reclaim = lanes_to_reclaim(request, &rows);
         let mut messages = self.read_claimed(rows, request).await;
         if !to_reclaim.is_empty() {
-            // If this process or the database was suspended meanwhile, the caller's own leases may have expired too,
-            // and it would reclaim its own messages. It renews its leases before the next claim.
+            // If this process or the database was suspended meanwhile, the caller's own leases may have expired too. A
+            // late claim therefore turns `may_reclaim` off, or the caller would reclaim its own messages. The caller
+            // renews its leases before the next claim.
             let is_late = self.database.clock.now().max(at) - started_at > request.lease / 2;
             let request = ClaimRequest {
                 lanes: to_reclaim,
@@ -324,8 +325,8 @@ impl Outbox {
     }
 }
 
-/// Generates the lease tokens for one try of a claim. Each retry needs fresh tokens, because the messages of a try
-/// whose reply was lost are found by that try's tokens.
+/// Generates the lease tokens for one try of a claim. If the reply to a try is lost, its tokens are used to find the
+/// messages that it claimed. So each retry needs fresh tokens.
 fn new_tokens(count: usize) -> Vec<i64> {
     (0..count).map(|_| rand::random()).collect()
 }
