@@ -193,8 +193,8 @@ impl Ledger {
         backoff.retry_at = millis(now + timing.backoff(backoff.failures));
     }
 
-    /// Confirms the problems that have lasted long enough, and those that began before or soon after them, so that one
-    /// notice reports them all. Returns whether any was confirmed.
+    /// Confirms the problems that have lasted long enough. If there is one, this also confirms every present problem
+    /// that began before it or soon after it, so that one notice reports them all. Returns whether any was confirmed.
     fn confirm_due_problems(&mut self, timing: Timing) -> bool {
         let due = self.open.values().filter(|open| open.is_due(timing));
         let Some(latest_start) = due.map(|open| open.first_seen_at).max() else { return false };
@@ -250,8 +250,8 @@ impl OpenProblem {
     }
 
     /// Whether this problem is confirmed and one of `problems` has replaced it. A replaced problem that is not
-    /// confirmed counts as absent. Otherwise it could be confirmed together with its replacement, and operators would
-    /// get a notice of its end without one of its start.
+    /// confirmed counts as absent. Otherwise it could be confirmed together with its replacement. Operators would then
+    /// be told that it has ended, but never that it began.
     fn is_superseded(&self, problems: &[Problem]) -> bool {
         if !self.is_confirmed {
             return false;

@@ -35,8 +35,9 @@ impl Default for OutageAlerts {
 }
 
 impl OutageAlerts {
-    /// Waits until the database is available, and sends notices about the outage meanwhile. A process that exited
-    /// instead would be restarted with an empty ledger, and would report the outage either never or on every start.
+    /// Waits until the database is available, and sends notices about the outage meanwhile. The process must not exit
+    /// instead: each restart would begin with an empty ledger, so it would report the outage either on every start or
+    /// never.
     pub(crate) async fn wait_for_database(&mut self, settings: &Settings) {
         let Some(url) = settings.database.url.as_ref() else { return };
         let since = OffsetDateTime::now_utc();

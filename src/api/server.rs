@@ -201,10 +201,10 @@ fn hold_memory(mut response: Response<Body>) -> Response<Body> {
 
 /// Replaces the errors that tonic itself produces. It recognizes them by their missing error details.
 ///
-/// For a request that is too large, tonic answers OUT_OF_RANGE or RESOURCE_EXHAUSTED, depending on compression, and
-/// callers retry the latter. For an unreadable request it answers INTERNAL, as if the server were at fault. For an
-/// unknown method it answers UNIMPLEMENTED without a message. UNIMPLEMENTED with a message means something else, such
-/// as an unknown compression, and is left alone.
+/// For a request that is too large, tonic answers OUT_OF_RANGE or RESOURCE_EXHAUSTED, depending on compression. Callers
+/// would retry after RESOURCE_EXHAUSTED, in vain. For an unreadable request tonic answers INTERNAL, as if the server
+/// were at fault. For an unknown method it answers UNIMPLEMENTED without a message. UNIMPLEMENTED with a message means
+/// something else, such as an unknown compression, and is left alone.
 fn add_error_details(max_request_bytes: usize) -> impl Fn(Response<Body>) -> Response<Body> + Clone {
     move |response| {
         let refusal = Status::from_header_map(response.headers()).filter(|refusal| refusal.details().is_empty());

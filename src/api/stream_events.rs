@@ -1,9 +1,9 @@
 //! `StreamEvents`: sends a client its events in the order of their commits.
 //!
-//! Events are numbered by their position in the event log. A selection is a client, and whether its stream includes
-//! status events besides delivery events. One poller reads the newest position of every selection with a single SQL
-//! statement. A stream reads events only when it is behind that position and its caller has taken the previous
-//! response.
+//! Events are numbered by their position in the event log. A *selection* says which events a stream gets: the delivery
+//! events of one client, with or without its status events. One poller reads the newest position of every selection
+//! with a single SQL statement. A stream reads events only when it is behind that position and its caller has taken the
+//! previous response.
 
 use std::{collections::HashMap, iter::zip, slice, sync::Arc, time::Duration};
 
@@ -238,8 +238,9 @@ impl EventStream {
     }
 }
 
-/// Returns the position at which a stream resumes from `cursor`. If the caller asks for status events and the cursor
-/// comes from a stream without them, the stream gets the retained status events after the cursor's position.
+/// Returns the position at which a stream resumes from `cursor`. A position has a `subscription` only if its stream
+/// includes status events. The caller may ask for status events with a cursor from a stream without them. The stream
+/// then gets the retained status events after the cursor's position.
 fn resume(cursor: StreamPosition, bounds: StreamBounds) -> StreamPosition {
     let StreamBounds { removed, newest } = bounds;
     if cursor.subscription.is_some() == newest.subscription.is_some() {

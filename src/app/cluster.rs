@@ -121,7 +121,8 @@ impl ProviderSync {
         let _lock = self.lock.lock().await;
         let mut states = self.cluster.provider_states().await?;
         if is_alone {
-            // A process that is alone probes open circuits immediately: it may have been restarted because of them.
+            // If this is the only process, probe providers with an open circuit immediately. Their failures may be the
+            // reason why the process was restarted.
             for circuit in states.iter_mut().filter_map(|state| state.known.circuit.as_mut()) {
                 circuit.until = circuit.until.min(self.cluster.clock().now());
             }

@@ -161,8 +161,8 @@ impl Maintenance {
         }
     }
 
-    /// Sends copies to blocked recipients. While no client has the setting `resend_blocked`, it only clears the queue
-    /// of these recipients, provided that no other process runs the job.
+    /// Sends copies to blocked recipients. If no client has the setting `resend_blocked`, nothing is sent. The queue of
+    /// blocked recipients is then cleared, unless another process still runs the job.
     async fn resend_blocked(&self, operator: &Operator) {
         const JOB: &str = "send blocked emails again";
         let period = self.retention.interval.min(RESEND_INTERVAL);

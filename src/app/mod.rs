@@ -131,8 +131,9 @@ pub(crate) async fn migrate(settings: &Settings) -> Result<usize, StartError> {
     Ok(missing)
 }
 
-/// The longest time from the stop signal to the end of a process. It covers the sends and the writing of their
-/// outcomes, or the API calls if they may take longer, and then the export of the last spans.
+/// The longest time from the stop signal to the end of a process. First the process finishes its sends and writes their
+/// outcomes. The API calls finish concurrently, so the longer of these two limits counts. Then the process exports its
+/// last spans.
 pub(crate) fn stop_limit(settings: &Settings) -> Duration {
     let drain = settings.dispatch.drain_limit;
     let sending = drain + drain.max(MIN_FINAL_WRITE_TIME);

@@ -2,8 +2,8 @@
 //!
 //! SIGHUP reads the settings file again. A change of a file that the settings name, such as a secret, also causes a
 //! reload. That reload uses the last accepted version of the settings file, so edits to the settings file still wait
-//! for SIGHUP. Exception: if the TOML table that names the changed file was edited since then, the file's new content
-//! also waits for SIGHUP.
+//! for SIGHUP. There is one exception. If the TOML table that names the changed file has such an edit, the edit and the
+//! file's content must be applied together. So both wait for SIGHUP.
 
 use std::{collections::BTreeSet, fs, path::PathBuf};
 
@@ -142,8 +142,8 @@ async fn read_files<T: Send + 'static, E: ToString>(
 }
 
 /// Hashes the watched files, following symbolic links. A file that is missing, unreadable or a pipe counts as empty.
-/// The settings file is included: a changed file may be waiting because of an edit there, and must be reloaded if that
-/// edit is reverted.
+/// The settings file is hashed too, because an edit in it can hold back the reload of another file (see the module
+/// docs). If that edit is reverted, the other file must be reloaded.
 fn hash_files(source: &SettingsSource, files: &BTreeSet<PathBuf>) -> FilesHash {
     let mut hasher = sha256::Hasher::default();
     for file in files.iter().map(PathBuf::as_path).chain(source.regular_file()) {

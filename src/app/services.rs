@@ -270,8 +270,8 @@ impl<'a> Services<'a> {
         }
     }
 
-    /// Builds the intake. In a process without the API, it accepts only copies of messages. It does nothing until it is
-    /// used.
+    /// Builds the intake. In a process without the API, it accepts only copies: messages that send a stored email
+    /// again. It does nothing until it is used.
     pub(super) fn intake(&self, express: Option<ExpressPath>) -> Intake {
         let (outbox, rules) = (self.store.outbox.clone(), self.parts.rules.clone());
         let intake = Intake::new(self.settings, outbox, rules, express, self.notifier.clone());

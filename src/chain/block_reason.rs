@@ -100,8 +100,8 @@ impl FailoverRound {
         let domain = self.offer.message.email.from.address.domain();
         let is_about_domain = capable.iter().any(|provider| provider.health.is_misconfigured_for(domain));
         // A sandbox account that would discard emails is excluded from sending, but messages are still claimed for its
-        // chain (see `sandboxes.rs`). Naming the sender domain keeps the block reason from covering the whole chain.
-        // This way it also clears when the account stops being a sandbox.
+        // chain (see `sandboxes.rs`). So the block reason names the sender domain, which keeps it from covering the
+        // whole chain. The block reason then also clears when the account stops being a sandbox.
         let has_sandbox = capable.iter().any(|provider| self.chain.excludes(provider));
         self.round.block_reason = Some(BlockReason {
             chain: self.chain.name().to_owned(),

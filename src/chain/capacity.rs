@@ -131,9 +131,9 @@ struct PositionCapacity<'a> {
 impl<'a> PositionCapacity<'a> {
     /// Adds up the capacity of the available providers at a position.
     ///
-    /// Messages are split among the providers by weight. If messages wait for a busy provider, the sum is therefore
-    /// capped at the number that fills the first of them. Otherwise messages would queue for that provider while
-    /// another has free slots.
+    /// Messages are split among the providers by weight. Some providers make messages wait while they are busy, instead
+    /// of passing them on. The sum is therefore capped at the number of messages at which the first such provider
+    /// becomes full. Otherwise messages would queue for that provider while another has free slots.
     fn new(chain: &Chain, position: &'a ChainPosition) -> Self {
         let mut ready: Vec<(&'a ManagedProvider, usize)> = Vec::new();
         let mut total_weight = 0;

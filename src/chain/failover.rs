@@ -265,8 +265,9 @@ impl FailoverRound {
         }
     }
 
-    /// Whether any recipient outside `offered` was accepted or is still open (`Reached`), or none is (`Refused`). Some
-    /// providers cannot send to a subset of the recipients in the first case.
+    /// Returns `MayHaveEmail` if any recipient outside `offered` was accepted or is still open, and `NoneOrRejected`
+    /// otherwise. With `MayHaveEmail`, the headers must name all recipients, so some providers cannot send to `offered`
+    /// alone.
     pub(super) fn other_recipients(&self, offered: &[RecipientIndex]) -> OtherRecipients {
         let accepted = self.offer.accepted_before || self.round.has_class(OutcomeClass::Accepted);
         let is_left_open = self.round.still_open(&self.offer.open).iter().any(|open| !offered.contains(open));
@@ -420,9 +421,9 @@ fn is_provider_failure(attempt: &Attempt) -> bool {
     verdicts.iter().any(|(_, verdict)| verdict.class.fails_over() && verdict.class != OutcomeClass::Declined)
 }
 
-/// The order in which the providers are tried, each at most once: `try_first`, then the chain's order for this message
-/// with the demoted providers at its end. With `try_last` that order starts after the named provider, so that every
-/// provider is tried in some round even if two of them keep failing.
+/// The order in which the providers are tried, each at most once. `try_first` comes first. The others follow in the
+/// chain's order for this message, with the demoted providers at the end. If `try_last` is set, that order is rotated
+/// so that this provider comes last. So every provider is tried in some round, even if two of them keep failing.
 fn provider_order(chain: &Chain, offer: &Offer, demoted: &DemotedProviders) -> Vec<Arc<ManagedProvider>> {
     let mut order: Vec<Arc<ManagedProvider>> = chain.provider_order(offer.message.id).cloned().collect();
     order.sort_by_key(|provider| demoted.get(provider.name()).is_some());

@@ -83,8 +83,9 @@ impl ManagedProviders {
         }
     }
 
-    /// Applies the result of a check that was made outside this module. It shows whether the account is a sandbox. It
-    /// can also end any other misconfiguration or correct its cause, but it never starts or extends one.
+    /// Applies the result of a check that was made outside this module. The check shows whether the account is a
+    /// sandbox. For any other misconfiguration, the check can end it or correct its cause, but never starts or extends
+    /// it.
     pub(crate) fn record_check(&self, adapter: &Arc<dyn Provider>, check: &Check) {
         let Some(provider) = self.with_adapter(adapter) else { return };
         let is_sandbox = check.cause == Some(HealthCause::SANDBOX);
@@ -112,7 +113,8 @@ const CHECKS_PER_COOLDOWN: u32 = 5;
 const MIN_CHECK_DELAY: Duration = Duration::from_millis(10);
 
 impl ManagedProviders {
-    /// Periodically checks each misconfigured account whose provider has its own API. Never returns.
+    /// Periodically checks each misconfigured account whose provider has its own API, which excludes the generic kinds
+    /// `smtp` and `http`. Never returns.
     pub(crate) async fn check_accounts(&self) {
         loop {
             let providers = self.providers.get();

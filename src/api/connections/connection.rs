@@ -1,8 +1,8 @@
 //! The parts of a connection that HTTP/1.1 and HTTP/2 share: its open calls, maximum age and graceful shutdown.
 //!
 //! tonic's own server is not used. Its maximum age is the same for all connections, so clients that connected together
-//! reconnect together. It also either waits forever for the last watch (a long-lived `WatchStatus` or `StreamEvents`
-//! call), or cuts off calls that have just begun.
+//! reconnect together. It also cannot end a connection gracefully: either it waits forever for the last watch, or it
+//! cuts off calls that have just begun. A watch is a long-lived `WatchStatus` or `StreamEvents` call.
 
 use std::{convert::Infallible, pin::pin, time::Duration};
 

@@ -1,8 +1,8 @@
 //! Serves one HTTP/1.1 connection, which carries calls of the Connect protocol.
 //!
-//! A connection is closed after its first request unless that request is authenticated. So only the headers of the
-//! first request need the handshake timeout, and only they count toward the limit on unauthenticated connections that
-//! are still sending headers.
+//! A connection is closed after its first request unless that request is authenticated. So two protections are needed
+//! only for the headers of the first request. One is the handshake timeout. The other is the limit on how many
+//! unauthenticated connections may be in the middle of sending headers.
 
 use std::{
     convert::Infallible,

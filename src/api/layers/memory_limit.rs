@@ -120,8 +120,8 @@ impl Call {
             Some(schema) => wire_check::decoded_size(request, schema, &self.limits)?,
             None => request.len(),
         };
-        // If the encoded request fits in the budget but its repeated fields can never fit once decoded, return an error
-        // that callers do not retry.
+        // The encoded request may be within the limit for one request, while its decoded repeated fields exceed that
+        // limit. A retry cannot help then, so return an error that callers do not retry.
         let max = self.reservation.budget().max_per_request();
         if request.len() <= max && needed > max {
             return Err(errors::request_needs_too_much_memory(max));
@@ -160,9 +160,9 @@ impl http_body::Body for CountedBody {
 
 /// Passes a compressed request on only when it is complete.
 ///
-/// tonic decompresses a message as soon as its last byte has arrived, and then waits for the end of the body. A client
-/// that never ends the body could make the server hold the decompressed message, which can be a thousand times larger,
-/// until the deadline, and could do so with every call of a connection.
+/// tonic decompresses a message as soon as its last byte has arrived, and then waits for the end of the body. The
+/// decompressed message can be a thousand times larger. A client that never ends the body could make the server hold
+/// that message until the deadline. It could do so with every call of a connection.
 pub(in crate::api) struct BufferedBody {
     body: Body,
     frames: VecDeque<Frame<Bytes>>,

@@ -120,8 +120,8 @@ struct Times {
     opened_at: OffsetDateTime,
 }
 
-/// Makes the primary provider stop answering after one `Scale::failover_phase`. Returns one more such phase after the
-/// circuit has opened and the delayed messages have arrived.
+/// Makes the primary provider stop answering after one `Scale::failover_phase`. Then waits until the circuit has opened
+/// and the delayed messages have arrived. Returns after one more `Scale::failover_phase`.
 async fn stop_primary(scale: &Scale, service: &TestService) -> Result<Times, BenchError> {
     sleep(scale.failover_phase).await;
     service.providers[0].1.stop_answering()?;

@@ -75,8 +75,8 @@ const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(120);
 /// the time that it takes without the other client.
 ///
 /// The backlog belongs to a named client, and the callers give no client name. With a fast provider the CPU is the
-/// bottleneck; with a slow one, the provider is. Fair scheduling cannot help against a busy CPU. So the goal is at most
-/// twice the time that the message takes while a separate service sends the same backlog on the same cores.
+/// bottleneck; with a slow one, the provider is. Fair scheduling cannot help against a busy CPU. So the message is also
+/// timed while a separate service sends the same backlog on the same cores. The goal is at most twice that time.
 pub(super) async fn fairness(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
     let mut rows = Vec::new();

@@ -25,8 +25,9 @@ use crate::{
 /// this many connections.
 const MAX_CONNECTIONS: usize = 48;
 
-/// The goal of the scenario `accept` is at most this fraction of the best possible rate, which is that of a bare gRPC
-/// call plus a bare insert. The fraction is a little below what the service reaches on two cores.
+/// Caps the goal of the scenario `accept`: the service never has to reach more than this fraction of the best possible
+/// rate. The best possible rate is that of a bare gRPC call plus a bare insert. The fraction is a little below what the
+/// service reaches on two cores.
 const SHARE_OF_BEST: f64 = 0.62;
 
 /// The goal for sending a backlog, as a fraction of the baseline. It is a little below what the service reaches on two

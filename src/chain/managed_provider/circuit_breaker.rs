@@ -175,8 +175,9 @@ impl CircuitBreaker {
 
     /// Records how a call ended.
     ///
-    /// If a call fails after a long time in which no call succeeded, the calls that have waited nearly as long count as
-    /// failed too. So the circuit opens when the first call to a silent provider times out, not many calls later.
+    /// A call may fail after a long wait, during which no other call succeeded. Then the calls in progress that have
+    /// waited nearly as long count as failed too. So the circuit opens when the first call to a silent provider times
+    /// out, not many calls later.
     pub(super) fn finish_call(&mut self, call: BreakerCall, result: CallResult, now: Instant) {
         if result == CallResult::Success {
             self.succeeded_at = Some(now);
@@ -241,8 +242,8 @@ impl CircuitBreaker {
         }
     }
 
-    /// Merges the circuit state that another process shared (`None` if its circuit is closed), unless our own calls
-    /// contradict it: the problem may be that process's network.
+    /// Merges the circuit state that another process shared (`None` if its circuit is closed). The state is ignored if
+    /// our own calls contradict it, because the problem may be that process's network.
     pub(super) fn merge(&mut self, remote: Option<OpenCircuit<Instant>>, now: Instant) {
         match (&mut self.state, remote) {
             // Our own recent calls succeed, so the circuit stays closed.

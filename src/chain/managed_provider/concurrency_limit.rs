@@ -59,9 +59,9 @@ impl AccountLimit {
     /// capped at their number times the number of processes. A refusal of the only call of the only process changes
     /// nothing, because it shows that other users of the account hold all connections.
     ///
-    /// Example: 2 processes share 32 slots, 16 each, and the provider takes 3 connections. A process that has 2 of them
-    /// is refused a third. It could not use 14 of its slots, which leaves 18, but twice its 2 calls are only 4. So the
-    /// limit is 4.
+    /// Example: 2 processes share 32 slots, 16 each, and the provider takes 3 connections. One process has 2
+    /// connections and is refused a third. It could not use 14 of its slots, so the limit falls to 32 - 14 = 18. The
+    /// cap is 2 calls times 2 processes, so the limit becomes 4.
     fn shrink(&mut self, share: LimitShare, other_calls: usize, now: Instant) {
         if other_calls == 0 && share.processes() == 1 {
             return;

@@ -54,8 +54,9 @@ pub(super) struct Cooldowns {
     /// ignored until a message succeeds.
     is_account_check_unreliable: bool,
     domains: HashMap<String, Misconfiguration>,
-    /// Grows when a misconfiguration is found or ends, and when an operator re-enables the provider. Unless it is a
-    /// probe, a call from an earlier generation cannot report a misconfiguration, which may have been fixed since.
+    /// Grows when a misconfiguration is found or ends, and when an operator re-enables the provider. If a call from an
+    /// earlier generation reports a misconfiguration, the report is ignored, because the misconfiguration may have been
+    /// fixed since. A probe's report still counts.
     generation: u64,
     /// The generation in which an operator last re-enabled the provider. Earlier calls cannot start a cooldown.
     reenabled_in: u64,
@@ -344,8 +345,9 @@ impl Cooldowns {
         self.reenabled_in = self.generation;
     }
 
-    /// Returns the time until which a misconfiguration that another process found applies here. That is `now` if the
-    /// provider may work with our settings, because they were read after it was found, or worked recently.
+    /// Returns the time until which a misconfiguration that another process found applies here. The result is `now` if
+    /// the provider may work with the settings of this process. That is so in two cases: this process read its settings
+    /// after the misconfiguration was found, or one of its calls worked recently.
     fn trusted_until(&self, until: Instant, now: Instant) -> Instant {
         // It was found at `until - account_cooldown`, so this compares that time with `started_at`.
         let predates_settings = until <= self.started_at + self.account_cooldown;
