@@ -43,8 +43,9 @@ pub(super) fn is_email_due(interval: Duration, record: &ProviderRecord, now: Off
 /// Whether a provider that is demoted for all emails needs a test email as its trial.
 pub(super) fn is_trial_due(demotions: &[Demotion], record: &ProviderRecord, now: OffsetDateTime) -> bool {
     let Some(demotion) = demotions.iter().find(|demotion| demotion.scope.is_all()) else { return false };
-    // `demotion.is_trial_due` can stay true after a test email was sent. The demotion does not record the email as its
-    // trial until the delivery event is expected, and never records a refused email. So look at `email_claimed_at` too.
+    // `demotion.is_trial_due` can stay true after a test email was sent. The demotion adopts the email as its trial only
+    // after the provider has had time to report on it, and never adopts a refused email. Looking at `email_claimed_at`
+    // too limits these test emails to one for each trial interval.
     demotion.is_trial_due(now) && !happened_within(record.email_claimed_at, demotion.trial_interval, now)
 }
 

@@ -160,7 +160,7 @@ mod tests {
         let first = key_of(RECIPIENTS, EMAIL).expect("a key");
         assert_eq!((&first.0[..5], first.0.len()), ("smtp:", 69));
         assert_eq!(key_of("bob@example.com ada@example.com bob@example.com", EMAIL).as_ref(), Some(&first));
-        // Some clients send one Message-ID in a transaction for each recipient.
+        // Some clients use a separate SMTP transaction for each recipient, all with the same Message-ID.
         assert_ne!(key_of("ada@example.com", EMAIL).expect("a key").0, first.0);
         assert_ne!(key_of(RECIPIENTS, &EMAIL.replace("two", "other")).expect("a key").0, first.0);
         for (old, new) in [("Message-ID:", "X-Id:"), ("Date:", "X-Date:"), ("<1@a>", "")] {

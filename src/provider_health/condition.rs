@@ -10,9 +10,9 @@ use crate::delivery::{HealthCause, Outcome, OutcomeClass, ProviderSignal, StepRe
 /// fails occasionally is not reported.
 const RECENT_SUCCESS_WINDOW: Duration = Duration::seconds(10);
 
-/// An outage is over if a check passes at least this long after the last failed email. An earlier check may only show
-/// that the provider accepts logins. The value is chosen so that, even with the wait for the next check, the problem
-/// ends before the default `alerts.after` has passed. A single failed email therefore causes no notice.
+/// A passed check ends an outage only if it comes this long after the last failed email. A check soon after the failure
+/// may show only that logins work. This time plus the wait for the next check is shorter than the default delay before
+/// a notice (`alerts.after`), so a single failed email causes no notice.
 const MIN_OUTAGE: Duration = Duration::minutes(3);
 
 /// A check that failed at most this long before an email is assumed to have failed for the same cause.
@@ -113,7 +113,8 @@ pub struct Evidence {
     pub sandbox_at: Option<OffsetDateTime>,
     /// When a check last passed.
     pub passed_at: Option<OffsetDateTime>,
-    /// When a process last passed its first check after a start or a change of the provider's settings.
+    /// When a first check last passed. A first check is the one that a process runs after it starts, or after the
+    /// provider's settings change.
     pub first_passed_at: Option<OffsetDateTime>,
     /// When it last accepted an email or a test email.
     pub accepted_at: Option<OffsetDateTime>,
@@ -305,8 +306,8 @@ fn demotion_problem(demotions: &[Demotion]) -> Option<ProviderProblem> {
     Some(ProviderProblem { origin: ProblemOrigin::Demotion, at, summary, reply: String::new() })
 }
 
-/// Describes a failed check by its stored cause, such as "TLS (certificate expired)". For an HTTP API, the check's only
-/// request is also called `login`, so the text names that step only if the credentials were refused.
+/// Describes a failed check by its stored cause, such as "TLS (certificate expired)". The check of an HTTP API has one
+/// step, `login`, whatever goes wrong in it. So the text names that step only if the credentials were refused.
 fn check_summary(step_and_cause: &str) -> String {
     match step_and_cause.strip_prefix("login (").and_then(|rest| rest.strip_suffix(')')) {
         Some(code) if code.starts_with(|first: char| first.is_ascii_digit()) => {

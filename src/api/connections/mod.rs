@@ -123,18 +123,18 @@ impl Handshake {
         S::Future: Send + 'static,
     {
         let limit = self.settings.handshake_timeout;
-        let (stream, names, version) = match &self.tls {
+        let (stream, certificate_names, version) = match &self.tls {
             None => (Either::Left(stream), None, None),
             Some(tls) => {
                 // A client that is still in the handshake when the server stops has no call yet.
                 let handshake = self.stopping.run_until_cancelled(timeout(limit, tls.accept(stream)));
                 let Some(accepted) = handshake.await else { return Ok(()) };
-                let (stream, names) = accepted??;
+                let (stream, certificate_names) = accepted??;
                 let is_http2 = stream.get_ref().1.alpn_protocol() == Some(HTTP2.as_bytes());
-                (Either::Right(stream), names, is_http2.then_some(Version::Http2))
+                (Either::Right(stream), certificate_names, is_http2.then_some(Version::Http2))
             }
         };
-        let peer = Peer::new(address, names, unauthenticated);
+        let peer = Peer::new(address, certificate_names, unauthenticated);
         let connection = Connection::new(service, peer, &self.settings, self.stopping.clone());
         connection.serve(stream, version, &self.settings).await;
         Ok(())

@@ -87,7 +87,7 @@ impl Outbox {
         for (copy, row) in copies.iter().zip(rows) {
             let id = copy.new.message.id;
             match links.conflict(copy.first, copy.kind, &copy.recipients) {
-                // An earlier try of this call may have stored the copy itself.
+                // A link to this same copy is no conflict: an earlier try of this call stored it.
                 Some(link) if link.copy != Some(id) => {
                     conflicts.insert(id, link.copy);
                 }

@@ -22,8 +22,8 @@ with upserted as (
     -- an operator adds by hand an address that was imported.
     where (suppression.reason <> excluded.reason or suppression.import_id is not null and excluded.import_id is null)
         and (excluded.import_id = suppression.import_id) is not true
-        -- There is room for only one second addition. Bounces and imports are the most likely to be wrong. So if the
-        -- stored second addition is one of these, this addition replaces it, unless this addition is a bounce.
+        -- Only one second addition fits. A stored one is replaced if it came from a bounce or an import, since those are
+        -- the most likely to be wrong. A bounce never replaces a stored one.
         and (
             suppression.second_reason is null
             or excluded.reason <> 'BOUNCE'

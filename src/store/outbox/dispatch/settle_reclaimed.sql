@@ -7,7 +7,7 @@
 --  $1 … $3  messages, and for each the position of its lane in the request, and a token
 --  $4 … $6  for each message: its rounds, when its outcome became unknown, and whether it waits once more
 --  $7, $8   for each message that ends: its status, and the event that ends it, if there is one
---  $9       for each lane: the provider to try first
+--  $9       for each lane: the provider to try first, unless the message has `ask_first`
 --  $10      the length of the lease
 --  $11      the extra time for a message that waits once more: one that is overdue, but was never tried
 --  $12      for each message: the version of the row that was read
@@ -19,6 +19,7 @@ with decided as materialized (
         message.status as status_before,
         message.begun_at, message.provider, decision.unknown_since, decision.rounds,
         message.attempts + interrupted.attempts as attempts,
+        -- With `ask_first`, the message goes to its stored provider before the others, which may have it already.
         message.ask_first or interrupted.attempts = 1 as ask_first,
         decision.waits_again,
         case interrupted.attempts when 1 then message.begun_at else message.last_attempt_at end as last_attempt_at,
@@ -67,8 +68,8 @@ updated as (
         waits_again = pending.waits_again or decided.waits_again,
         failed_at = case when decided.new_status is not null then now() end,
         token = case when decided.new_status is null then decided.token end,
-        -- The start of an attempt is recorded separately. Otherwise, if one message keeps crashing its process, every
-        -- crash would give the others in its batch an unknown outcome.
+        -- `begun_at` stays null until this message's attempt really starts. If it were set for the whole batch, one
+        -- message that keeps crashing its process would give all the others an unknown outcome at each crash.
         begun_at = null,
         provider = case
             when decided.new_status = 'FAILED_OUTCOME_UNKNOWN' then coalesce(decided.provider, decided.last_provider)
@@ -103,6 +104,7 @@ history as (
         case when begun_at is not null then rounds end,
         provider,
         case when begun_at is not null then 'OUTCOME_UNKNOWN'::class end,
+        -- WIRE is the scope of an outcome whose connection was lost before the answer.
         case when begun_at is not null then 'WIRE'::scope end,
         case when begun_at is not null then 'takeover' end,
         (message).open_recipients,
@@ -151,6 +153,7 @@ select
     (decided.message).open_recipients, (decided.message).accepted_before, decided.unknown_since,
     case when decided.last_class = 'OUTCOME_UNKNOWN' then decided.last_provider end as unknown_provider,
     (decided.message).deferred_by, (decided.message).deferrals, (decided.message).expire_at,
+    -- `hold` is the policy HOLD, which forbids another attempt after an unknown outcome.
     updated.give_up_at as "give_up_at?", (decided.message).hold, updated.ask_first as "ask_first?",
     false as is_start_recorded,
     updated.provider, (decided.message).size_bytes,
