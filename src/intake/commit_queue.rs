@@ -1,9 +1,9 @@
 //! The commit queue: messages of many callers are committed in groups, and each caller is answered after the commit.
 //!
-//! A flush is the database write that commits one group. There is no batching timer: a flush starts as soon as fewer
-//! than two are running, and takes the messages that are waiting. So a single caller's message is committed
-//! immediately, and the groups grow with the number of callers. Only while a fast provider is full does a group wait
-//! briefly, so that it can take the express path. A body that belongs in the content store is uploaded first.
+//! A flush is the database write that commits one group. It starts as soon as fewer than two are running, and takes the
+//! messages that are waiting. So a single message is committed immediately, and the groups grow with the number of
+//! callers. There is one exception: while a fast provider is full, a group waits briefly, so that it can take the
+//! express path. A body that belongs in the content store is uploaded first.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
