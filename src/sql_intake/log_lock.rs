@@ -9,9 +9,9 @@ use tokio::time::{Duration, Instant};
 
 use super::{inspect::Slot, problems::SourceFault, source::SourceConnection};
 
-/// Reads the end position of the log, and whether it is final, which means that no request can follow it. That is the
-/// case if the server is read-only and no open transaction has written a request. A transaction that has written a
-/// request is recognized by its lock on the publication.
+/// Reads the end position of the log, and whether that position is final: no request can follow it. It is final if the
+/// server is read-only and no open transaction has written a request. The SQL function locks the publication, so that
+/// lock reveals such a transaction.
 const END_OF_LOG: &str = "select
     case when current_setting('transaction_read_only')::boolean then not exists (
         select from pg_locks where locktype = 'object' and classid = 'pg_publication'::regclass
@@ -20,8 +20,10 @@ const END_OF_LOG: &str = "select
 
 /// The lock of one session of the reader. Closing the connection releases it.
 pub(super) struct LogLock {
-    /// The PID of the walsender that reads the slot. It is part of the lock's key, so a stale lock of a frozen
-    /// connection has no effect. `None` if the walsender has already ended; the events that it sent must still be read.
+    /// The PID of the walsender that reads the slot. The PID is part of the lock's key, so the SQL function ignores a
+    /// lock that a frozen connection still holds for an earlier walsender.
+    ///
+    /// `None` if the walsender has already ended. The events that it sent must still be read.
     pid: Option<i32>,
     slot: String,
     pub is_held: bool,
@@ -57,8 +59,8 @@ impl LogLock {
 
     /// Releases the lock if reading has stalled. Disconnects from a former primary once its log has no more requests.
     ///
-    /// `read_lsn` is compared with the end of the log as it was at the previous check. An asynchronous commit from
-    /// before that check has had time to be flushed since.
+    /// `read_lsn` is compared with the end of the log as it was at the previous check, not with its current end. The
+    /// time between two checks lets the server flush asynchronous commits.
     pub(crate) async fn check(
         &mut self,
         read_lsn: i64,

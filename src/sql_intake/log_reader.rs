@@ -48,7 +48,8 @@ pub(super) async fn run(context: &ReaderContext) {
 struct LogReader<'a> {
     context: &'a ReaderContext,
     connection: SourceConnection<'a>,
-    /// Whether Postgres has failed to decode the log since this process last read up to its end.
+    /// Set when Postgres fails to decode the log. Cleared once this process has read up to the end of the log, or has
+    /// stored a second failure.
     failed_to_decode: bool,
 }
 

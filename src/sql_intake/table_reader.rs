@@ -20,9 +20,9 @@ use crate::{config::IntakeReader, message::MessageId};
 /// The delay after the first empty poll. It doubles with each further empty poll.
 const MIN_POLL_DELAY: Duration = Duration::from_millis(5);
 
-/// While a long transaction keeps vacuum from removing deleted rows, each poll scans all of them. So after an empty
-/// poll that takes longer than `SLOW_POLL`, the reader waits `SLOW_POLL_FACTOR` times as long as that poll took, up to
-/// `MAX_SLOW_POLL_DELAY`.
+/// A long transaction keeps vacuum from removing deleted rows, and each poll then scans all of those rows. So the
+/// reader backs off if an empty poll takes longer than `SLOW_POLL`. It waits for the duration of that poll times
+/// `SLOW_POLL_FACTOR`, up to `MAX_SLOW_POLL_DELAY`.
 const SLOW_POLL: Duration = Duration::from_millis(5);
 const SLOW_POLL_FACTOR: u32 = 20;
 const MAX_SLOW_POLL_DELAY: Duration = Duration::from_secs(5);

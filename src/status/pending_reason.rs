@@ -123,6 +123,7 @@ fn content_fault_text(fault: ContentFault) -> &'static str {
 /// each provider. `message.skipped` lists the providers that the last round skipped, which includes those that cannot
 /// send this particular message.
 fn unavailable_providers(message: &MessageStatus, registry: &ProviderRegistry, now: OffsetDateTime) -> Option<String> {
+    // `bound_to` is the only provider that may be tried, because it may already have the message.
     let providers = match (&message.bound_to, registry.providers_of(&message.chain)) {
         (Some(only), _) => vec![only.clone()],
         (None, Some(all)) => all,

@@ -66,9 +66,10 @@ impl AddressPattern {
         format!("{}@(?:{})", build_pattern(&self.local, composed_or_decomposed), domains.join("|"))
     }
 
-    /// Like [`anywhere`](Self::anywhere), but does not match within a longer address: one that goes on with a letter or
-    /// digit on either side, directly or after a dot. Other punctuation is a boundary, as in the tag
-    /// `to-ada@example.org`. This is much slower to match, so statements try `anywhere` first.
+    /// Like [`anywhere`](Self::anywhere), but does not match a part of a longer address. So no letter or digit may
+    /// stand next to the match, either directly or with a dot in between. Other punctuation is a boundary:
+    /// `ada@example.org` is found in the tag `to-ada@example.org`. This pattern is much slower to match, so statements
+    /// try `anywhere` first.
     pub(super) fn whole(&self) -> String {
         format!(r"(?<!{LETTER}\.?){}(?!\.?[0-9A-Za-z])", self.anywhere())
     }

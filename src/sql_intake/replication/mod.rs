@@ -1,8 +1,8 @@
 //! A client of logical replication that reads only logical decoding messages and transaction boundaries (PostgreSQL
 //! documentation: Streaming Replication Protocol, and Logical Replication Message Formats).
 //!
-//! sqlx has no replication mode. The crate `pgwire-replication` would add a second cryptography library, and stops at a
-//! message above its size limit, which any role can write.
+//! sqlx has no replication mode. The crate `pgwire-replication` would add a second cryptography library. That crate
+//! also stops reading at a message above its size limit, and any database role can write such a message to the log.
 
 mod connection;
 mod messages;

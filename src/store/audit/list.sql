@@ -5,6 +5,7 @@
 -- fits exactly one index.
 select
     id, at, client, source, action, target,
+    -- `terms` holds the conditions of the action's filter that may contain personal data, apart from the address.
     nullif(concat_ws(', ', address, terms), '') as private,
     messages, result
 from audit_log

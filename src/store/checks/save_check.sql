@@ -30,6 +30,8 @@ set checked_at = excluded.checked_at,
     failed_at = greatest(known.failed_at, excluded.failed_at),
     first_passed_at = greatest(known.first_passed_at, excluded.first_passed_at),
     next_check_at = excluded.next_check_at,
+    -- `sandbox_at` is when a check last found a sandbox account. It is cleared if this check has passed, or if the
+    -- credentials lack the permission for checks.
     sandbox_at = case
         when excluded.result <> 'PASSED' and excluded.next_check_at is null
         then greatest(known.sandbox_at, excluded.sandbox_at)

@@ -31,9 +31,10 @@ pub enum TestEmailAnswer {
 }
 
 impl CheckStore {
-    /// Records a test email before it is sent, and removes old ones. Of the accepted test emails that are over a day
-    /// old, the newest is kept, because all later ones may still be waiting for their delivery events. Runs one SQL
-    /// statement.
+    /// Records a test email before it is sent, and removes old ones. Runs one SQL statement.
+    ///
+    /// The removal stops at the newest accepted test email that is over a day old. That email is kept because all later
+    /// ones may still be waiting for their delivery events.
     pub async fn add_test_email(
         &self,
         id: MessageId,

@@ -90,6 +90,8 @@ pub(in crate::store) async fn lock_demotions(tx: &mut Tx, provider: &str) -> sql
 /// Replaces the demotions that [`lock_demotions`] has returned.
 pub(in crate::store) async fn save_demotions(tx: &mut Tx, provider: &str, demotions: &[Demotion]) -> sqlx::Result<()> {
     let stored: Vec<StoredDemotion> = demotions.iter().map(StoredDemotion::new).collect();
+    // The column `causes` says why the provider is unavailable. It is valid only while `causes_version` equals
+    // `version`, so both advance together if they were equal.
     let statement = sqlx::query!(
         r#"
         update provider_state

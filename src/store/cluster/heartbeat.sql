@@ -9,6 +9,8 @@
 --  $9, $10  why and when a reload of its settings has failed; null if none has
 --  $11      the highest version of content that it reads
 --  $12      the problems that only it can see; null if there is none
+--
+-- The table `dispatcher` has a row for every process, whatever its roles.
 with registered as (
     insert into dispatcher (
         id, started_at, seen_at, version, roles, chains, providers, reload_error, reload_failed_at, content_version,

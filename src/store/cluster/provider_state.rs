@@ -30,7 +30,10 @@ pub struct ProviderTimes {
 }
 
 /// A row of `provider_state`. The columns `resting_*` hold the cooldown, and `put_back_*` record when an operator last
-/// set the provider to `on`.
+/// set the provider to `on`. `domains` maps each misconfigured sender domain to the time until which it counts as such.
+///
+/// `causes` maps each reason for being unavailable to its cause. It is valid only while the column `causes_version`
+/// equals `version`, because older releases change the row without updating `causes`.
 struct ProviderRow {
     provider: String,
     kind: String,

@@ -335,8 +335,9 @@ async fn clean_up(mut open: Object<Connector>, servers: Arc<Servers>, limit: Dur
     }
 }
 
-/// Waits for a reply, at most for `limit`. A wait with `LONG_TIMEOUT` ends as soon as another connection stops
-/// responding, so that background work does not withhold connections from the frequent statements.
+/// Waits for a reply, at most for `limit`. Background work waits with `LONG_TIMEOUT`. Such a wait ends early if another
+/// connection does not answer a ping. Otherwise background work would keep connections that the frequent statements
+/// need.
 async fn wait_for<T>(
     answer: impl Future<Output = sqlx::Result<T>>,
     limit: Duration,

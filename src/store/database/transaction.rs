@@ -159,11 +159,12 @@ const SESSION_ISOLATION_LEVEL: (&str, &str) = ("default_transaction_isolation", 
 
 pub(super) const BEGIN: &str = "begin isolation level read committed;";
 
-/// Makes the Postgres backend keep up to 8 MB of freed memory. Otherwise it returns the buffers of a large email to the
-/// kernel after each statement, and spends a quarter of its time getting them again. glibc keeps twice the size of the
-/// largest block that it has freed (`M_MMAP_THRESHOLD` in mallopt(3)), so this statement allocates and frees a block of
-/// 4 MB. It returns no row. The subquery keeps the planner from evaluating the call, which would make a second copy of
-/// the block.
+/// Makes the Postgres backend keep up to 8 MB of freed memory. Otherwise the backend returns the buffers of a large
+/// email to the kernel after each statement, and spends a quarter of its time getting them again.
+///
+/// glibc keeps free memory up to twice the size of the largest block that it has freed (`M_MMAP_THRESHOLD` in
+/// mallopt(3)). So this statement allocates and frees a block of 4 MB. It returns no row. The subquery keeps the
+/// planner from evaluating `repeat` in advance, which would make a second copy of the block.
 const KEEP_MEMORY: &str = " select where octet_length(repeat(repeat('x', 1024), (select 4096))) = 0;";
 
 /// The settings that a session begins with, each statement ended by a semicolon.
@@ -204,6 +205,6 @@ pub(in crate::store) const COPIES_LOCK: i64 = DDL_LOCK + 3;
 /// The advisory lock for assigning positions to delivery events and status events, so that they follow commit order.
 pub(in crate::store) const EVENT_POSITIONS_LOCK: i64 = DDL_LOCK + 10;
 
-/// The advisory lock for erasing delivery events. Code that stores events takes it in shared mode, so that a message is
-/// not erased between being read and getting its events.
+/// The advisory lock for erasing delivery events. Code that stores events first reads their messages, and then inserts
+/// the events. It takes this lock in shared mode, so that no erasure runs between these two steps.
 pub(in crate::store) const ERASE_EVENTS_LOCK: i64 = DDL_LOCK + 11;

@@ -7,6 +7,10 @@
 --  $3      the minimum remaining time of a subscription that needs no renewal
 --  $4      the number of kinds of status events
 --
+-- Status events are recorded only for a client that has a subscription, which has one row for each kind of event. The
+-- result `subscription` identifies it by its start time in microseconds. `lasting_kinds` counts the kinds that need no
+-- renewal.
+--
 -- `status_log(client)` is the key under which `delivery_event_removed` records the removed status events of a client.
 select
     coalesce(removed.position, 0) as "removed!",

@@ -1,7 +1,8 @@
 -- Stores delivery events, and adds the suppressions that result from them. For each provider, kind and bounce reason,
 -- it returns how many events were stored, how many of them are about a stored message, and the message of each bounce.
 --
--- A duplicate event changes nothing: an operator may have removed its address from the suppression list meanwhile.
+-- A duplicate event changes nothing. In particular, it does not suppress its address again, because an operator may
+-- have removed that address from the suppression list meanwhile.
 --
 --  $1 … $13   the columns of the events
 --  $14 … $17  the suppressions: the fingerprint of the event, address, client and reason
@@ -44,7 +45,8 @@ suppressed as (
     join stored on stored.fingerprint = entry.fingerprint
     -- Imports of suppressions lock rows in the same order, which avoids deadlocks.
     order by entry.address collate "C", entry.client collate "C", entry.reason = 'COMPLAINT' desc
-    -- A complaint replaces a bounce or an imported entry, so that it survives if an operator removes those in bulk.
+    -- A complaint replaces an entry that came from a bounce or an import. The address then stays suppressed if an
+    -- operator removes such entries in bulk.
     on conflict (address, client) do update
     set
         reason = excluded.reason,

@@ -38,7 +38,8 @@ pub(crate) struct ResendingClients<'a> {
 #[derive(Default)]
 pub(crate) struct BlockedRecipients {
     pub messages: BTreeMap<MessageId, BlockedMessage>,
-    /// For each recipient domain, the number of recent copies since the last one that was refused.
+    /// For each recipient domain, the number of recent copies sent since a copy was last refused. A copy counts as
+    /// refused if it bounced or was deferred through the provider's fault.
     pub unrefused_copies: BTreeMap<String, u64>,
 }
 

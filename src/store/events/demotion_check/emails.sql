@@ -6,6 +6,10 @@
 --  $4      the maximum number of messages, and of test emails
 --  $5      how many messages of all providers to scan for them
 --  $6, $7  for each trial its ID and its recipient domain; null for all domains
+--
+-- `offered` holds the zero-based indexes of the recipients that were offered to the provider; null means all of them.
+-- `last_provider` and `last_class` describe the last attempt, if the row that finished the message is not an attempt
+-- itself. A delivery event has a `cause` if it is a bounce or a delay through the provider's fault.
 with last_messages as (
     select message_id, finished_at, offered
     from (
@@ -84,7 +88,8 @@ select
     emails.sent_at as "sent_at!",
     reported.events > 0 or emails.test_delivered is not null as "has_event!",
     reported.causes > 0 as "has_cause!",
-    -- `reported` misses an event that has only the provider's ID. So a test email falls back on `test_delivered`.
+    -- `reported` finds events by our ID, so it misses those that carry only the provider's ID. `test_delivered` covers
+    -- those too, so a test email falls back on it.
     coalesce(reported.delivered_at, case when emails.test_delivered then emails.sent_at end) as "delivered_at?"
 from emails
 cross join lateral (
