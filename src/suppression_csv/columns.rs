@@ -87,9 +87,9 @@ impl Columns {
         self.indexes[column as usize]
     }
 
-    /// Whether the columns are those of a plain suppression list: either just an address, or an address and an explicit
-    /// reason column, optionally with a time and a detail. A file with other columns, or with times but no reasons, may
-    /// be a list of customers.
+    /// Whether the columns are those of a plain suppression list. Such a list has an address column. If it has an
+    /// explicit reason column, it may also have a time and a detail. A file with other columns, or with times but no
+    /// reasons, may be a list of customers.
     pub(super) fn are_plain(&self) -> bool {
         self.names.iter().enumerate().all(|(index, name)| name.is_empty() || self.is_plain(index))
     }

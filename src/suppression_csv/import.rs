@@ -91,8 +91,8 @@ pub(crate) fn import_id(file: &[u8]) -> String {
 pub(crate) struct NamedEntry {
     /// Their address, as [`EmailAddress::key`] returns it.
     pub address: String,
-    /// For an export of Postrider, the client of the one entry that is meant; empty for the entry for all clients. For
-    /// any other file it is `None`, which selects every entry of the address.
+    /// In an export of Postrider, a row selects one entry, and this is that entry's client. It is empty if the entry
+    /// applies to all clients. For any other file it is `None`, which selects every entry of the address.
     pub client: Option<String>,
 }
 

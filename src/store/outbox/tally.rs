@@ -43,6 +43,8 @@ impl Outbox {
     }
 }
 
+/// Whether there are at least `MIN_DELTAS` deltas, or rows that were copied from another server. Rows with `is_opening`
+/// are the sums of the last compaction. `xact` is a transaction ID; `compact_tally.sql` explains both.
 async fn is_worth_compacting(database: &Runner) -> sqlx::Result<bool> {
     let mut tx = database.begin(BY_INDEX).await?;
     let is_worth_it = sqlx::query_scalar!(

@@ -62,9 +62,9 @@ struct EntryRow {
     detail: String,
 }
 
-/// Converts the result of the SQL function `suppression_reasons` for a message's stored recipients. Returns `None` if
-/// the result is unreliable because an address has a non-ASCII uppercase letter; call [`SuppressionList::suppressed`]
-/// then.
+/// Converts the result of the SQL function `suppression_reasons` for a message's stored recipients. That result is
+/// unreliable if an address has a non-ASCII uppercase letter. This returns `None` then, and the caller must use
+/// [`SuppressionList::suppressed`] instead.
 pub(crate) fn read_suppressed(message: &Message, reasons: &[String]) -> Option<SuppressedRecipients> {
     if !message.email.recipients().all(|(_, mailbox)| has_ascii_case_only(&mailbox.address)) {
         return None;

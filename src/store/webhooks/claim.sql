@@ -11,6 +11,7 @@ with due as materialized (
         select due_at, position
         from webhook_queue
         where client = log.name
+            -- A webhook that was never tried has the default `due_at`, which is 'epoch'.
             and due_at <= case when $5 then 'epoch' else now() end
         order by due_at, position
         limit $2
@@ -43,6 +44,7 @@ cross join lateral (
     where client = $1
         and position = claimed.position
     union all
+    -- An event's ID is its message's ID and a fingerprint. A status event uses its `ordinal` as the fingerprint.
     select message_id, ordinal, ended_at, received_at, '', null, null, null, '', '', '', null, status::text
     from status_event
     where client = $1

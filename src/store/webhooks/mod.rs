@@ -96,9 +96,9 @@ impl WebhookQueue {
     /// Returns the pending work for each webhook, in input order. A webhook is given as a client and the event kinds
     /// that it posts.
     ///
-    /// For webhooks that post status events, this first begins or renews the client's subscription to them, and
-    /// publishes the status events that were written but have no position yet. Runs one SQL statement if neither is
-    /// needed.
+    /// For a webhook that posts status events, this first begins or renews the client's subscription to them. It also
+    /// publishes the status events that were written but have no position yet, which gives them one. Runs one SQL
+    /// statement if neither step is needed.
     pub async fn webhook_work(&self, webhooks: &[(&ClientId, &[String])]) -> Result<Vec<WebhookWork>, StoreError> {
         let mut rows = self.read_work(webhooks).await?;
         for ((client, kinds), _) in zip(webhooks, &rows).filter(|(_, row)| row.to_subscribe) {

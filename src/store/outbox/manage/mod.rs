@@ -73,6 +73,7 @@ struct StatusRow {
     /// The position of the message's last delivery event.
     last_position: Option<i64>,
     skipped: Option<serde_json::Value>,
+    /// The provider that may already have the message, if the policy HOLD forbids resending it.
     bound_to: Option<String>,
 }
 

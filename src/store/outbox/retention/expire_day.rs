@@ -209,8 +209,8 @@ async fn has_any_past_retention(tx: &mut Tx, day: Day, cutoff_day: Day) -> sqlx:
     sqlx::query_scalar(AssertSqlSafe(sql)).bind(cutoff_day.start()).persistent(false).fetch_one(tx).await
 }
 
-/// Returns how many messages the day has, and how many of them must be kept. Counting the recently finished messages
-/// stops once their number exceeds the day's total, which already shows that most must be kept.
+/// Returns how many messages the day has, and how many of them must be kept. Recently finished messages are counted
+/// only up to one more than the day's total. That many already show that most messages must be kept.
 async fn count_kept(tx: &mut Tx, day: Day, cutoff_day: Day) -> sqlx::Result<(i64, i64)> {
     let (total, pending) = tally_of(&mut *tx, day).await?;
     let sql =

@@ -1,9 +1,9 @@
 -- Removes the hashes of sensitive emails' bodies from their idempotency keys, because such a hash lets an attacker test
 -- guesses of a short code in the body. The statement is idempotent.
 --
--- A key that the client chose is kept, and its fingerprint is replaced by the fingerprint without the body. If an older
--- version did not store that second fingerprint, the fingerprint becomes empty. A key that was derived from a MIME
--- email is itself a hash of the body, so it is removed.
+-- A fingerprint is the hash of a request. A key that the client chose is kept, and gets the fingerprint that leaves out
+-- the body (`redacted_fingerprint`). If an older version did not store that one, the key's fingerprint becomes empty. A
+-- key that was derived from a MIME email is itself a hash of the body, so it is removed.
 --
 --  $1      the messages
 --  $2, $3  the lowest and the highest id, so that only the partitions between them are read

@@ -24,8 +24,8 @@ select
     delivery.kind as "kind?", delivery.bounce_reason as "bounce_reason?", delivery.permanent as "permanent?",
     delivery.cause as "cause?", delivery.occurred_at as "occurred_at?", delivery.recipient as "recipient?",
     delivery.provider as "provider?", delivery.code as "code?", delivery.detail as "detail?",
-    -- If a copy was not stored or is gone, its link has no row in `idempotency`. A canceled copy counts only if it was
-    -- itself resent.
+    -- `has_copy` says whether the message has a copy that counts. A copy that was not stored, or is gone, does not
+    -- count: its link has no row in `idempotency`. A canceled copy counts only if it was itself resent.
     coalesce(
         (
             select (
@@ -58,7 +58,9 @@ cross join lateral (
     where message.id = examined.id
         and message.id >= $2
         and message.id <= $3
-        -- Most messages lack the requested event. This check avoids reading their rows.
+        -- $16 is the requested kind of delivery event. NONE asks for an accepted recipient without any event, and
+        -- BLOCKED for a bounce that has a cause. Most messages lack the requested event, so this check avoids reading
+        -- their rows.
         and (
             coalesce($16::text, 'NONE') = 'NONE' and $23::text is null
             or (
@@ -82,6 +84,7 @@ cross join lateral (
             or $17 = coalesce(
                 exists (select from unnest(recipients) as recipient where recipient ~ $18::text)
                 or lower(correlation_id collate "C") = any ($19::text[])
+                    -- If the caller gave no correlation ID, the column holds the trace ID or the message's own ID.
                     and correlation_id <> substr(traceparent, 4, 32)
                     and correlation_id <> message.id::text
                 or idempotency_key = any ($20::text[])
@@ -101,7 +104,8 @@ cross join lateral (
 left join lateral (
     select
         id, lane, status,
-        -- As in `status.sql`.
+        -- `obstacle` is the block reason, or a fault in reading the content. A blocked message has no due time to show,
+        -- as in `status.sql`.
         case
             when obstacle is null or status = 'IN_PROCESS' then due_at
             when obstacle in ('CONTENT_MISSING', 'CONTENT_NOT_READ') then due_at
