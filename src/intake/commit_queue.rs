@@ -2,8 +2,8 @@
 //!
 //! A flush is the database write that commits one group. It starts as soon as fewer than two are running, and takes the
 //! messages that are waiting. So a single message is committed immediately, and the groups grow with the number of
-//! callers. There is one exception: while a fast provider is full, a group waits briefly, so that it can take the
-//! express path. A body that belongs in the content store is uploaded first.
+//! callers. There is one exception: a group waits briefly if the express path has no room for it, but is likely to have
+//! room soon. A body that belongs in the content store is uploaded first.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
@@ -123,10 +123,11 @@ impl CommitQueue {
 
     /// Stores a message. When it returns a receipt, the result is committed.
     ///
-    /// If the connection is lost during the commit, this retries until the message is known to be stored, nobody waits
-    /// for the answer, or 20 seconds have passed. In the last two cases the message may or may not be stored. If the
-    /// future is dropped before the message's flush begins, nothing is stored; if it is dropped later, the message may
-    /// be stored.
+    /// If the connection is lost during the commit, this retries until the message is known to be stored. It gives up
+    /// if nobody waits for the answer, or after 20 seconds. The message then may or may not be stored.
+    ///
+    /// If the future is dropped before the message's flush begins, nothing is stored. If it is dropped later, the
+    /// message may be stored.
     pub async fn accept(&self, new: NewMessage) -> Result<Receipt, Error> {
         self.commit(new, IdOrigin::Generated, None).await
     }

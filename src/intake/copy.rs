@@ -117,9 +117,9 @@ impl RequestParser {
             None => self.message(EmailRequest { email: Some(to_draft(email)), ..request }, None)?,
         };
         let excluded_provider = self.provider_to_avoid(&new, options.exclusion)?;
-        // Move a past expiry to the present, because the message is due at its expiry at the latest. Each claim
-        // continues in a lane from the due time that the previous claim reached. A message with an earlier due time
-        // would be found only after a delay.
+        // Move a past expiry to the present. A message is due no later than its expiry, so a past expiry would give it
+        // a past due time. Claims would then find the message only after a delay, because each claim reads a lane from
+        // the due time at which the previous claim stopped.
         new.expire_at = options.expire_at.map(|at| at.max(self.now).truncate_to_microsecond());
         let message = Arc::make_mut(&mut new.message);
         message.expire_at = new.expire_at;

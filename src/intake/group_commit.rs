@@ -127,9 +127,9 @@ impl Shared {
         self.notifier.rescan();
     }
 
-    /// Stores the members, and returns the ids of those that are new. Retries with the same ids and tokens while a
-    /// retry may succeed soon and a caller still waits. It retries for longer if it is unknown whether the members were
-    /// stored.
+    /// Stores the members, and returns the ids of those that are new. A failed commit is retried with the same ids and
+    /// lease tokens, as long as the error may pass soon and a caller still waits. The retries go on for longer if the
+    /// commit is in doubt.
     async fn store_with_retries(&self, members: &[GroupMember]) -> Result<StoredMessages, CommitError> {
         let rows: Vec<NewRow<'_>> = members.iter().map(GroupMember::row).collect();
         let started_at = Instant::now();

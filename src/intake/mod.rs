@@ -414,9 +414,9 @@ impl RequestParser {
         // The database stores microseconds.
         let scheduled_for = request.send_at.map(OffsetDateTime::truncate_to_microsecond);
         let send_at = scheduled_for.map_or(self.now, |at| at.max(self.now));
-        // Move a past expiry to the present, because the message is due at its expiry at the latest. Each claim
-        // continues in a lane from the due time that the previous claim reached. A message with an earlier due time
-        // would be found only after a delay.
+        // Move a past expiry to the present. A message is due no later than its expiry, so a past expiry would give it
+        // a past due time. Claims would then find the message only after a delay, because each claim reads a lane from
+        // the due time at which the previous claim stopped.
         let expire_at = request.expire_at.map(|at| at.max(self.now).truncate_to_microsecond());
 
         let message = Message {

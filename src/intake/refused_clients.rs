@@ -20,11 +20,12 @@ const MIN_STREAK: u32 = 3;
 /// The longest time between the refusals of a streak. It covers an application that sends one email a day.
 const MAX_GAP: Duration = Duration::from_secs(25 * 60 * 60);
 
-/// A streak stops being reported once the time since its last refusal exceeds its average gap by this factor.
+/// A streak stops being reported after a silence: a time without refusals that is this many times the average gap
+/// between the streak's refusals.
 const SILENCE_FACTOR: u32 = 3;
 
-/// Refusals this soon after an accepted email do not extend a streak, because the refusals of a batch are recorded
-/// after its accepted emails.
+/// Refusals this soon after an accepted email do not extend a streak. They may belong to the same batch as that email:
+/// a batch's refusals are recorded after its accepted emails, and would otherwise look like a streak.
 const SAME_CALL_WINDOW: Duration = Duration::from_secs(1);
 
 /// This many refusals are a problem even if an email is accepted afterwards. They must come in a row, or be at least

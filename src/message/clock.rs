@@ -30,8 +30,9 @@ impl Clock {
     }
 
     /// Corrects the clock from one query of the database's time, `at`. `between` holds this clock's readings from
-    /// before and after the query. If `at` lies outside that range, the clock is moved by the distance to the nearer
-    /// end. Returns by how much the clock was ahead (positive) or behind (negative).
+    /// before and after the query. If this clock is right, `at` lies in that range. Otherwise the clock is moved just
+    /// far enough for the range to include `at`. Returns by how much the clock was ahead (positive) or behind
+    /// (negative).
     pub(crate) fn correct_from_query(&self, at: OffsetDateTime, between: RangeInclusive<OffsetDateTime>) -> Duration {
         let ahead = (*between.start() - at).max(Duration::ZERO);
         let behind = (*between.end() - at).min(Duration::ZERO);

@@ -34,9 +34,9 @@ impl Email {
         }
     }
 
-    /// The envelope sender, to which bounces go. It is the address of `MAIL FROM` if that is in the domain of From or
-    /// in a subdomain, and otherwise From. The policy checks only From, and a client must not direct bounces to any
-    /// other domain.
+    /// The envelope sender, to which bounces go. It is the `MAIL FROM` address, if that address is in the From
+    /// address's domain or in a subdomain of it. Otherwise it is the From address. The policy checks only From, and a
+    /// client must not direct bounces to any other domain.
     pub(crate) fn envelope_sender(&self) -> &EmailAddress {
         let mail_from = match &self.origin {
             Origin::Fields => None,

@@ -18,9 +18,9 @@ use crate::{
 /// The maximum length of a search term in bytes. No searchable value of a message is longer.
 const MAX_TERM_BYTES: usize = 1_000;
 
-/// The bytes of memory to reserve for each byte of content. The content, its MIME form and a response with both take
-/// five times the content's size. JSON and MIME escaping can take more, so the manual's memory estimate assumes three
-/// times the reservation.
+/// The bytes of memory to reserve for each byte of content. A read holds three things in memory: the content, its MIME
+/// form, and a response that contains both. Together they take five times the content's size. Escaping for JSON and
+/// MIME can make them larger, so the manual's memory estimate assumes three times the reservation.
 const MEMORY_PER_CONTENT_BYTE: usize = 5;
 
 /// The "not found" error names the client whose messages were searched. Operators search the messages of all clients.

@@ -91,6 +91,7 @@ impl Operator {
 impl ProviderSummary {
     fn new(state: &ProviderStatus, record: ProviderRecord, now: OffsetDateTime) -> Self {
         // A provider that is off has no end time: it stays off until an operator turns it on.
+        // `known` is the health that all processes share: circuit breaker, cooldown and misconfigurations.
         let unavailable = state.known.unavailable(now).filter(|_| state.mode != ProviderMode::Off);
         Self {
             name: state.provider.as_str().to_owned(),

@@ -37,9 +37,12 @@ pub struct Capabilities {
     pub allows_empty_subject: bool,
     /// Whether it supports non-ASCII local parts (RFC 6531).
     pub smtputf8: bool,
-    /// The MIME content that the provider accepts in an original: 7-bit, 8-bit bodies, or also UTF-8 headers. `None` if
-    /// it accepts no originals. An original that needs more is repaired or converted. Originals need a separate
-    /// envelope, since their headers need not match their recipients.
+    /// The highest level of MIME that the provider accepts in an original: 7-bit only, also 8-bit bodies, or also UTF-8
+    /// headers. An original that needs a higher level is repaired or converted. `None` if the provider accepts no
+    /// originals.
+    ///
+    /// A provider that accepts originals must have `separate_envelope`, since the headers of an original need not match
+    /// its recipients.
     pub originals: Option<Requirement>,
     /// How long the provider remembers an idempotency key; `None` if it does not support such keys.
     pub idempotency: Option<Duration>,

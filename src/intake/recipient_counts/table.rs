@@ -12,7 +12,7 @@ const ENTRIES_PER_GROUP: usize = 8;
 const HOUR_MS: u64 = 60 * 60 * 1000;
 
 /// The ordinary rate: up to this many emails an hour to one address are not reported as a mail loop. If the client's
-/// limit is higher, that limit is used.
+/// hourly limit per address is higher, that limit counts as the ordinary rate.
 const ORDINARY_EMAILS_PER_HOUR: u32 = 1_200;
 
 /// A leaky bucket detects mail loops: each email adds to it, it drains at the ordinary rate, and a full bucket means a

@@ -8,8 +8,8 @@ use std::borrow::Cow;
 use memchr::memchr2_iter;
 use wide::u8x32;
 
-/// The longest line of quoted-printable (RFC 2045, section 6.7), minus the two characters that are added if its first
-/// character must be escaped (see `has_unsafe_start`).
+/// A line of quoted-printable has at most 76 characters (RFC 2045, section 6.7). Two of them are kept free, because
+/// escaping the line's first character adds two (see `has_unsafe_start`).
 const QUOTED_LINE_BYTES: usize = 76 - 2;
 
 /// The length of a line of base64 (RFC 2045, section 6.8), and the bytes that it encodes.

@@ -141,6 +141,7 @@ impl Conditions {
     fn into_target(self, noun: &str) -> AuditTarget {
         let description =
             if self.parts.is_empty() { format!("all {noun}") } else { format!("{noun}: {}", self.parts.join(", ")) };
+        // `terms` holds the filter's private values, which are stored apart from the description.
         let terms = (!self.private_values.is_empty()).then(|| self.private_values.join(", "));
         AuditTarget { description, address: self.address, terms, messages: Vec::new() }
     }

@@ -138,6 +138,7 @@ fn describe_emails(demotion: &Demotion) -> String {
     if demotion.scope.is_all() { "Emails".to_owned() } else { wording::capitalized(&demotion.scope.to_string()) }
 }
 
+/// Whether the demotion began with an event about a suspended account. Such a demotion has no `affected` addresses.
 fn is_suspension(demotion: &Demotion) -> bool {
     demotion.reason == DemotionReason::Cause(EventCause::Account) && demotion.affected == 0
 }

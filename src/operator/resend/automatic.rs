@@ -20,9 +20,11 @@ use crate::{
     store::{BlockedMessage, MessageStatus, ResendingClients, StoreError},
 };
 
-/// The base allowance of copies for a recipient domain in each run. Each recent copy to that domain raises the
-/// allowance by one. When the domain refuses a copy, the earlier copies stop counting. So the allowance doubles with
-/// each run, as long as no copy is refused.
+/// The base allowance: how many copies a recipient domain may get in one run. Each recent copy to that domain raises
+/// the allowance by one, so the allowance doubles with each run, as long as no copy is refused.
+///
+/// When the domain refuses a copy, the earlier copies stop counting. A copy counts as refused if it bounced or was
+/// deferred through the provider's fault.
 const BASE_COPIES_PER_RUN: u64 = 3;
 
 /// An email gets no copy if its first attempt is older than this.

@@ -94,9 +94,9 @@ impl Operator {
 
         let key = copy_idempotency_key(first.id, &request.idempotency_key, request.to.as_ref());
         let prepared = self.prepare_copy(&first, request, &plan).await;
-        // Look for a duplicate request after preparing the copy, but before acting on the result. The copy of a
-        // concurrent request may already have bounced and put its address on the suppression list, and this request
-        // must then be reported as a duplicate, not refused.
+        // Look for an earlier request with the same key after `prepare_copy`, but before using `prepared`. A concurrent
+        // request may have sent its copy meanwhile. If that copy has bounced, `prepare_copy` may have found the address
+        // on the suppression list. This request must then be reported as a duplicate, not refused.
         if let Some(copy) = self.earlier_copy(&first.client, &key).await? {
             // Drop the warnings: they are about sending another copy, and this request sends none.
             let plan = ResendPlan { warnings: Vec::new(), ..plan };

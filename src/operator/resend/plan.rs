@@ -32,8 +32,9 @@ impl ResendPlan {
         let is_to_another_address = to.is_some() && !first.recipients.iter().any(gets_copy);
         let (reached, missed): (Vec<_>, Vec<_>) = status::recipients(first).into_iter().partition(was_reached);
 
-        // A copy to another address replaces the first message only if exactly one recipient was missed, and that
-        // recipient was rejected. Otherwise it is an extra copy, and the first message still has to be sent.
+        // A recipient is missed if no provider has accepted the email for it, or if the email has bounced. A copy to
+        // another address replaces the first message only if exactly one recipient was missed, and that recipient was
+        // rejected. Otherwise it is an extra copy, and the first message still has to be sent.
         let replaces_first = if is_to_another_address {
             matches!(&missed[..], [only] if only.state == RecipientState::Rejected)
         } else {

@@ -399,7 +399,8 @@ fn has_program_name(declared: &MediaType, content: &[u8], allowed: &AllowedTypes
 }
 
 /// Decides the file's type. If the content reveals no specific type, the declared type is used, or else the type of the
-/// extension. A declared type is ignored if real content of that type would have been recognized.
+/// extension. Some types, such as PDF, are always recognized by their content. A file that declares such a type but was
+/// not recognized cannot have it, so the declared type is ignored.
 ///
 /// For binary content, a declared type or an extension counts only if the settings allow that type by name. For text,
 /// the declared type counts if the settings allow it, or if it is executable.

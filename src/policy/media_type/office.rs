@@ -10,8 +10,8 @@ use quick_xml::{Reader, XmlVersion, events::Event};
 
 use super::zip::Entry;
 
-/// For each document format, its media type without macros and with macros. The document's main part has the type
-/// without macros, followed by `.main+xml`.
+/// For each document format, its media type without macros and with macros. The media type of a document's main part is
+/// the first of the two with the suffix `.main+xml`.
 const DOCUMENT_TYPES: [(&str, &str); 7] = [
     (DOCX, DOCM),
     ("application/vnd.openxmlformats-officedocument.wordprocessingml.template", DOCM),
