@@ -1,7 +1,7 @@
 -- Examines one batch of delivery events in the order of the primary key, and removes the old ones whose messages are
 -- gone. Returns the last key of the batch, or no row at the end.
 --
---  $1, $2  the key after which the batch begins
+--  $1, $2  the key after which the batch begins: a message id and a `fingerprint`, which is a hash of the event
 --  $3      the message id below which it ends
 --  $4      the maximum number of rows
 --  $5      how long events are kept

@@ -36,6 +36,7 @@ left join lateral (
     select
         correlation_id, idempotency_key,
         case when stored.status is not null then cardinality(recipients) end as recipients,
+        -- The idempotency key of a copy begins with `copy:`.
         case when starts_with(message.idempotency_key, 'copy:') then (
             select first_id
             from copy_link

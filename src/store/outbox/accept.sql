@@ -78,6 +78,9 @@ sensitive as (
     where id = any ($26::uuid[])
     on conflict do nothing
 ),
+-- `due_at` is when the message can be claimed; for a claimed message, that is the end of its lease. `give_up_at` is
+-- when it reaches `retry.longest_wait`. `hold` is the policy HOLD, which forbids resending after an unknown outcome.
+-- `begun_at` records the start of an attempt.
 queued as (
     insert into pending (id, lane, status, due_at, expire_at, give_up_at, hold, size_bytes, token, provider, begun_at)
     select

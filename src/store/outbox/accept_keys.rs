@@ -113,7 +113,8 @@ struct KeyOwner {
 impl KeyOwner {
     /// Decides whether a request with this message's key is a duplicate or reuses the key.
     fn result_for(&self, key: &IdempotencyKey) -> AcceptResult {
-        // If an older version accepted a sensitive email, removing the body leaves an empty fingerprint.
+        // When the body of a sensitive email is removed, its stored fingerprint is replaced with the redacted one,
+        // which leaves out the body. An older version stored no redacted one, so its emails get an empty fingerprint.
         let is_same_without_body = key
             .redacted_fingerprint
             .as_ref()

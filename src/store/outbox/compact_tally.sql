@@ -1,9 +1,11 @@
 -- Replaces the older rows of the tally with their sums. As in bookkeeping, these sums are called the opening balance.
 -- Returns how many rows it replaced, not counting the rows of the previous balance.
 --
--- `xact` is a transaction ID. The balance's `xact` tells readers where to start: at the first row that remains, or that
--- a running transaction may still add. If a row's `xact` is higher than every transaction ID of this server, the
--- database was copied from another server. That row is replaced like any other.
+-- `xact` is a transaction ID. Readers of the tally start at the `xact` of the balance, which `tally_from()` returns. So
+-- that `xact` must not be higher than that of any row that remains, or that a running transaction may still add.
+--
+-- If a row's `xact` is higher than every transaction ID of this server, the database was copied from another server.
+-- That row is replaced like any other.
 --
 --  $1  the maximum number of rows
 with bounds as materialized (

@@ -76,8 +76,8 @@ impl CopyLink {
 
 /// Reads the links to the copies of these messages, except for canceled copies. Runs one SQL statement.
 ///
-/// A `CANCELED` copy is left out because no provider can have received it, and nothing can retry it. The exception is a
-/// canceled copy that has a copy of its own. `manage/list/summaries.sql` has the same rule.
+/// A `CANCELED` copy is left out because no provider can have received it, and nothing can retry it. But a canceled
+/// copy that was itself copied is included. `manage/list/summaries.sql` has the same rule.
 pub(super) async fn read<'e>(database: impl PgExecutor<'e>, first_ids: &[MessageId]) -> sqlx::Result<CopyLinks> {
     let ids: Vec<Uuid> = first_ids.iter().map(|id| id.as_uuid()).collect();
     let rows = sqlx::query!(
@@ -111,7 +111,8 @@ pub(super) async fn read<'e>(database: impl PgExecutor<'e>, first_ids: &[Message
     .await?;
     let mut links = CopyLinks::default();
     for row in rows {
-        // An older version writes the link first, and may then fail to store the copy.
+        // Skip a link that has neither a copy nor recipients. It comes from an older version, which writes the link
+        // first and may then fail to store the copy.
         if row.copy_id.is_some() || row.recipients.is_some() {
             let copy = row.copy_id.and_then(|id| MessageId::from_uuid(id).ok());
             let link = CopyLink { copy, recipients: row.recipients, is_exclusive: row.is_exclusive };

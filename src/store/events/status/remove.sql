@@ -1,7 +1,8 @@
 -- Removes up to $2 status events of each client that are older than $1. Changes no row if there are none.
 --
--- It records the highest removed position in `delivery_event_removed`, under the key `status_log(client)`. All webhooks
--- up to that position are then dropped. So every event up to that position is removed, whatever its age.
+-- It records the highest removed position in `delivery_event_removed`, under the key `status_log(client)`. A later
+-- cleanup drops all queued webhooks up to that position. To match that, this statement removes every event up to that
+-- position, even one that is not old enough.
 with oldest as materialized (
     select known.client, max(candidate.position) as position
     from (select distinct client from status_subscription) as known

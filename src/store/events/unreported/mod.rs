@@ -74,8 +74,8 @@ impl ReportCheck {
         );
         let check = lock.fetch_one(&mut tx).await?;
         let (timeout, batch) = (interval(self.timeout), i64::from(self.batch));
-        // Remove before adding: if the removal moves its cursor past an event, the addition sees that event too, and
-        // does not add its message.
+        // `remove.sql` must run before `add.sql`. Then `add.sql` sees every event that the cursor over delivery events
+        // has passed, and does not add the message of such an event.
         let remove = sqlx::query_file_scalar!(
             "src/store/events/unreported/remove.sql",
             provider,

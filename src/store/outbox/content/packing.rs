@@ -100,8 +100,8 @@ impl Outbox {
         self
     }
 
-    /// Reads bodies from this store, and writes them to it if its settings say so. Runs one SQL statement, and two more
-    /// if the outbox's folder has no name yet.
+    /// Makes the outbox read bodies from this content store. The store's settings decide whether bodies are also
+    /// written to it. Runs one SQL statement, and two more if the outbox's folder in the store has no name yet.
     pub async fn with_content_store(mut self, store: ContentStore) -> Result<Self, StoreError> {
         let identity = loop {
             if let Some(identity) = self.content_folder_id().await? {

@@ -13,8 +13,10 @@ const MAX_REASON_BYTES: usize = 2000;
 #[derive(Serialize, Deserialize)]
 struct StoredBlockReason {
     chain: String,
+    /// The only provider that may be tried, because it may already have the messages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     bound_to: Option<String>,
+    /// The providers that cannot send the messages.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     unfit: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -110,9 +110,9 @@ impl Outbox {
         let to_reclaim = lanes_to_reclaim(request, &rows);
         let mut messages = self.read_claimed(rows, request).await;
         if !to_reclaim.is_empty() {
-            // If this process or the database was suspended meanwhile, the caller's own leases may have expired too. A
-            // late claim therefore turns `may_reclaim` off, or the caller would reclaim its own messages. The caller
-            // renews its leases before the next claim.
+            // A claim is late if it took more than half a lease, as when this process or the database was suspended.
+            // The caller's own leases may then have expired too. So a late claim turns `may_reclaim` off, to keep the
+            // caller from reclaiming its own messages. The caller renews its leases before the next claim.
             let is_late = self.database.clock.now().max(at) - started_at > request.lease / 2;
             let request = ClaimRequest {
                 lanes: to_reclaim,

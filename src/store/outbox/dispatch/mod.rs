@@ -32,8 +32,9 @@ pub struct ClaimRequest {
     pub lease: Duration,
     /// How many rounds a message may have. An attempt that was interrupted by a lost lease counts as a round.
     pub max_rounds: u32,
-    /// The providers that deduplicate by idempotency key. A message that one of them may already have is offered to it
-    /// again, even under the policy HOLD, which otherwise forbids resending after an unknown outcome.
+    /// The providers that deduplicate by idempotency key. If such a provider may already have a message, the message is
+    /// offered to it again. This applies even under the policy HOLD, which otherwise forbids resending after an unknown
+    /// outcome.
     pub idempotent: Vec<ProviderName>,
     /// Whether to reclaim messages whose lease has expired.
     pub may_reclaim: bool,

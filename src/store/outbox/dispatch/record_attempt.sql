@@ -68,6 +68,7 @@ updated as (
         provider = case when pending.cancel_requested then pending.provider else $18 end,
         account = $22,
         begun_at = case when pending.cancel_requested then null else now() end,
+        -- `ask_first` means that the stored provider is tried before the others. It is cleared if the provider changes.
         ask_first = pending.ask_first and pending.provider = $18,
         open_recipients = string_to_array($19, ',')::smallint[],
         accepted_before = pending.accepted_before or $20,

@@ -24,7 +24,9 @@ released as (
         postponed_until = case when $3::interval > '0' then now() + $3::interval end,
         token = null,
         begun_at = null,
+        -- With `ask_first`, the next claim tries the stored provider before the others, so that provider is kept.
         provider = case when pending.ask_first then pending.provider end,
+        -- `obstacle` holds a block reason, or as here, why the content was not read.
         obstacle = $4
     from held
     where pending.id = held.id

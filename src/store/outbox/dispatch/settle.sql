@@ -4,12 +4,13 @@
 -- final status goes into its last event. The others are updated. It is all one statement, so every reader sees each
 -- message exactly once.
 --
--- A late outcome may have shown during the round that a recipient was accepted. The row then does not list it as open,
--- and it is not reopened. A message without open recipients counts as sent.
+-- A late outcome may have shown during the round that a recipient was accepted. The row in `pending` then does not list
+-- that recipient as open, and this statement does not reopen it. A message without open recipients counts as sent.
 --
 --  $1 … $15   the attempts that are not stored yet
 --  $16 … $29  the outcomes. `closed` is true if the last attempt left none of its recipients open. `obstacle` is the
---             block reason
+--             block reason. `ask_first` is the provider to try first in the next round; in `pending`, it is a flag that
+--             says this of `provider`. `round_spent` is true if the round counts toward the limit of rounds
 --  $30, $31   the lowest and the highest id, so that only the partitions between them are read
 with outcome as materialized (
     select

@@ -2,8 +2,11 @@
 -- input. Returns the messages that still exist.
 --
 -- Newer state is never overwritten. But accepted recipients are closed, and a message without open recipients counts as
--- sent. Another process may be sending such a message. That process loses its lease, so its own outcome is late too, or
--- never arrives. Its interrupted attempt is therefore recorded here as a `TAKEOVER` entry.
+-- sent.
+--
+-- Another process may still be sending a message that this statement marks as sent. That process loses its lease, so
+-- its own outcome is late too, or never arrives. Its interrupted attempt is therefore recorded here as a `TAKEOVER`
+-- entry, the history's name for a reclaim.
 --
 --  $1 … $15   the attempts
 --  $16, $17   messages, and for each the accepted recipients
@@ -138,6 +141,7 @@ history as (
             case when begun_at is not null then rounds end as round,
             provider,
             case when begun_at is not null then 'OUTCOME_UNKNOWN'::class end as class,
+            -- WIRE is the scope of an outcome whose connection was lost before the answer.
             case when begun_at is not null then 'WIRE'::scope end as scope,
             case when begun_at is not null then 'takeover' end as code,
             null as detail,

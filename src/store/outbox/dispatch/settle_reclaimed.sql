@@ -19,7 +19,8 @@ with decided as materialized (
         message.status as status_before,
         message.begun_at, message.provider, decision.unknown_since, decision.rounds,
         message.attempts + interrupted.attempts as attempts,
-        -- With `ask_first`, the message goes to its stored provider before the others, which may have it already.
+        -- With `ask_first`, the message goes to its stored provider before the others, because that provider deferred
+        -- it or may already have it.
         message.ask_first or interrupted.attempts = 1 as ask_first,
         decision.waits_again,
         case interrupted.attempts when 1 then message.begun_at else message.last_attempt_at end as last_attempt_at,

@@ -5,8 +5,11 @@
 with counted as (
     select
         lane,
+        -- `obstacle` is the block reason, and `skipped` lists the providers that the last round skipped. An untried
+        -- message with either of them waits for that reason, and not for its `send_at`.
         status = 'NOT_YET_SENT' and due_at > now() and obstacle is null and skipped is null as is_scheduled,
-        -- The message waits only because the recipient's server deferred it. The minute allows for a late claim.
+        -- The message waits only because the recipient's server deferred it. This still holds for a minute after it is
+        -- due, because a dispatcher may take a moment to claim it.
         coalesce(last_class = 'DEFERRED' and obstacle is null and due_at > now() - interval '1 minute', false)
             as is_deferred,
         case when failed_at is not null then status end as failed_status,
@@ -24,8 +27,8 @@ with counted as (
         min(failed_at) as failed_at,
         max(failed_at) as last_failed_at,
         min(give_up_at) as give_up_at,
-        -- Finds the id of the row with the earliest `give_up_at` in the same pass. The binary form of times after 2000
-        -- sorts in time order.
+        -- Finds the id of the row with the earliest `give_up_at` without a second scan: it takes the minimum of the
+        -- pairs (time, id), both as bytes. For times after the year 2000, the bytes sort in time order.
         min(array[timestamptz_send(give_up_at), uuid_send(id)]) filter (where failed_at is null) as oldest
     from pending
     group by 1, 2, 3, 4, 5, 6, 7

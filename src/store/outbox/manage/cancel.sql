@@ -48,6 +48,8 @@ decided as materialized (
         locked.status as status_before,
         locked.rounds, locked.attempts, locked.cancel_requested, locked.last_attempt_at, locked.last_class,
         locked.last_provider, locked.last_code, locked.provider_message_id,
+        -- `unknown_since` is set if an attempt had an unknown outcome. `accepted_before` means that a provider has
+        -- already accepted a recipient.
         case
             when locked.status in ('IN_PROCESS', 'FAILED_OUTCOME_UNKNOWN') then null
             when locked.unknown_since is not null then 'FAILED_OUTCOME_UNKNOWN'
@@ -79,8 +81,8 @@ failed_unknown as (
         due_at = null,
         -- A message that has failed before keeps that time.
         failed_at = coalesce(pending.failed_at, now()),
-        -- Both are already null in the latest version of the row. But it may have been leased when the statement
-        -- began, and Postgres checks the constraints against that version too.
+        -- `token` and `begun_at` are already null in the latest version of the row. But the row may still have been
+        -- leased when the statement began, and Postgres checks the constraints against that older version too.
         token = null,
         begun_at = null,
         ask_first = false,

@@ -72,8 +72,8 @@ struct ErasureCandidates {
 }
 
 impl ErasureCandidates {
-    /// Adds the linked messages. If a linked message is still to be sent, the matching message is skipped too, so that
-    /// a later erasure finds both.
+    /// Fills `linked`. A linked message that is still to be sent cannot be erased yet. The message in `to_erase` that
+    /// it is linked to is then skipped too, so that a later erasure finds both.
     async fn add_linked(&mut self, tx: &mut Tx, pattern: &AddressPattern) -> sqlx::Result<()> {
         if self.to_erase.is_empty() {
             return Ok(());

@@ -2,9 +2,11 @@
 -- examined. The number examined is limited, however few of them match.
 --
 -- The address may be the sender, a recipient, or in Reply-To. Reply-To has no column, so it is searched for in the head
--- of the content. There each address is a protobuf field, so a longer address does not match. The head of a MIME email
--- also has the envelope sender and all other addresses from its headers. MIME content and packed content begin with
--- the length of the head; for other content an upper bound is used.
+-- of the content. There each address is a whole protobuf field, so the pattern does not match part of a longer address.
+-- The head of a MIME email also has the envelope sender and all other addresses from its headers.
+--
+-- MIME content and packed content (`content_version` 2 and higher) begin with the length of the head. For other
+-- content, an upper bound of that length is computed from $7 and $8.
 --
 --  $1, $2  the range of ids, within one day; the end is exclusive
 --  $3      the maximum number of messages to examine

@@ -43,7 +43,7 @@ pub struct Filter {
     pub recipient_domain: Option<String>,
     /// What providers have reported.
     pub delivery: Option<DeliveryFilter>,
-    /// The cause of a recipient's latest event.
+    /// The cause of a recipient's latest event: the fault at the provider that made the email bounce or be delayed.
     pub cause: Option<EventCause>,
 }
 
@@ -66,7 +66,7 @@ named_enum! {
         Unsubscribed = "UNSUBSCRIBED",
         /// A provider has accepted a recipient, and there is no event that is, or could be, about that recipient.
         None = "NONE",
-        /// The latest event of a recipient is a bounce with a cause.
+        /// The latest event of a recipient is a bounce with a cause, which means that the provider is at fault.
         Blocked = "BLOCKED",
     }
 }

@@ -7,7 +7,7 @@
 --
 --  $1, $2  the range of ids; the end is exclusive
 --  $3      the maximum number of messages
---  $4      the spellings of an address
+--  $4      the spellings of an address: the ways to write it in upper and lower case
 --  $5      correlation IDs and providers' IDs, in lower case
 --  $6      idempotency keys
 --  $7      message IDs
@@ -63,7 +63,8 @@ unordered (id) as materialized (
     limit $8
 ),
 candidate (id) as (
-    -- A row comparison instead of an equality forces this index, since no other index gives this order.
+    -- The hash is compared as a range, not with `=`. So Postgres must use the index on (hash, id), since no other index
+    -- gives this order. With `=`, the primary key would give the order too.
     select found.id
     from address
     cross join lateral (

@@ -39,8 +39,8 @@ const MAX_PAGE_WORK: usize = 20_000;
 /// One lookup in a day's indexes counts as much work as examining this many messages.
 const LOOKUP_WORK: usize = 50;
 
-/// After this time, a page ends as soon as its current window is done. The limit applies only once the page has done
-/// `MAX_WINDOW_WORK`, so that one call searches a small outbox completely, even on a busy machine.
+/// After this time, a page ends as soon as its current window is done. But the page first does at least as much work as
+/// examining `MAX_WINDOW_WORK` messages. So one call searches a small outbox completely, even on a busy machine.
 const PAGE_TIME_LIMIT: Duration = Duration::from_millis(300);
 
 /// A page ends after so many bytes of addresses, subjects and replies, well below the 4 MiB that gRPC clients accept.
