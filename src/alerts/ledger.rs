@@ -193,8 +193,9 @@ impl Ledger {
         backoff.retry_at = millis(now + timing.backoff(backoff.failures));
     }
 
-    /// Confirms the problems that have lasted long enough. If there is one, this also confirms every present problem
-    /// that began before it or soon after it, so that one notice reports them all. Returns whether any was confirmed.
+    /// Confirms the problems that have lasted long enough. If any has, other present problems are confirmed early, so
+    /// that one notice reports them all. This applies to those that began before the newest due problem, or within the
+    /// grouping window after it. Returns whether any was confirmed.
     fn confirm_due_problems(&mut self, timing: Timing) -> bool {
         let due = self.open.values().filter(|open| open.is_due(timing));
         let Some(latest_start) = due.map(|open| open.first_seen_at).max() else { return false };

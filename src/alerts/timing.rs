@@ -30,7 +30,8 @@ impl Timing {
         self.confirm_critical_after().max(2 * self.poll_interval())
     }
 
-    /// The cap on the time that is counted between two polls, since the state during a longer gap is unknown.
+    /// The most time that one poll adds to a problem's presence or absence. If polls are further apart, the state of
+    /// the problem between them is unknown.
     pub(super) fn max_counted_gap(self) -> Duration {
         3 * self.poll_interval()
     }

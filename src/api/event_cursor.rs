@@ -18,6 +18,7 @@ const WITH_STATUS: u8 = 2;
 const CHECKSUM_BYTES: usize = 6;
 
 pub(super) fn write_cursor(client: &ClientId, position: StreamPosition) -> String {
+    // `subscription` identifies the client's subscription to status events. A stream without them has none.
     let (version, numbers) = match position.subscription {
         None => (DELIVERY_ONLY, position.delivery.to_be_bytes().to_vec()),
         Some(subscription) => {

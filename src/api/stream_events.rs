@@ -62,8 +62,9 @@ struct EventStream {
     selection: StreamSelection,
     /// The position up to which events were sent.
     sent: StreamPosition,
-    /// The caller's cursor, if it has a status position but this call does not ask for status events. Later cursors
-    /// keep that position, so that the caller gets no duplicates if it asks for status events again.
+    /// The caller's cursor, kept only for its position among the status events. It is set if the cursor comes from a
+    /// stream with status events, but this call does not ask for them. The cursors of this stream repeat that position.
+    /// So the caller gets no duplicates if it asks for status events again.
     status_cursor: Option<StreamPosition>,
     /// The newest position that this stream knows of.
     newest_known: StreamPosition,
@@ -239,8 +240,11 @@ impl EventStream {
 }
 
 /// Returns the position at which a stream resumes from `cursor`. A position has a `subscription` only if its stream
-/// includes status events. The caller may ask for status events with a cursor from a stream without them. The stream
-/// then gets the retained status events after the cursor's position.
+/// includes status events. That number identifies the client's subscription to status events, which expires when no
+/// stream or webhook uses it.
+///
+/// The caller may ask for status events with a cursor from a stream without them. The stream then gets the retained
+/// status events after the cursor's position.
 fn resume(cursor: StreamPosition, bounds: StreamBounds) -> StreamPosition {
     let StreamBounds { removed, newest } = bounds;
     if cursor.subscription.is_some() == newest.subscription.is_some() {

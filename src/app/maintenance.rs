@@ -253,6 +253,7 @@ impl Maintenance {
     async fn sweep(&self, retention: &mut RetentionJob) {
         let sweep = retention.sweep().inspect_err(|error| self.sweeps.record_failed(error));
         let Some(objects) = self.log_failure("sweep the content store", sweep).await else { return };
+        // A sweep deletes nothing if this database is a clone of another, or has a running clone.
         match retention.clone_warning() {
             Some(warning) => self.sweeps.record_missed(warning.to_owned()),
             None => self.sweeps.record_swept(),

@@ -97,7 +97,8 @@ pub(super) async fn watch_chains(
 
 fn are_chains_ready(chains: &Chains, registry: &ProviderRegistry, clock: &Clock) -> bool {
     if chains.is_empty() {
-        // Without chains, the registry ignores the name and looks at all providers.
+        // `waiting_for` returns `None` if the named chain has an available provider. Without chains, it ignores the
+        // name and looks at all providers.
         return registry.waiting_for("", clock.now()).is_none();
     }
     chains.values().all(|chain| matches!(chain.readiness(), ChainCapacity::Ready { .. }))

@@ -2,8 +2,8 @@
 //!
 //! SIGHUP reads the settings file again. A change of a file that the settings name, such as a secret, also causes a
 //! reload. That reload uses the last accepted version of the settings file, so edits to the settings file still wait
-//! for SIGHUP. There is one exception. If the TOML table that names the changed file has such an edit, the edit and the
-//! file's content must be applied together. So both wait for SIGHUP.
+//! for SIGHUP. There is one exception. The TOML table that names the changed file may itself have been edited. That
+//! edit and the file's content must be applied together, so the changed file waits for SIGHUP too.
 
 use std::{collections::BTreeSet, fs, path::PathBuf};
 

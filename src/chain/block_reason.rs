@@ -29,6 +29,7 @@ pub(crate) enum BlockState {
 impl Chain {
     /// Checks whether the block reason still applies, and how many of its messages may be claimed.
     pub(crate) fn check_block(&self, block_reason: &BlockReason) -> BlockState {
+        // `bound_to` is the only provider that may be tried, because it may already have the messages.
         let bound_to = block_reason.bound_to.as_ref();
         if bound_to.is_some_and(|name| self.providers().all(|provider| provider.name() != name)) {
             // The only provider that these messages may use was removed from the chain. The next round of each message
@@ -77,9 +78,10 @@ impl Chain {
 }
 
 impl FailoverRound {
-    /// Sets the block reason of the round if the providers that can send the message are unavailable. The attempts of
-    /// this round count too: they may have started a cooldown, shown that a provider fails for every message, or been
-    /// declined. While the message waits, it is not offered again to a provider that declined it.
+    /// Sets the block reason of the round if the providers that can send the message are unavailable. A provider may
+    /// also have dropped out during this round: an attempt started a cooldown, or showed that the provider fails for
+    /// every message, or the provider declined the message. While the message waits, it is not offered again to a
+    /// provider that declined it.
     pub(super) fn find_block_reason(&mut self) {
         let (declined, failed): (Vec<_>, Vec<_>) = self.round.attempts.iter().partition(|attempt| is_declined(attempt));
         if self.offered.is_empty() || !failed.iter().all(|attempt| self.is_provider_fault(attempt)) {
@@ -99,9 +101,9 @@ impl FailoverRound {
         incapable.sort();
         let domain = self.offer.message.email.from.address.domain();
         let is_about_domain = capable.iter().any(|provider| provider.health.is_misconfigured_for(domain));
-        // A sandbox account that would discard emails is excluded from sending, but messages are still claimed for its
-        // chain (see `sandboxes.rs`). So the block reason names the sender domain, which keeps it from covering the
-        // whole chain. The block reason then also clears when the account stops being a sandbox.
+        // A sandbox account accepts emails and discards them, so it is excluded from sending. Messages are still
+        // claimed for its chain (see `sandboxes.rs`), so the block reason must not cover the whole chain. Naming the
+        // sender domain prevents that. Such a block reason also clears when the account stops being a sandbox.
         let has_sandbox = capable.iter().any(|provider| self.chain.excludes(provider));
         self.round.block_reason = Some(BlockReason {
             chain: self.chain.name().to_owned(),

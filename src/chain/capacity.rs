@@ -102,8 +102,8 @@ impl Chain {
         self.providers().map(|provider| provider.admission.prefetch()).sum()
     }
 
-    /// Whether the chain lacks room for a group of messages, but answers so fast that it will have room soon. Half of
-    /// its capacity counts as enough room for any group.
+    /// Whether the chain lacks room for `group_size` more messages, but its providers answer so fast that it will have
+    /// room soon. If half of the chain's capacity is free, that counts as enough room, however large the group is.
     pub(crate) fn is_briefly_full(&self, group_size: usize, free_send_slots: usize) -> bool {
         let ChainCapacity::Ready(ready) = self.readiness() else { return false };
         let room = ready.free.min(free_send_slots);
@@ -141,8 +141,8 @@ impl<'a> PositionCapacity<'a> {
     /// Adds up the capacity of the available providers at a position.
     ///
     /// Messages are split among the providers by weight. Some providers make messages wait while they are busy, instead
-    /// of passing them on. The sum is therefore capped at the number of messages at which the first such provider
-    /// becomes full. Otherwise messages would queue for that provider while another has free slots.
+    /// of passing them on. Messages would queue for such a provider even while another has free slots. So the sum is
+    /// capped: the position takes only as many messages as it can before one of these providers is full.
     fn new(chain: &Chain, position: &'a ChainPosition) -> Self {
         let mut ready: Vec<(&'a ManagedProvider, usize)> = Vec::new();
         let mut total_weight = 0;

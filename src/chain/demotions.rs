@@ -85,8 +85,9 @@ impl FailoverRound {
 
     /// Records the demoted providers that would have been tried before this one.
     ///
-    /// These entries only explain the order, so they use `SkipEnd::Never`. Any other `SkipEnd` would make the message
-    /// wait for a provider that may still decline it in this round.
+    /// These entries only explain the order. So they use `SkipEnd::Never`, which means that the message does not wait
+    /// for the skipped provider. Any other `SkipEnd` would make the message wait for a provider that may still decline
+    /// it in this round.
     pub(super) fn record_demotions_before(&mut self, next: &ProviderName) {
         if self.demoted.is_empty() {
             return;

@@ -265,9 +265,9 @@ impl FailoverRound {
         }
     }
 
-    /// Returns `MayHaveEmail` if any recipient outside `offered` was accepted or is still open, and `NoneOrRejected`
-    /// otherwise. With `MayHaveEmail`, the headers must name all recipients, so some providers cannot send to `offered`
-    /// alone.
+    /// Describes the recipients outside `offered`. Returns `MayHaveEmail` if any of them was accepted or is still open,
+    /// and `NoneOrRejected` otherwise. With `MayHaveEmail`, the headers must name all recipients, although the email
+    /// goes only to `offered`. Some providers cannot send such an email.
     pub(super) fn other_recipients(&self, offered: &[RecipientIndex]) -> OtherRecipients {
         let accepted = self.offer.accepted_before || self.round.has_class(OutcomeClass::Accepted);
         let is_left_open = self.round.still_open(&self.offer.open).iter().any(|open| !offered.contains(open));

@@ -1,8 +1,8 @@
 //! Serves one HTTP/1.1 connection, which carries calls of the Connect protocol.
 //!
-//! A connection is closed after its first request unless that request is authenticated. So two protections are needed
-//! only for the headers of the first request. One is the handshake timeout. The other is the limit on how many
-//! unauthenticated connections may be in the middle of sending headers.
+//! A connection is closed after its first request unless that request is authenticated. So only the first request needs
+//! protection against slow headers. Its headers must arrive within the handshake timeout. There is also a limit on how
+//! many unauthenticated connections may be in the middle of sending headers.
 
 use std::{
     convert::Infallible,
@@ -107,8 +107,8 @@ where
     let (progress, unauthenticated) = (progress.clone(), connection.peer.unauthenticated.clone());
     Box::pin(async move {
         let mut response = answer.await?;
-        // Announce that the connection closes in two cases. If the body was not read, hyper may close it without
-        // telling the client. If it is unauthenticated, it gets only one request.
+        // Announce that the connection closes in two cases. If the body was not read, hyper may close the connection
+        // without telling the client. An unauthenticated connection gets only one request.
         if !progress.is_body_read.load(Ordering::Relaxed) || !unauthenticated.is_authenticated() {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }

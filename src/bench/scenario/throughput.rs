@@ -85,7 +85,8 @@ pub(super) async fn accept(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
         };
         let [rate, wal, commits, floor, floor_with_more] = testbed.medians(&case, messages, calls).await?;
         service.stop().await?;
-        // Cap the goal: on a fast disk, commits cost the plain handler so little that no service could reach the ratio.
+        // Cap the goal: the service gains on the plain handler by sharing commits. On a fast disk, commits cost so
+        // little that no service could reach `min_ratio`.
         let best = baseline::call_and_insert(testbed, callers, messages).await?;
         let min_ratio = f64::min(min_ratio, (SHARE_OF_BEST * best.value / floor * 100.0).round() / 100.0);
         let against = [

@@ -56,8 +56,8 @@ impl AccountLimit {
     /// share of the account.
     ///
     /// The limit falls by the slots that this process could not use. If the process has other calls, the limit is also
-    /// capped at their number times the number of processes. A refusal of the only call of the only process changes
-    /// nothing, because it shows that other users of the account hold all connections.
+    /// capped at their number times the number of processes. If there is only one process and it has no other call, the
+    /// limit stays unchanged. Such a refusal shows that other users of the account hold all connections.
     ///
     /// Example: 2 processes share 32 slots, 16 each, and the provider takes 3 connections. One process has 2
     /// connections and is refused a third. It could not use 14 of its slots, so the limit falls to 32 - 14 = 18. The

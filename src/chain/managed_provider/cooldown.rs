@@ -314,7 +314,8 @@ impl Cooldowns {
 
     /// Merges the cooldowns that other processes shared. The provider itself set the end of a cooldown, so only an
     /// operator can end it early. An account or domain that others found misconfigured is unavailable here for at most
-    /// `account_rest`. If it may work with our settings, it is probed by one call at a time.
+    /// `account_rest`. If the account or domain may work with our settings, this process does not wait, and probes it
+    /// with one call at a time.
     pub(super) fn merge(&mut self, remote: ProviderHealth<Instant>, jitter: Duration, now: Instant) {
         let revision_before = self.revision;
         match remote.cooldown {
@@ -349,7 +350,8 @@ impl Cooldowns {
     /// the provider may work with the settings of this process. That is so in two cases: this process read its settings
     /// after the misconfiguration was found, or one of its calls worked recently.
     fn trusted_until(&self, until: Instant, now: Instant) -> Instant {
-        // It was found at `until - account_cooldown`, so this compares that time with `started_at`.
+        // The misconfiguration was found at `until - account_cooldown`. This tests whether that was no later than
+        // `started_at`.
         let predates_settings = until <= self.started_at + self.account_cooldown;
         let works_here = self.worked_at.is_some_and(|at| now < at + self.account_cooldown);
         if predates_settings || works_here { now } else { until.min(now + self.account_cooldown) }

@@ -147,7 +147,7 @@ impl HealthTracker {
         self.shared.state.lock().breaker.is_down()
     }
 
-    /// How many more calls may start before one ends; `None` if there is no limit.
+    /// How many more calls may start while probing or slow start limits the concurrent calls; `None` if neither does.
     pub(in crate::chain) fn calls_left(&self) -> Option<usize> {
         let state = self.shared.state.lock();
         let slow_start = state.cooldowns.slow_start_capacity().map(|calls| calls as usize);
