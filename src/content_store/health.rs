@@ -15,7 +15,8 @@ use tokio::time::Instant;
 
 use super::{ContentStore, RequestError, RequestErrorKind};
 
-/// Reads are suspended when this many different objects begin to fail with no successful read in between.
+/// Reads are suspended when this many different objects fail with no successful read in between. An object that was
+/// already failing does not count again.
 const MAX_FAILURES_IN_A_ROW: u32 = 3;
 
 /// How many failing objects are remembered.

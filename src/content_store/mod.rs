@@ -2,7 +2,8 @@
 //!
 //! A part is the body of one message, encrypted with a key that is stored only in the message's row. Clearing the row
 //! therefore erases the part, and no object is ever rewritten. An object is a concatenation of parts, without a header.
-//! Its name is `PREFIX/OUTBOX/YYYYMMDD/UUID`, where the date is the one in the IDs of its messages.
+//! Its name is `PREFIX/OUTBOX/YYYYMMDD/UUID`. `PREFIX` is the setting `prefix`, and `OUTBOX` is the ID of the outbox.
+//! The date is the one in the IDs of the object's messages.
 //!
 //! `bucket.rs` makes the requests, `uploads.rs` collects parts into objects, `health.rs` suspends requests while they
 //! fail, `check.rs` checks the store, `problems.rs` reports failures, and `marks.rs` shows which databases use the

@@ -102,7 +102,8 @@ impl ContentStore {
     }
 
     /// Returns how much of a call's remaining time its upload may take, in whole milliseconds. The rest is for the
-    /// database commit. The commit needs more time if a failed upload makes it store the body in the database.
+    /// database commit. With `WhenUnavailable::Database`, more is left for the commit, because it must also store the
+    /// body if the upload fails.
     fn time_for_upload(&self, deadline: Instant) -> Duration {
         let remaining = deadline.saturating_duration_since(Instant::now());
         let share = match self.settings.when_unavailable {

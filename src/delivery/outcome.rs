@@ -157,7 +157,8 @@ impl Verdict {
     }
 
     /// Whether an attempt with this verdict counts as a round. An error that blames our account normally does not
-    /// count. But if the provider accepts other messages, the cause must be this message, so the error counts.
+    /// count. It does count with the scope `MessageAtProvider`: the provider accepts other messages, so the cause must
+    /// be this message.
     pub fn counts_as_round(&self) -> bool {
         self.class.counts_as_round() || self.scope == OutcomeScope::MessageAtProvider
     }

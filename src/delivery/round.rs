@@ -142,8 +142,8 @@ pub struct BlockReason {
     pub bound_to: Option<ProviderName>,
     /// The providers that cannot send the messages, sorted by name.
     pub incapable: Vec<ProviderName>,
-    /// The sender domain, if a provider that could otherwise send the messages is not set up for that domain, or is
-    /// excluded because its account is a sandbox.
+    /// The sender domain, if the block depends on it. That is so if a provider could otherwise send the messages, but
+    /// is not set up for that domain, or is excluded because its account is a sandbox.
     pub sender_domain: Option<String>,
 }
 

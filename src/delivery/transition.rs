@@ -24,8 +24,9 @@ use crate::message::{RecipientIndex, UnknownOutcome};
 /// A blocked message is retried after this time, even if no process has noticed that it is unblocked.
 const BLOCKED_RECHECK_DELAY: Duration = Duration::from_secs(60 * 60);
 
-/// The longest delay for a message that waits for its whole chain. The message is not claimed while no provider of the
-/// chain is available. The short delay keeps it due, so that it is claimed as soon as any provider becomes available.
+/// The longest retry delay for a message whose chain has no available provider. Nothing is claimed for such a chain, so
+/// the short delay causes no retries. It only keeps the message due, so that it is claimed as soon as any provider
+/// becomes available.
 const MAX_CHAIN_DELAY: Duration = Duration::from_secs(1);
 
 /// The delivery state of a message when the round began.
@@ -191,8 +192,8 @@ pub fn next(
     if risks_duplicate || was_last_round {
         return end(state.end_status(EndReason::NoRoundLeft, sent), open);
     }
-    // If no round has counted, the message becomes due once more even after its maximum waiting time: after an outage,
-    // the next claim may still get it sent.
+    // A message is not given up here if none of its rounds has counted, as during an outage. It becomes due once more,
+    // even after its maximum waiting time, because the next claim may still get it sent.
     if rounds > 0 && state.give_up_at <= now {
         return end(state.end_status(EndReason::GaveUp, sent), open);
     }
@@ -319,8 +320,8 @@ impl DeliveryState {
     }
 
     /// The provider to try after all others. This is the provider of the last attempt if its outcome was unknown, or
-    /// else a provider that has deferred the message as often as allowed. After its first unknown outcome, a provider
-    /// is still retried first, once (see `provider_to_try_first`).
+    /// else a provider that has deferred the message as often as allowed. `try_first` takes precedence: after its first
+    /// unknown outcome, a provider gets one retry before the others (see `provider_to_try_first`).
     pub fn try_last(&self, policy: &RetryPolicy) -> Option<&ProviderName> {
         if let Some(provider) = &self.unknown_provider {
             return Some(provider);
@@ -383,7 +384,8 @@ fn key_is_valid_at(state: &DeliveryState, round: &Round, due_at: OffsetDateTime)
     let unknown = round.attempts.iter().rev().find(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown));
     // If the outcome became unknown in an earlier round, only that provider was tried in this one.
     let Some(attempt) = unknown.or(round.attempts.last()) else {
-        // The provider that may have the message was not available; the key is checked when it is.
+        // This round made no attempt, because the provider that may have the message was not available. The dispatcher
+        // checks the key's validity before it calls that provider again.
         return true;
     };
     let since = state.unknown_since.unwrap_or(attempt.started_at);

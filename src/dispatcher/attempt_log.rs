@@ -46,7 +46,7 @@ pub(super) struct LeasedAttemptLog {
     /// The provider whose attempt is already recorded as started, so that calling it needs no further statement.
     pub(super) recorded_provider: Option<ProviderName>,
     /// The rejection of suppressed recipients, which counts as the first attempt. It is recorded before a provider is
-    /// called, so that after a crash the provider gets the same request again, with the same recipients.
+    /// called. A retry after a crash then leaves out the same recipients, so the provider gets the same request again.
     pub(super) rejection: Option<Attempt>,
     pub(super) slots: SendSlots,
     pub(super) stop: CancellationToken,

@@ -108,14 +108,15 @@ impl ContentMemory {
 
 /// The send slots: how many messages this process sends concurrently. Clones share them.
 ///
-/// Copies in `BULK` lanes may hold at most three quarters of the slots. A copy that excludes a provider does not count
-/// against that provider's capacity. Without this limit, such copies could fill all slots while they wait for a slow
-/// backup provider.
+/// Copies (emails that are sent again) in `BULK` lanes may hold at most three quarters of the slots. A copy can exclude
+/// a provider (`not_through`). It then does not count against that provider's capacity, so that capacity does not limit
+/// how many copies are claimed. Without a limit of their own, such copies could fill all slots while they wait for a
+/// slow backup provider.
 #[derive(Clone)]
 pub(super) struct SendSlots {
     permits: Arc<Semaphore>,
-    /// The limit for copies. Any message claimed from a `BULK` lane may be a copy, so each takes a permit. It returns
-    /// the permit early if its content, once read, shows that it excludes no provider.
+    /// The limit for copies. Only a message's content shows whether it is a copy that excludes a provider. So every
+    /// message claimed from a `BULK` lane takes a permit, and returns it early if it turns out to exclude none.
     copy_permits: Arc<Semaphore>,
     /// How many slots are assigned to a message. This leaves out slots that are only reserved for a running claim.
     occupied: Arc<AtomicUsize>,

@@ -107,6 +107,8 @@ impl<'a> ClaimLoop<'a> {
     async fn step(&mut self) -> Result<LoopStep, StoreError> {
         self.refresh_chains();
         self.recover_after_outage().await?;
+        // A claim is unconfirmed if the database's reply to it was lost. It may have leased messages that nobody is
+        // sending.
         if self.dispatcher.outbox.release_unconfirmed().await? > 0 {
             self.poll_schedule.scan_within(Duration::ZERO);
         }
@@ -146,8 +148,8 @@ impl<'a> ClaimLoop<'a> {
         if Arc::ptr_eq(&chains, &self.chains) {
             return;
         }
-        // If a fast provider stops answering, its prefetched messages (claimed ahead, to keep it busy) must not hold
-        // the send slots of other chains.
+        // A fast provider gets prefetched messages, which are claimed ahead to keep it busy. Limit them to each chain's
+        // share of the send slots. If the provider stops answering, they then cannot hold the slots of other chains.
         let slots = self.dispatcher.settings.concurrency.saturating_sub(MAX_OVER_CAPACITY);
         for chain in chains.values() {
             chain.forbid_prefetch();
@@ -389,7 +391,8 @@ impl ClaimLoop<'_> {
 const BATCH_WAIT: Duration = Duration::from_millis(5);
 
 /// Replaces `BATCH_WAIT` if messages are prefetched (claimed ahead). Those messages keep their provider busy, so a
-/// claim can wait longer. It then also waits for half of the prefetched messages to be sent.
+/// claim can wait longer. The claim then also waits for more capacity: a quarter of the claim size, plus half the
+/// number of prefetched messages.
 const PREFETCH_BATCH_WAIT: Duration = Duration::from_millis(20);
 
 /// The maximum time between checks of an unavailable chain or of blocked messages.

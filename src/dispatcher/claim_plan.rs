@@ -64,8 +64,8 @@ impl LaneIndex {
             }
         }
 
-        // Fallback lanes may fill the whole claim, so `BULK` lanes qualify only if the whole claim fits within
-        // `max_bulk`.
+        // If the planned lanes are empty, all messages of the claim may come from fallback lanes. So a `BULK` lane may
+        // be a fallback lane only if the size of the whole claim is within `max_bulk`.
         let allows_bulk = builder.planned.max(1) <= max_bulk;
         let by_pass = queue.into_sorted_vec().into_iter().rev().map(|Reverse((_, id))| by_id[&id]);
         let fallback = by_pass.filter(|lane| builder.may_be_fallback(lane, allows_bulk)).take(MAX_FALLBACK_LANES);

@@ -28,7 +28,8 @@ use crate::{
 
 /// An express message may overtake messages of its lane that have waited less than this, since those are about to be
 /// claimed. Otherwise one waiting message would force the next to wait too, and under a steady load the express path
-/// would stay closed. The same limit applies to unread notifications for any lane.
+/// would stay closed. The path also closes, for all lanes, if the claim loop has left a notification unread for this
+/// long.
 const MAX_OVERTAKEN_WAIT: Duration = Duration::from_millis(50);
 
 /// How many express messages may exceed the capacity of their chains concurrently.

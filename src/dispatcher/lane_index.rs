@@ -158,8 +158,9 @@ impl LaneIndex {
         lanes
     }
 
-    /// Applies the result of a claim. A lane that returned fewer messages than requested is empty; messages accepted
-    /// during the claim must be reported with [`LaneIndex::add_due`] after it.
+    /// Applies the result of a claim. A lane that returned fewer messages than requested is marked as empty. The claim
+    /// may have missed messages that were accepted while it ran, so report those with [`LaneIndex::add_due`] after this
+    /// call.
     pub(super) fn apply_claim(&mut self, plan: &ClaimPlan, claims: &ClaimResult) {
         for (result, params) in claims.lanes.iter().zip(&plan.params) {
             let Some(entry) = self.lanes.get_mut(&result.lane) else { continue };
@@ -185,8 +186,8 @@ pub(super) enum LookBack {
     /// Covers the time that a commit may take, so it finds a message that was committed after others with a later due
     /// time.
     Long,
-    /// Used for claims in quick succession. It is short because each claim rereads the dead rows of the messages
-    /// claimed in this time span, as long as vacuum cannot remove them.
+    /// Used for claims in quick succession. Messages that were claimed within the look-back leave dead rows in
+    /// Postgres. Each claim reads those rows again until vacuum can remove them, so a short look-back is cheaper.
     Short,
 }
 

@@ -52,8 +52,8 @@ impl PollSchedule {
     }
 
     /// Schedules the next scan. `elapsed` is the duration of the scan that has just ended. The delay grows with the
-    /// number of processes and has jitter, so that together they scan about as often as one alone. That is enough,
-    /// because any process can claim what a scan finds.
+    /// number of processes and has jitter, so that all processes together scan about as often as a single process
+    /// would. That is enough, because any process can claim what a scan finds.
     pub(super) fn record_scan(&mut self, elapsed: Duration, processes: usize) {
         let now = Instant::now();
         let processes = u32::try_from(processes).unwrap_or(u32::MAX);

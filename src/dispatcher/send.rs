@@ -71,7 +71,8 @@ impl Sender {
     pub(super) fn job(&self, claimed: ClaimedMessage, priority: Priority, slot: SendSlot) -> SendJob {
         let reservation = self.chains.get().get(&claimed.chain).and_then(|chain| {
             // The claim names the chain's first provider. If several providers share that position in the chain, the
-            // message's id decides which is first.
+            // message's id decides which is first. With `try_first`, the claim instead names the provider that deferred
+            // the message or may have it, and that choice stands.
             let first_provider = if claimed.try_first { None } else { chain.first_for(claimed.lease.id) };
             chain.reserve(first_provider.as_ref().unwrap_or(&claimed.provider), priority)
         });
@@ -235,8 +236,9 @@ impl Sender {
         false
     }
 
-    /// Whether the message must not be duplicated, and the provider that may have it has since been given a different
-    /// account. That account does not know the idempotency key.
+    /// Whether a retry could send a forbidden duplicate because the provider's settings name a different account than
+    /// at the last attempt. The provider may have the message, but the other account does not know its idempotency key.
+    /// Always false for a message that may be duplicated.
     async fn is_account_replaced(&self, chain: &Chain, claimed: &ClaimedMessage) -> Result<bool, StoreError> {
         if !must_not_duplicate(claimed) {
             return Ok(false);
@@ -264,8 +266,8 @@ impl Sender {
     }
 
     fn timing(&self, claimed: &ClaimedMessage, message: &Message) -> SendTiming {
-        // Measured from when the message was to be sent, which is after its acceptance if it was scheduled or an
-        // operator retried it.
+        // The time is measured from when the message was to be sent. That is later than its acceptance if it was
+        // scheduled, or if an operator retried it.
         let longest_wait = self.longest_wait.try_into().unwrap_or(time::Duration::MAX);
         let since = claimed.state.give_up_at.saturating_sub(longest_wait).max(message.accepted_at);
         SendTiming { priority: message.priority, since, span: Span::current() }

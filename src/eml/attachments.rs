@@ -64,7 +64,8 @@ fn is_alternative_format(part: &MessagePart<'_>) -> bool {
     essence(part).is_some_and(|essence| ALTERNATIVE_FORMATS.contains(&essence.as_str()))
 }
 
-/// Whether the HTML refers to this Content-ID. A reference from CSS still has the `)` that closes its `url(`.
+/// Whether the HTML refers to this Content-ID. An entry of `shown_ids` that comes from CSS, as in `url(cid:logo)`, has
+/// a `)` after the ID.
 fn is_shown(content_id: &str, shown_ids: &[String]) -> bool {
     let mut suffixes = shown_ids.iter().filter_map(|shown| shown.strip_prefix(content_id));
     suffixes.any(|suffix| suffix.is_empty() || suffix.starts_with(')'))

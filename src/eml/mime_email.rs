@@ -2,8 +2,8 @@
 //! the outbox.
 //!
 //! The repairs change line ends, remove headers and add some on top. The body stays unchanged, so that signatures stay
-//! valid. The one exception is a report, such as a bounce, that returns an email with a part that the policy refuses
-//! (see `returned.rs`).
+//! valid. The one exception is a report, such as a bounce, that encloses the returned email. Parts of that email are
+//! replaced if the policy refuses them (see `returned.rs`).
 
 use std::{
     borrow::Cow,
@@ -55,8 +55,9 @@ const RECORDED_REPAIRS: [Repair; 4] =
 
 /// Repairs a MIME email, and reads it for the policy. `id` and `now` are written into its headers.
 ///
-/// The bodies are decoded in two cases only. If the email has an idempotency key, its fingerprint covers the decoded
-/// bodies. If the encoded email exceeds the policy's size limit, the decoded size matters.
+/// The bodies are decoded in two cases only. One is an email with an idempotency key, because its fingerprint (the hash
+/// that shows whether a later request is the same) covers the decoded bodies. The other is an email that exceeds the
+/// policy's size limit while encoded, because its decoded size then decides.
 ///
 /// Fails if the email does not have exactly one sender, or if its MIME structure is ambiguous. A panic of a decoder is
 /// returned as a violation too.
@@ -126,8 +127,8 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
     Ok(MimeDraft { email, request: options, senders: other_senders(&section), parts, has_id_and_date })
 }
 
-/// Reads the parts of the original, and returns them with the reader that has counted them. If the email is a report,
-/// such as a bounce, the parts that the policy refuses are first removed from the email that it returns.
+/// Reads the parts of the original, and returns them with the reader that has counted them. A report, such as a bounce,
+/// may enclose a returned email. Parts of that email that the policy refuses are first removed from `mime`.
 fn read_parts<'a>(
     mime: &mut Bytes,
     decoder: &'a Decoder<'a>,

@@ -83,7 +83,8 @@ struct Position {
     index: usize,
     alternative: Option<usize>,
     depth: usize,
-    /// The delimiters of enclosing multiparts that also occur outside a delimiter line.
+    /// The delimiters (`--BOUNDARY`) of enclosing multiparts that also occur other than on a line of their own. A
+    /// lenient mail client could start a part at such a place.
     stray_delimiters: Vec<String>,
 }
 
@@ -130,8 +131,8 @@ impl<'a> Reader<'a> {
                 (PartRole::Body, Bodies::Encoded) => part.body.clone(),
                 _ => part.content()?,
             };
-            // The policy also reads a forwarded email with the parser of .eml files. This pass finds what that parser
-            // misses.
+            // Add the files inside a forwarded email to the drafts. The policy also looks into that email itself, but
+            // with the parser of .eml files, which misses some parts.
             if part.is_email() {
                 let inside = self.read_forwarded(&part, &content, budget)?;
                 stack.extend(inside.into_iter().rev().map(|part| (part, true)));

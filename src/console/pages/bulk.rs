@@ -161,7 +161,8 @@ impl Plan {
                 Selection::Filter(_) => context.console.count_permit.clone().acquire_owned().await.ok(),
                 Selection::Ids(_) => None,
             };
-            // The query keeps its connection even if the page is abandoned, so the task must keep the permit too.
+            // The query keeps its connection even if the page is abandoned. So the count runs in its own task, which
+            // holds the permit until the query ends.
             let call = self.call(context, Mode::Count);
             let task = tokio::spawn(async move {
                 let _permit = permit;

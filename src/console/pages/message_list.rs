@@ -51,8 +51,8 @@ impl MessageList {
             list.searched_back_to = part.searched_back_to;
             list.searched_since = part.searched_since;
             has_exact_matches |= part.has_exact_matches;
-            // Return as soon as all exact matches are found, which is when `searched_back_to` is set. The user can
-            // continue the search for partial matches.
+            // A search returns its exact matches first, and sets `searched_back_to` only after the last of them. If
+            // there were any, stop at that point. The user can continue the search for partial matches.
             let is_answered = has_exact_matches && list.searched_back_to.is_some();
             if !list.is_incomplete() || is_answered || started_at.elapsed() > SEARCH_TIME_LIMIT {
                 return Ok(list);

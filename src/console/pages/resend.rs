@@ -70,8 +70,8 @@ pub(crate) async fn send(context: &PageContext) -> Result<PageReply, PageError> 
         };
         let request = ResendRequest {
             idempotency_key: parameters.get("key").to_owned(),
-            // Remove suppressions only if the operator has seen them: the other address must not have been changed
-            // since the page was rendered.
+            // Remove suppressions only if the operator has seen them. The page showed those of the address in the field
+            // `to`, so that field must not have changed since the page was rendered.
             remove_suppression: parameters.get("remove") == removal_value(parameters),
             not_through: not_through(parameters),
             dry_run: false,
@@ -179,8 +179,8 @@ fn other_address(parameters: &Parameters) -> Result<Option<EmailAddress>, operat
     input::address("to", parameters.get("to")).map(Some)
 }
 
-/// The value of the button that removes suppressions. It includes the other address as it was when the page was
-/// rendered, so that `send` can detect a later change.
+/// The value of the button that removes suppressions. It includes the field `to` ("Send to another address instead") as
+/// it was when the page was rendered, so that `send` can detect a later change.
 fn removal_value(parameters: &Parameters) -> String {
     format!("shown:{}", parameters.get("to"))
 }
