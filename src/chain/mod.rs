@@ -49,10 +49,10 @@ pub type Chains = BTreeMap<String, Chain>;
 /// Providers that share a position are ordered by weight, separately for each message. Providers that are demoted for a
 /// message come after the others.
 ///
-/// An unavailable provider is skipped. A provider at one of our own limits is waited for until the deadline of the
-/// offer: the limit does not mean that the provider is unhealthy, and operators do not expect it to cause failover.
-/// With `when_busy = "next"` the message goes to the next provider instead; if no provider takes it, it waits for the
-/// first busy provider that becomes free.
+/// An unavailable provider is skipped. A provider is *busy* if it has reached one of our own limits. The message waits
+/// for a busy provider until the deadline of the offer. Being busy does not mean that the provider is unhealthy, and
+/// operators do not expect a limit to cause failover. With `when_busy = "next"`, the message goes to the next provider
+/// instead. If no provider takes the message, it waits for the first busy provider that becomes free.
 ///
 /// As a [`tower::Service`] it takes an [`Offer`] and returns a [`crate::delivery::Round`]. It has no error and is
 /// always ready. Dropping the future during an attempt cancels the attempt, and its outcome is unknown.
@@ -157,12 +157,12 @@ pub struct Offer {
     pub open: Vec<RecipientIndex>,
     /// Whether a recipient was accepted in an earlier round.
     pub accepted_before: bool,
-    /// The provider to try before the others, if it is available: it deferred the message or may have it. If it is
-    /// busy, it is waited for, whatever its settings say.
+    /// The provider to try before the others, because it deferred the message or may have it. This provider is skipped
+    /// if it is unavailable. If it is only busy, the message waits for it, regardless of `when_busy`.
     pub try_first: Option<ProviderName>,
     /// The provider to try after the others. The order then starts with the provider that follows it in the chain. A
-    /// provider is tried last in two cases: it may have the message and a retry also had an unknown outcome, or it
-    /// deferred the message repeatedly.
+    /// provider is tried last if it deferred the message repeatedly. It is also tried last if both an attempt there and
+    /// the retry ended with an unknown outcome.
     pub try_last: Option<ProviderName>,
     /// Whether only `try_first` may be tried: it may have the message, and the client does not want to risk a
     /// duplicate.

@@ -24,9 +24,9 @@ pub struct ConfiguredProvider {
 impl ManagedProviders {
     /// Replaces all providers, and returns the chains built from them. After an error nothing has changed.
     ///
-    /// A provider whose adapter is replaced is probed immediately if its circuit is open or it is misconfigured, and
-    /// its limits also count the sends that the previous adapter still has in progress. Rounds under way finish with
-    /// the providers that they began with.
+    /// If a provider's adapter is replaced while its circuit is open or it is misconfigured, the provider is probed
+    /// immediately. Sends that a replaced adapter still has in progress count toward the provider's limits. Rounds
+    /// under way finish with the providers that they began with.
     pub fn replace(
         &self,
         providers: Vec<ConfiguredProvider>,

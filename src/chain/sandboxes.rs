@@ -43,9 +43,8 @@ impl Chain {
         provider.discards_emails() && !self.providers().all(|other| other.discards_emails())
     }
 
-    /// Whether messages should be claimed for this provider. Messages are claimed for an excluded sandbox only while no
-    /// real provider is available. The sandbox does not get those messages, but each message gets a round that records
-    /// why it waits.
+    /// Whether messages should be claimed for this provider. An excluded sandbox never gets messages. They are still
+    /// claimed for it while no real provider is available, so that each message gets a round that records why it waits.
     pub(super) fn should_claim_for(&self, provider: &ManagedProvider) -> bool {
         if !provider.is_ready() {
             return false;

@@ -17,9 +17,9 @@ const CLAIM_DURATION: Duration = TEST_TIMEOUT.saturating_add(Duration::from_secs
 /// Whether this process should check now. If this process's last check failed, `local_failure_age` is the time since
 /// that check began.
 ///
-/// A provider may fail for only one process, for example one with an old key or in another network. The process that
-/// saw the failure should therefore retry first. While the last check has failed, the other processes double their
-/// interval: a check that passed for them would hide the failure.
+/// A provider may fail for only one process, for example one with an old key or in another network. A check by another
+/// process would then pass, and hide the failure. So the process that saw the failure should retry first. To let it go
+/// first, the other processes double their interval while the last stored check is a failure.
 pub(super) fn should_check(
     interval: Duration,
     local_failure_age: Option<Duration>,

@@ -72,7 +72,8 @@ impl Checker {
     /// Runs a check and records its result. `is_first` says that this process has not checked this adapter before.
     async fn check(&self, adapter: &Arc<dyn Provider>, is_first: bool) -> Check {
         let began_at = self.store.database.clock().now();
-        // A check that retries a refused login also counts as a first check: both show whether the settings are right.
+        // A first check shows whether the settings of this process are right. A check that retries a refused login
+        // shows the same, so it also counts as a first check.
         let is_first = is_first || has_stopped_logins(&**adapter);
         let check = steps::check(&**adapter).await;
         self.providers.record_check(adapter, &check);

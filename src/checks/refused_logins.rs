@@ -1,5 +1,5 @@
-//! Decides when a refused login is retried. All processes share one count of refusals, so that a relay sees fewer than
-//! five in an hour: the firewalls of hosting companies ban an IP address at the fifth.
+//! Decides when a refused login is retried. The firewalls of hosting companies ban an IP address at the fifth refused
+//! login in an hour. To stay below that, all processes share one count of refusals.
 //!
 //! Refusals are counted per *series*, which lasts until no login has been refused for [`max_gap_in_series`]. An
 //! accepted login does not end a series, since it may come from a process with a different password.
@@ -61,7 +61,8 @@ pub(super) fn is_retry_due(
             return true;
         }
     }
-    // The last check did not get as far as the login, so retry after a short delay.
+    // The backoff is over, or there is none. If a check has run since, it did not get as far as the login. Retry after
+    // a short delay.
     !happened_within(last_check_at, account_cooldown / RETRY_DIVISOR, now)
 }
 

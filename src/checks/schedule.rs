@@ -38,8 +38,8 @@ use crate::{
 /// How often the records are read, unless checks are due more often.
 const READ_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The shorter read interval. It applies while this process gets no database notifications, so that it still answers
-/// the requests of other processes in time, and while it waits to retry a refused login.
+/// The shorter read interval. It applies while this process waits to retry a refused login. It also applies while this
+/// process gets no database notifications, so that the requests of other processes are still answered in time.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How often to look for refused logins, and for providers that a reload has added or changed. This needs no query.
@@ -173,8 +173,8 @@ impl Schedule {
         Ok(())
     }
 
-    /// Stops this adapter's logins, by closing its [`LoginGate`], if other processes have been refused so often that
-    /// this process must not risk another refusal.
+    /// Closes this adapter's [`LoginGate`], which stops its logins, if one more refused login would be too risky. That
+    /// is the case when the logins of other processes have been refused too often.
     fn stop_logins_if_needed(&self, provider: &ProviderInUse, record: &ProviderRecord) {
         let Some(gate) = provider.adapter.login_gate() else { return };
         let now = self.checker.store.database.clock().now();

@@ -184,7 +184,7 @@ impl Cancel {
 }
 
 /// Calls `next_batch` until it returns `None`, and returns the total number of messages that the batches changed. If a
-/// batch fails, prints how many were changed before the failure, in the sentence that `describe` builds.
+/// batch fails, prints how many messages were changed before the failure. `describe` turns that number into a sentence.
 pub(super) async fn run_batches(
     is_dry_run: bool,
     describe: fn(u64) -> String,

@@ -23,7 +23,8 @@ section! {
         certificate_names: Vec<String> => any,
         /// What it may call.
         scopes: BTreeSet<ClientScope> = BTreeSet::from([ClientScope::Send, ClientScope::Read]) => any,
-        /// The header that carries the user's name. Setting it makes this client a trusted proxy of the console.
+        /// The header that carries the user's name. Setting it makes this client a trusted proxy: a reverse proxy in
+        /// front of the console that authenticates users, and names the user in this header.
         user_header: Option<String> => optional,
         /// The maximum number of calls per second to each process; no limit by default. It is also the burst size. A
         /// batch counts as one call.

@@ -89,9 +89,10 @@ impl ServerCertVerifier for ServerVerifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         match self.standard.verify_server_cert(certificate, intermediates, name, ocsp_response, now) {
-            // These two errors are not final: the name is checked again below, with the relaxed rules. The standard
-            // verifier has checked the validity period before it returns either error. It checks the name last, so a
-            // name error means that everything else is valid.
+            // Two errors are not final: a wrong name, and a pinned certificate that is marked as a CA certificate. In
+            // both cases the name is checked below, with the relaxed rules. The standard verifier has checked the
+            // validity period before it returns either error. It checks the name last, so a name error means that
+            // everything else is valid.
             Err(error) if is_for_another_name(&error) || (is_ca_certificate(&error) && self.is_pinned(certificate)) => {
             }
             verified => return verified,

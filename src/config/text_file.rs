@@ -77,8 +77,8 @@ fn find_misplaced_character(line: &str) -> Option<(usize, char)> {
             // Skip the escaped character.
             Some('"') if character == '\\' => drop(characters.next()),
             Some(mark) if mark == character => open_quote = None,
-            // A curly quote inside a string was probably meant to close it if a delimiter or the end of the line
-            // follows. It is reported only if the line ends with a string still open.
+            // This is a curly quote inside a string. If a delimiter or the end of the line comes next, the quote was
+            // probably meant to close the string. It is reported only if the line ends with a string still open.
             Some(_) if intended_closing_quote.is_none() && advice_for(character) == Some(QUOTE_ADVICE) => {
                 let next = characters.clone().map(|(_, next)| next).find(|next| !next.is_whitespace());
                 intended_closing_quote = next.is_none_or(|next| ",:]}#".contains(next)).then_some((column, character));

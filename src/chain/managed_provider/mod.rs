@@ -184,9 +184,9 @@ impl ManagedProvider {
         self.adapter.capabilities()
     }
 
-    /// Whether messages wait or go to the next provider while this one is busy. If this provider accepts fewer
-    /// connections than are configured, the setting is ignored and messages go to the next provider. Most messages are
-    /// sent sooner that way.
+    /// Whether messages wait or go to the next provider while this one is busy. Normally the setting `when_busy`
+    /// decides. But if this provider accepts fewer connections than are configured, messages always go to the next
+    /// provider. Most messages are sent sooner that way.
     pub(super) fn when_busy(&self) -> WhenBusy {
         if self.admission.concurrency.is_lowered() { WhenBusy::Next } else { self.settings.when_busy }
     }
@@ -222,8 +222,8 @@ impl ManagedProvider {
     }
 }
 
-/// Whether the latest conclusive check has shown that the account is a sandbox: a restricted account that discards
-/// emails, or sends only to approved recipients.
+/// The result of the latest check that could tell whether the account is a sandbox. A sandbox is a restricted account
+/// that discards emails, or sends only to approved recipients.
 #[derive(Clone, Copy)]
 pub(super) struct SandboxStatus {
     pub(super) checked_at: OffsetDateTime,

@@ -1,7 +1,8 @@
 //! Calculates the prefetch: the number of extra messages to claim for a provider that answers fast.
 //!
 //! Usually the number of claimed messages is twice the provider's concurrency. A relay on the same network sends that
-//! many in less time than a claim takes, so it would be idle between claims, and each claim would be small.
+//! many messages faster than the next ones can be claimed. Without prefetching, the relay would be idle between claims,
+//! and each claim would be small.
 
 use std::time::Duration;
 

@@ -48,8 +48,8 @@ impl RateLimit {
         }
     }
 
-    /// Changes the rate, if there is a limit. Waiting calls use the changed rate immediately. The changed rate allows
-    /// no initial burst, because that would come on top of the burst of the previous rate.
+    /// Changes the rate, if there is a limit. Waiting calls use the changed rate immediately. No burst is allowed right
+    /// after the change, because the previous rate has already allowed one.
     pub(super) fn set_rate(&self, per_second: f64) {
         let Some(shared) = &self.0 else { return };
         shared.limiter.send_if_modified(|limiter| {

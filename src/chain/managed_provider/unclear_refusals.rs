@@ -79,8 +79,9 @@ impl UnclearRefusals {
     /// Adds a refused email. Returns whether the refusals in a row are about our account.
     fn is_about_account(&mut self, similarity_hash: u64) -> bool {
         match self.streak.iter_mut().find(|refused| refused.similarity_hash == similarity_hash) {
-            // After a cooldown, the emails that caused the cooldown are tried first. Their first retry does not count,
-            // so that other emails are tried before the next cooldown.
+            // An account that is found misconfigured gets a cooldown. After the cooldown, the emails that caused it are
+            // tried first, and may well be refused again. The first repeated refusal of each email does not count, so
+            // that other emails are tried before the next cooldown begins.
             Some(refused) if !refused.was_refused_again => {
                 refused.was_refused_again = true;
                 return false;
@@ -106,8 +107,8 @@ impl UnclearRefusals {
 /// recipients, the hash covers only those. Otherwise it covers the sender, the recipients and the subject. The body is
 /// left out, because two emails often differ only by a timestamp in the body.
 ///
-/// Refusals that name different recipients count as different emails. This detects a relay that refuses everything,
-/// since such a relay names each recipient in turn.
+/// Refusals that name different recipients count as different emails. A relay that refuses everything names a different
+/// recipient each time, so its refusals still reach the threshold.
 fn similarity_hash(email: &Email, outcome: &Outcome) -> u64 {
     let mut recipients: Vec<String> = email.recipients().map(|(_, mailbox)| mailbox.address.key()).collect();
     recipients.sort_unstable();

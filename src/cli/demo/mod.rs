@@ -181,9 +181,9 @@ struct Script<'a> {
 }
 
 impl Script<'_> {
-    /// Sends until the first provider has reported a delivery. A provider is demoted for missing delivery events
-    /// ("silence") only if it has reported a delivery before. The first provider may not have done so yet: on a busy
-    /// machine, it may have failed before it got its first email.
+    /// Sends until the first provider has reported a delivery. The demo later stalls that provider, and expects it to
+    /// be demoted for missing delivery events ("silence"). That happens only to a provider that has reported a delivery
+    /// before. On a busy machine, the first provider may have failed before it got its first email.
     async fn send_until_primary_has_delivered(&mut self) -> Result<(), CommandError> {
         let request = v1::ListMessagesRequest {
             filter: Some(v1::MessageFilter { provider: PRIMARY.to_owned(), ..v1::MessageFilter::default() }),

@@ -148,8 +148,9 @@ fn split_authority(rest: &str) -> (&str, &str) {
     rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()))
 }
 
-/// Finds an unescaped `/`, `?` or `#` in the password, which ends the authority too early. In that case the apparent
-/// host and port are really the user and the start of the password, and an `@` and the real host follow.
+/// Finds an unescaped `/`, `?` or `#` in the password. Such a character ends the authority too early. For example,
+/// `user:pa/ss@host/db` is split into the authority `user:pa` and the path `/ss@host/db`. So an `@` in the path is the
+/// sign of this mistake.
 fn unescaped_password_character<'a>(authority: &str, path: &'a str) -> Option<&'a str> {
     let (before, after) = path.split_once('@')?;
     let is_password = (authority.contains(':') && !authority.contains('@')) || after.contains('/');

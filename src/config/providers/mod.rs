@@ -114,8 +114,8 @@ impl Provider {
         self.events.is_some() && !matches!(self.kind, ProviderKind::Smtp(_)) && !self.kind.is_graph()
     }
 
-    /// Whether a misconfigured account is checked for recovery even if the regular checks are off. This is not done for
-    /// the kinds `smtp` and `http`.
+    /// Whether a misconfigured account is checked to find out when it works again. These checks run even if the regular
+    /// checks are off. The kinds `smtp` and `http` do not get them.
     pub(crate) fn has_account_checks(&self) -> bool {
         matches!(self.kind, ProviderKind::Api(_))
     }

@@ -19,8 +19,8 @@ use crate::config::text_file::{find_typographic, read_text};
 
 const FILE_VARIABLE: &str = "POSTRIDER_CONFIG";
 
-/// The CLI's client commands read `POSTRIDER_CA_FILE` and `POSTRIDER_KEY_FILE`. They are exempt from the warning about
-/// a variable that names a setting without its table.
+/// The CLI's client commands read `POSTRIDER_CA_FILE` and `POSTRIDER_KEY_FILE`. These names look like settings whose
+/// table was forgotten, but they must not cause a warning.
 const CLIENT_COMMAND_VARIABLES: [&str; 2] = ["CA_FILE", "KEY_FILE"];
 
 /// Routes cannot be set in the environment, so this variable is reported as a problem.

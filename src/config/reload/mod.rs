@@ -147,7 +147,8 @@ impl SettingsSource {
     /// # Errors
     ///
     /// Also fails if the TOML table that names the changed file has been edited since this snapshot was taken. The two
-    /// changes must be applied together: a token meant for another URL must not be sent to the URL in use.
+    /// changes must be applied together. For example, an operator may have changed both a provider's URL and its token
+    /// file. Applying only the file would send the token to the wrong URL.
     pub(crate) fn reload_files(
         &self,
         in_use: &Settings,
