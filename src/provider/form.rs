@@ -45,7 +45,7 @@ struct Form {
 }
 
 impl ConversionCache {
-    /// Makes the form of the message for a provider with these capabilities.
+    /// Makes and caches the form of the message for a provider with these capabilities.
     pub(crate) async fn prepare(&self, message: &Arc<Message>, capabilities: &Capabilities) {
         if may_need_conversion(&message.email, capabilities) {
             // An error is cached, and `missing` reports it later.
@@ -157,9 +157,9 @@ pub(super) fn with_repairs(mut outcome: Outcome, repairs: &Repairs) -> Outcome {
     outcome
 }
 
-/// If no provider can send the email to all of its recipients, returns the capability that each provider lacks, in
-/// order. Otherwise returns `None`. Converts the email, on the calling thread, only if no provider can send it
-/// unchanged.
+/// Returns `None` if some provider can send the email to all of its recipients. Otherwise returns the capability that
+/// each provider lacks, in the order of `providers`. The email is converted only if no provider can send it unchanged.
+/// That conversion runs on the calling thread.
 pub fn missing_for_all_providers<'a>(
     email: &Email,
     providers: impl Iterator<Item = &'a Capabilities> + Clone,

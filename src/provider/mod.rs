@@ -83,8 +83,9 @@ pub struct SendRequest {
     pub mime: MimeCache,
     /// The recipients that are still open, at least one.
     ///
-    /// An adapter without a separate envelope names only these recipients in the headers. So it gets a subset of the
-    /// recipients in only two cases: all the other recipients were rejected, or it sends to each recipient separately.
+    /// Some providers have no separate envelope: they take the recipients from the headers. Their adapters name only
+    /// these recipients in the headers. So such an adapter gets a subset of the message's recipients in only two cases:
+    /// all the other recipients were rejected, or it sends to each recipient separately.
     pub recipients: Vec<RecipientIndex>,
     /// When the adapter must have finished.
     pub deadline: Instant,

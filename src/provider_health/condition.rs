@@ -122,7 +122,8 @@ pub struct Evidence {
     pub failed_email: Option<(FailureKind, Failure)>,
     /// The failure of the last test email, if the provider did not accept it.
     pub failed_test_email: Option<(FailureKind, Failure)>,
-    /// The last test email with a final result, if it bounced or its delivery was not reported in time.
+    /// The failed delivery of the last test email that has a final result. That email bounced, or its delivery was not
+    /// reported in time. `None` if neither happened.
     pub failed_delivery: Option<Failure>,
     /// When an operator last cleared its problems.
     pub cleared_at: Option<OffsetDateTime>,

@@ -5,7 +5,7 @@
 ///
 /// The processes are in a fixed order, and each computes its share from its position (rank), so they agree without
 /// coordinating. With fewer slots than processes, the first processes get one slot each and the others none. That
-/// delays no message, since any process may claim it.
+/// delays no message, since a process that has a slot can claim the message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LimitShare {
     rank: usize,

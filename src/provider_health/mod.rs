@@ -78,8 +78,8 @@ pub struct Cooldown<T = OffsetDateTime> {
     pub until: T,
 }
 
-/// The state of a provider's circuit breaker, cooldown and misconfigurations. A time that has passed is not cleared
-/// until a call shows whether the provider has recovered. `T` is the type of the times; `map` converts it.
+/// The state of a provider's circuit breaker, cooldown and misconfigurations. An expired time stays recorded until a
+/// call shows whether the provider has recovered. `T` is the type of the times; `map` converts it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProviderHealth<T = OffsetDateTime> {
     /// Its circuit, unless it is closed.

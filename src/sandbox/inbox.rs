@@ -238,7 +238,8 @@ pub struct Counts {
 struct InboxStore {
     /// The newest emails, with consecutive numbers.
     stored: VecDeque<StoredMail>,
-    /// Detects duplicates: maps the hash of provider, identity and recipient to the number of the first such email.
+    /// Detects duplicates. The key is a hash of the provider, the recipient and the email's identity (see
+    /// `Inbox::receive`). The value is the number of the first email with that key.
     numbers: HashMap<u64, u64>,
     counts: Counts,
     bytes: usize,

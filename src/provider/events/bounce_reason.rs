@@ -45,8 +45,8 @@ pub(crate) fn is_unknown_address(code: &str, reply: &str, recipient: Option<&Ema
     status.has_class(5) && is_about_mailbox && !is_about_route && bounce_of_reply(code, reply, recipient) == hard_bounce
 }
 
-/// Whether the text is a server's reply that shows a success, a temporary failure, or a reason other than an unknown
-/// recipient.
+/// Whether the text shows that the address is not the problem. That is so if its status code means a success or a
+/// temporary failure. It is also so if the text is a server's reply that names another address or gives another reason.
 pub(crate) fn contradicts_unknown_address(code: &str, reply: &str, recipient: Option<&EmailAddress>) -> bool {
     let status = SmtpStatus::find(code, reply);
     let evidence = Evidence::new(status, reply, recipient);

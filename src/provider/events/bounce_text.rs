@@ -73,7 +73,8 @@ pub(super) struct Explanation {
     pub(super) has_reply_or_reason: bool,
     /// Whether the server refused before RCPT, so that the refusal cannot be about the recipient.
     pub(super) refuses_sender: bool,
-    /// Our original recipient, if it forwarded the email and the failure is about the forwarding target.
+    /// The address that we sent the email to. It is set only if that address forwarded the email, and the delivery to
+    /// the forwarding target failed.
     pub(super) forwarded_by: Option<String>,
 }
 
@@ -144,7 +145,8 @@ impl<'a> BounceText<'a> {
     }
 
     /// Builds the explanation from the server reply in `section`. If there is no reply, looks for a known reason in
-    /// `nearest` (the text from the recipient's first mention on), and then in all of `section`.
+    /// `nearest` (the text from the recipient's first mention on), and then in all of `section`. `shared_step` is the
+    /// refused SMTP step that the bounce names for all recipients. It applies if `section` names no step.
     fn explanation(&self, section: &str, nearest: &str, shared_step: Option<RefusedStep>) -> Explanation {
         let clear = match self.reply(section) {
             Some(reply) => Some(excerpt(&reply)),
@@ -242,8 +244,8 @@ fn read_paragraph<'a>(texts: &[&'a str], sender_addresses: &HashSet<String>) -> 
     for text in without_quoted_headers(texts) {
         let code = code_position(text);
         let previous = lines.last().map_or("", |line| line.text);
-        // An address is not a recipient if its line continues a server's reply, or a sentence that says whom to
-        // contact for help.
+        // An address is not a recipient if its line continues the previous line in one of two ways: as part of a
+        // server's reply, or as part of a sentence that says whom to contact for help.
         let is_continuation = if is_in_reply {
             indentation(text) > indent || ends_with_code(previous)
         } else {

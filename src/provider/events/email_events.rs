@@ -201,8 +201,8 @@ fn address_in(fields: &Fields, name: &'static str) -> Option<EmailAddress> {
 }
 
 /// Reads a bounce or a delay warning that has no status fields. If the text names no address, the event is stored for
-/// the message's only recipient, but does not suppress that recipient. The bounce may be about a member of an alias or
-/// a list, whom it mentions only by name.
+/// the message's only recipient, but does not suppress that recipient. The reason is that the recipient may be a mail
+/// alias or a list. The bounce may then be about one member, and give only that member's name.
 fn free_text_events(email: &ReportEmail, text: &BounceText<'_>, event: &RawEvent) -> Vec<RawEvent> {
     let listed: HashSet<String> =
         email.headers.all("x-failed-recipients").flat_map(addresses).take(MAX_RECIPIENTS).collect();

@@ -1,8 +1,8 @@
 //! Checks a gateway by posting an email without any recipient (`deploy/gateway/openapi.yaml`).
 //!
 //! A gateway needs no special support for checks. The request looks like a normal email, so it reaches the code that
-//! verifies the token; with another method or a smaller body, many frameworks would answer first. An error that the
-//! missing recipients or the placeholder sender may have caused does not fail the check.
+//! verifies the token; with another method or a smaller body, many frameworks would answer first. The missing
+//! recipients or the placeholder sender may themselves cause an error. Such an error does not fail the check.
 
 use reqwest::{Url, header::HeaderMap};
 use serde_json::json;
@@ -42,7 +42,7 @@ pub(super) fn request(url: Url, mut headers: HeaderMap) -> Request {
     Request::post(url, headers, RequestBody::new(vec![Piece::Plain(json.to_string().into())]))
 }
 
-/// Classifies the response to a check. `default_finding` is the result by the rules for the response to an email.
+/// Classifies the response to a check. `default_finding` is what the same response would mean for an email.
 pub(super) fn classify(response: &ApiResponse, default_finding: CheckFinding) -> CheckFinding {
     let refusal = GatewayResponse::read(response.bytes()).and_then(|read| read.refusal).unwrap_or_default();
     let text = default_finding.detail.to_lowercase();

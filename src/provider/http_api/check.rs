@@ -33,8 +33,8 @@ impl HttpApiProvider {
         let connect_deadline = Instant::now() + self.check_client.connect_timeout;
         let (step, mut finding) = match self.check_client.exchange(request, deadline).await {
             Ok(response) => ("login", self.api.classify_check(&response, classify_response(&*self.api, &response))),
-            // The connection was made before this timeout. Either sending the body had begun, or the connect timeout
-            // is the shorter one and would have fired first.
+            // This timeout is reported at the step "login", because the connection must have been made. Either the
+            // sending of the body had begun, or the connect timeout would have fired before the check's deadline.
             Err(RequestFailure::Timeout)
                 if connect_deadline < deadline || body_started.progress() == BodyProgress::Started =>
             {

@@ -77,7 +77,7 @@ pub(super) trait Api: Send + Sync {
     fn check_request(&self) -> Request;
 
     /// Classifies the response to a check. `default_finding` is the result by the rules of [`outcome`](Self::outcome):
-    /// an acceptance passes, a refusal of our account and an outage fail, and other errors are inconclusive.
+    /// an acceptance passes the check. A refusal of our account or an outage fails it. Other errors are inconclusive.
     fn classify_check(&self, _response: &ApiResponse, default_finding: CheckFinding) -> CheckFinding {
         default_finding
     }

@@ -78,9 +78,10 @@ impl<'a> RequestContext<'a> {
         self.recipients_in(list).into_iter().filter_map(|index| email.recipient(index)).collect()
     }
 
-    /// The idempotency key for a provider without a separate envelope: the message ID, or a derived UUID for each
-    /// subset of the recipients. A request to a subset is a different request. With the same key, the provider would
-    /// treat it as a duplicate or refuse it.
+    /// The idempotency key for a provider that takes the recipients from the headers (it has no separate envelope). A
+    /// request to all recipients uses the message ID. A request to only some of them uses a UUID derived from that ID
+    /// and those recipients. It is a different request, so under the same key the provider would treat it as a
+    /// duplicate or refuse it.
     pub(in crate::provider) fn idempotency_key(&self, message: &Message) -> Uuid {
         let id = message.id.as_uuid();
         if self.recipients.len() == message.email.recipient_count() {

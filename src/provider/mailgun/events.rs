@@ -1,7 +1,8 @@
 //! Reads Mailgun's webhooks. Each request has one event.
 //!
 //! The signature covers a timestamp and a token, but not the event. So each process remembers which event a token came
-//! with, and refuses the token with any other. The same event is accepted again, since it may be a retry.
+//! with, and refuses a request that uses the token for another event. The same event is accepted again, since it may be
+//! a retry.
 
 use std::{
     collections::HashMap,

@@ -164,8 +164,8 @@ impl Api for Mailgun {
             (Some(domain), 400) if is_key_accepted && is_sandbox(domain) => CheckFinding::sandbox(SANDBOX_DOMAIN),
             (Some(_), 400) if is_key_accepted => CheckFinding::passed("the key is accepted"),
             (None, 200) if only_domain.is_some_and(is_sandbox) => CheckFinding::sandbox(SANDBOX_DOMAIN),
-            // A key that may only send for one domain gets the same response as a wrong key, so an email must still be
-            // tried.
+            // A valid key that may only send for one domain gets the same 401 as a wrong key. So the signal is only
+            // `Refusing`, and emails are still tried.
             (None, 401) => CheckFinding { signal: ProviderSignal::Refusing, ..default_finding }
                 .with_note("if this is a domain sending key, set domain so that it can be checked"),
             (None, 403) => CheckFinding::inconclusive(default_finding.detail)

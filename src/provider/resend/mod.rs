@@ -148,8 +148,8 @@ fn mailboxes<'a>(list: impl IntoIterator<Item = &'a Mailbox>) -> Value {
 
 fn attachment_json(attachment: &Attachment, contents: &mut JsonAttachments) -> Value {
     // Resend silently drops an attachment whose type contradicts its file extension, and derives the type from the
-    // extension by itself. So we send the type only if there is no extension, or for a text file, whose charset and
-    // method are parameters of the type.
+    // extension by itself. So we send the type in only two cases. One is a file without an extension. The other is a
+    // text file, because the type carries its `charset` and, for a calendar invitation, its `method`.
     let extension = attachment.filename.rsplit_once('.').map(|(_, extension)| extension.to_ascii_lowercase());
     let media_type = attachment.content_type.split(';').next().unwrap_or_default().trim_end();
     let sends_type = match extension.as_deref() {

@@ -2,7 +2,8 @@
 //!
 //! [`super::refusal_reason`] finds the reason of a reply; this module combines it with the stage. A server may report a
 //! problem with our account, sender, IP address, rate or quota in reply to any command, and another provider may then
-//! accept the message. So a refusal rejects a message or a recipient only if it names that as the reason.
+//! accept the message. So a message or a recipient counts as rejected only if the reply blames that message or
+//! recipient.
 
 use super::{
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
@@ -274,7 +275,8 @@ fn classify_temporary(stage: Stage, reply: &Reply, reason: Option<RefusalReason>
 /// Classifies a permanent (5xx) refusal of MAIL or a later command that is not about our account or sender.
 fn classify_permanent(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> SmtpClassification {
     match (reason, stage) {
-        // Once the server has seen the content, the entry on the block list may be a link in the email.
+        // The server has seen the content, so the block list may have matched a link in the email rather than our IP
+        // address.
         (Some(RefusalReason::BlockList), Stage::Body | Stage::FinalDot) => DECLINED,
         (Some(RefusalReason::OurIpAddress | RefusalReason::BlockList), _) => AMBIGUOUS_REFUSAL,
         // The server has not seen the content yet, so it must regard us, this sender or this recipient as a source of

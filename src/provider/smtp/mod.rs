@@ -95,7 +95,7 @@ impl SmtpProvider {
         })
     }
 
-    /// Sets the VERP return paths, which identify the message, to use as envelope senders.
+    /// Turns on VERP: each message gets an envelope sender (return path) that identifies the message.
     pub(super) fn with_verp(self, verp: Option<Verp>) -> Self {
         Self { verp, ..self }
     }

@@ -80,8 +80,9 @@ impl SessionPool {
     }
 
     /// Whether the server still works on other connections after it refused one. Only a completed command proves that:
-    /// a connection may look open although the server has just gone down. Waits until a command completes, the other
-    /// connections are closed, or the time `until` is reached.
+    /// a connection may look open although the server has just gone down. `completed_before` is the value of
+    /// `completed_commands()` from before the refusal. Waits until a command completes, the other connections are
+    /// closed, or the time `until` is reached.
     pub(super) async fn other_connections_work(&self, completed_before: u64, until: Instant) -> bool {
         let mut connections = self.connections.subscribe();
         let next = connections.borrow().next_number;

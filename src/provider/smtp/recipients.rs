@@ -105,8 +105,8 @@ impl Envelope {
     /// accepted. Recipients that did not fit into this envelope get another envelope.
     ///
     /// A server may refuse a recipient only after it has received the content. That reply does not say which recipient
-    /// it means. So if there are several, the message goes to the next provider, which may name the one that it
-    /// refuses.
+    /// it means. So if several recipients were accepted at RCPT, none of them counts as rejected. The message goes to
+    /// the next provider, which may name the faulty recipient.
     pub(super) fn finish_sent(self, mut classified: ClassifiedReply, message_id: Option<String>) -> TransactionResult {
         let accepted = self.0.iter().filter(|(_, state)| matches!(state, State::Accepted)).count();
         if classified.verdict.class == OutcomeClass::RecipientRejected && accepted > 1 {

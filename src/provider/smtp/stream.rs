@@ -32,8 +32,8 @@ pub(super) struct StageTimeouts {
 
 impl StageTimeouts {
     /// Returns the deadline of a stage that begins now. RFC 5321, section 4.5.3.2, asks for 5 minutes for the greeting
-    /// and most commands, 2 for DATA, 3 for each block of the content and 10 after the final dot. The timeouts for DATA
-    /// and the content keep that proportion to `command`.
+    /// and most commands, 2 for DATA, 3 for each block of the content and 10 after the final dot. Here `command` takes
+    /// the place of the 5 minutes. So DATA gets 2/5 of `command`, and a block of the content gets 3/5.
     pub(super) fn until(&self, stage: Stage) -> Instant {
         let timeout = match stage {
             Stage::Connect | Stage::Tls => self.connect,

@@ -222,9 +222,9 @@ impl ClientSession {
         Ok(())
     }
 
-    /// Whether the failure leaves it unknown which commands the earlier replies belong to. With pipelining this
-    /// includes a timeout, since any reply may have been for a later command. If the connection was closed, the earlier
-    /// replies were in order.
+    /// Whether the failure leaves it unknown which commands the earlier replies belong to. With pipelining, a timeout
+    /// is such a failure: the server may have skipped a reply, so each reply that we read may belong to a later
+    /// command. If the connection was closed, the earlier replies were in order.
     fn may_have_mismatched_replies(&self, failure: &SmtpFailure) -> bool {
         match failure.cause {
             Cause::Lost(ConnectionLoss::InvalidReply) => true,

@@ -2,7 +2,7 @@
 //!
 //! The form is `MAILBOX+<ID><MAC>@DOMAIN`, in hexadecimal, since some servers change the case of addresses. The MAC
 //! (message authentication code) is a truncated HMAC of the message ID and the first recipient. Every recipient can
-//! read the return path, so a MAC of the ID alone would let them report a bounce of any address.
+//! read the return path. If the MAC covered only the ID, a recipient could use it to forge a bounce for any address.
 
 use lettre::Address;
 use ring::hmac;

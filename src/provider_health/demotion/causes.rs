@@ -34,9 +34,9 @@ const RULES_FOR_ALL_DOMAINS: &[Rule] = &[
 /// The rules for scopes that cover one recipient domain.
 const RULES_FOR_ONE_DOMAIN: &[Rule] = &[Rule { hits: 3, examined: 6, domains: 1, cause: None }];
 
-/// A rule applies only if enough of the scope's results since the last decision are hits: at least one in this many.
-/// With little traffic, a single hit is enough. With much traffic, this condition keeps a few hits that are close
-/// together by chance from causing a demotion.
+/// A rule applies only if hits are frequent among the results that the scope got since the last decision. At least one
+/// in this many results must be a hit. With little traffic, a single hit is enough. With much traffic, this condition
+/// keeps a few hits that are close together by chance from causing a demotion.
 const MAX_RESULTS_PER_HIT: usize = 4;
 
 const MAX_WINDOWS: usize = 200;
@@ -74,7 +74,8 @@ pub(super) fn find(state: &mut DecisionState, input: &DecisionInput, cutoffs: &C
 fn new_results(state: &DecisionState, input: &DecisionInput) -> Vec<AddressResult> {
     let mut results = Vec::new();
     for report in &input.reports {
-        // A late delivery or bounce does not show that the provider works, and must not hide the deferral before it.
+        // Skip an event that has no cause and came later than `slow_after`. Such a delivery or bounce does not show
+        // that the provider works. It must not replace an earlier deferral of that address in the window.
         if report.cause.is_none() && report.received_at > report.email.sent_at + input.settings.slow_after {
             continue;
         }

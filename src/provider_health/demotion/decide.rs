@@ -14,8 +14,8 @@
 //! An event has a cause if it blames the provider's IP address, the sender authentication or our account. The worst
 //! domain is the recipient domain with the most overdue addresses. An address is overdue if its email has no event
 //! after `events.slow_after`. The rules count distinct addresses, so they work with little traffic. With much traffic,
-//! a few addresses in a row fail by chance every day, so each rule also has a condition that grows stricter with the
-//! traffic, or counts enough addresses.
+//! a few addresses in a row fail by chance every day. So each rule guards against chance in one of two ways: it has a
+//! condition that grows stricter with the traffic, or it counts many addresses.
 //!
 //! A demotion ends after two trials in a row have passed (`trials.rs`), after a day in which its fault was not seen, or
 //! when an operator sets the provider to `on`.
@@ -45,7 +45,8 @@ const RELAPSE_WITHIN: Duration = Duration::from_hours(1);
 /// The time between trials does not double beyond this.
 const MAX_TRIAL_INTERVAL: Duration = Duration::from_hours(4);
 
-/// A provider is expected to report on each email for this long after it has reported a delivery.
+/// After a provider has reported a delivery, it is expected to report on every email. The expectation ends after this
+/// long without another delivery.
 const DELIVERIES_EXPECTED_FOR: Duration = Duration::from_hours(7 * 24);
 
 /// The result of [`decide`].
@@ -119,8 +120,8 @@ pub fn decide(demotions: Vec<Demotion>, state: DecisionState, input: &DecisionIn
 
 impl Decision {
     fn keep_or_end(&mut self, mut demotion: Demotion, input: &DecisionInput) {
-        // If the provider is demoted for silence, only a reported delivery passes a trial. This holds even after a
-        // silence so long that `expects_deliveries` has become false.
+        // If the provider is demoted for silence (it reported no events), a trial passes only if its delivery is
+        // reported. This holds even after a silence so long that `expects_deliveries` has become false.
         let is_silent = input.settings.can_report_deliveries && demotion.reason == DemotionReason::Silent;
         trials::advance(&mut demotion, input, is_silent || self.state.expects_deliveries(input));
         let Some(end) = end_reason(&demotion, input) else {
@@ -142,7 +143,7 @@ impl Decision {
             return;
         }
 
-        // It replaces the narrower demotions with the same reason.
+        // The added demotion replaces the narrower demotions with the same reason.
         let replaced: Vec<Demotion> = self
             .demotions
             .extract_if(.., |old| found.scope.includes(&old.scope) && old.reason == found.reason)

@@ -93,13 +93,14 @@ pub struct DecisionInput {
 /// The state that a decision saves for the next one. Its size does not depend on the traffic.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DecisionState {
-    /// The send time up to which the last decision sampled emails.
+    /// The send time up to which the last decision sampled emails. The sample of a decision is `DecisionInput::emails`.
     pub sampled_until: Option<OffsetDateTime>,
     /// When the newest email that has an event was sent.
     pub reported_until: Option<OffsetDateTime>,
     /// The send times of the first and the last email that were reported as delivered; `None` after a week without one.
     pub deliveries: Option<(OffsetDateTime, OffsetDateTime)>,
-    /// The last recipient domains at which an email was reported as delivered within `slow_after`, oldest first.
+    /// The recipient domains that recently had a delivery on time, oldest first. On time means that the delivery was
+    /// reported within `slow_after`.
     pub on_time_domains: Vec<String>,
     /// The sender domain of the last event.
     pub last_sender_domain: Option<String>,
@@ -114,7 +115,8 @@ pub struct DecisionState {
 /// A sliding window of the delivery results for the latest addresses in a scope.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ResultWindow {
-    /// When Postrider accepted the first email that the provider's fault affected, even if it has left the window.
+    /// When Postrider accepted the first email that the provider's fault affected. That email may have left the window
+    /// since.
     pub since: OffsetDateTime,
     /// One result for each address, newest first.
     pub results: Vec<AddressResult>,

@@ -1,9 +1,9 @@
 //! Detects silence: a provider accepts emails and reports no events about them. An address is overdue if its email has
 //! no event after `events.slow_after`.
 //!
-//! Some providers report no deferral, so an email that is greylisted, or goes to a slow server, is silent too. That is
-//! why one recipient domain never demotes a provider for the others. A domain that is always slow does not demote it
-//! at all: no other provider would be faster, and no trial would pass.
+//! Some providers report no deferral, so an email that is greylisted, or goes to a slow server, is silent too. So
+//! silence at one recipient domain never demotes the provider for other domains. A domain that is always slow causes no
+//! demotion at all: no other provider would be faster, and no trial would pass.
 
 use std::{
     collections::{BTreeMap, HashSet},
@@ -16,16 +16,18 @@ use super::{
     DecisionInput, DecisionState, Demotion, DemotionReason, DemotionScope, MAX_EMAILS, SentEmail, input::Cutoffs,
 };
 
-/// A provider is demoted for all emails if at least `overdue` addresses are overdue, and at least
-/// `outside_worst_domain` of them are outside the domain that has the most overdue addresses. Otherwise it is demoted
-/// for that domain, if the domain alone has at least `overdue` of them.
+/// The thresholds for a demotion. The worst domain is the recipient domain with the most overdue addresses. A provider
+/// is demoted for all emails if at least `overdue` addresses are overdue, and at least `outside_worst_domain` of them
+/// are outside the worst domain. Otherwise it is demoted only for the worst domain, if that domain alone has at least
+/// `overdue` of them.
 struct Rule {
     overdue: usize,
     outside_worst_domain: usize,
 }
 
-/// The rule for the addresses that were sent to after the last email that has an event. An event for any later email
-/// restarts the count. More traffic means more later emails, so the rule gets stricter with traffic.
+/// The rule for the newest emails. It counts only the addresses of emails that were sent after the last email with an
+/// event. An event for any later email restarts the count. More traffic means more later emails, so the rule gets
+/// stricter with traffic.
 const RULE_SINCE_LAST_EVENT: Rule = Rule { overdue: 4, outside_worst_domain: 2 };
 
 /// The rule for the last [`EXAMINED_ADDRESSES`] addresses. It detects a provider that still delivers some emails.

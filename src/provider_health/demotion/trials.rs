@@ -24,7 +24,8 @@ pub(super) fn advance(demotion: &mut Demotion, input: &DecisionInput, expects_de
     }
     demotion.trial = None;
     if let Some(sent) = sent {
-        // Count from the send time, so that `adopt_trial` cannot reuse this email, however late it was sent.
+        // The trial may have been sent long after it was chosen. Schedule the next trial from the send time, so that
+        // `adopt_trial` cannot pick the same email again.
         demotion.next_trial_at = demotion.next_trial_at.max(sent.email.sent_at + demotion.trial_interval);
     }
 }

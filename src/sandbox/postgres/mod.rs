@@ -33,7 +33,7 @@ impl Default for PostgresOptions {
 }
 
 impl PostgresOptions {
-    /// Allows logical replication, which the log reader of the SQL intake needs.
+    /// Allows logical replication, which the SQL intake needs to read requests from the write-ahead log.
     pub fn with_logical_replication(mut self) -> Self {
         self.settings.push(("wal_level".to_owned(), "logical".to_owned()));
         self

@@ -12,7 +12,7 @@ use crate::{
     provider::events::reply_text::{addresses, words},
 };
 
-/// Words that precede a mailbox name. "part" is the end of "local part".
+/// Words that precede a mailbox name (the part of an address before the `@`). "part" is the end of "local part".
 const MAILBOX_NOUNS: &str = "user mailbox recipient account part";
 
 /// Whose address or domain a reply names.

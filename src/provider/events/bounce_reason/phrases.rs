@@ -1,6 +1,6 @@
 //! The phrases that show the reason of a bounce. They use the syntax of `refusal_reason`: lowercase, `*` for any text,
-//! `_` for one optional word. In phrases that suppress an address, that word must be one of [`FILLERS`] or a mailbox
-//! name.
+//! `_` for one optional word. Some phrases cause an address to be suppressed. In those, the optional word must be one
+//! of [`FILLERS`] or a mailbox name.
 //!
 //! A phrase in [`UNKNOWN_MAILBOX`] or [`UNKNOWN_DOMAIN`] suppresses addresses, so it must have no other meaning. A
 //! phrase in the lists from [`MAILBOX_FULL`] to [`UNCERTAIN`] can only prevent a suppression.

@@ -442,8 +442,8 @@ pub(super) const RULES: &[Rule] = &[
 ];
 
 /// The prefixes that Postfix writes before the reason of a refusal, even if the reason comes from an external policy
-/// service. The prefix depends on which of Postfix's lists of checks (restrictions) refused, and names an address that
-/// may have nothing to do with the reason.
+/// service. The prefix depends on which of Postfix's lists of checks (restrictions) refused the email. So the
+/// address that it blames may have nothing to do with the reason.
 pub(super) const POSTFIX_PREFIXES: [(&str, RefusalReason); 4] = [
     ("recipient address rejected", RefusalReason::Recipient),
     ("sender address rejected", RefusalReason::Sender),
