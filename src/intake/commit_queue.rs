@@ -54,8 +54,8 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 /// The result of committing one message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Receipt {
-    /// The id under which the message was stored, if it was. If this process's clock was wrong, the message got a fresh
-    /// id, which differs from the one passed in.
+    /// The message's id; `accepted` says whether it was stored. It differs from the id passed in if this process's
+    /// clock was wrong.
     pub id: MessageId,
     /// Whether the message was stored, is a duplicate, or reuses the idempotency key of a different request.
     pub accepted: AcceptResult,
@@ -214,7 +214,7 @@ impl Shared {
             let Some(group) = self.next_group() else { break };
             self.flush(group).await;
         }
-        // `next_group` has counted this flush as ended, under the same lock under which it found the queue empty.
+        // `next_group` has already decremented `running_flushes`, so the guard must not.
         guard.is_finished = true;
     }
 

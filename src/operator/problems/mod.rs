@@ -113,6 +113,7 @@ impl Operator {
         problems.extend(process::reload_failed(&store.cluster.reload_failures().await?));
         let reports = store.cluster.process_reports().await?;
         problems.extend(merge(reports.problems));
+        // Only a process with the role `maintain` deletes unused objects from the content store.
         if reports.lacks_maintainer && self.settings().content_store.bucket.is_some() {
             problems.push(process::no_sweeper());
         }

@@ -126,9 +126,8 @@ fn is_markup(tag: &str) -> bool {
     tag.starts_with(|c: char| c.is_ascii_alphabetic()) && has_value && !is_link(tag)
 }
 
-/// Whether a tag is a link in angle brackets, `<http://example.com/?a=b>`. Browsers parse the part between the last
-/// slash and the first equals sign as an attribute name, and the rest as its value. An attribute whose name contains a
-/// question mark has no effect, so the link is harmless.
+/// Whether a tag is a link in angle brackets, `<http://example.com/?a=b>`. A browser reads this example as a tag with
+/// the attribute `?a`. An attribute whose name contains a question mark has no effect, so such a link is harmless.
 fn is_link(tag: &str) -> bool {
     let Some((link, _)) = tag.split_once('>') else { return false };
     let attribute = link.split('=').next().and_then(|before| before.rsplit('/').next());

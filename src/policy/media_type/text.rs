@@ -1,13 +1,14 @@
 //! Tells text from binary files, and recognizes text formats by their beginning.
 //!
-//! The first line must have the format's exact syntax; prose that mentions the format does not match. Some renamed
-//! scripts are missed. The extension and the declared type, which can also make a script run, are checked separately.
+//! The first line must have the format's exact syntax; prose that mentions the format does not match. A script can
+//! begin in any way, so one with a harmless file name may go undetected. The file's extension and declared type, which
+//! can make a script run, are checked separately.
 
 use std::borrow::Cow;
 
 use super::markup;
 
-/// The formats that are always recognized. Scripts are not among them, since they can begin in any way.
+/// The formats that are always recognized by their beginning. The only scripts among them are those with a `#!` line.
 pub(super) const RECOGNIZED_TYPES: [&str; 12] = [
     "application/pdf",
     "application/postscript",

@@ -1,8 +1,13 @@
--- Returns the pending work for each webhook, in input order: whether events wait to be queued, whether a queued webhook
--- is due, whether its subscription to status events must be begun or renewed, and whether status events wait to be
--- published (to get their positions). A client's status events are queued under a second name, `status_log(client)`.
+-- Returns the pending work for each webhook, in input order:
 --
---  $1, $2  the client of each, and the kinds of status events that it posts, separated by commas
+--  to_enqueue    the client has events that are not in `webhook_queue` yet
+--  to_claim      a row of `webhook_queue` is due
+--  to_subscribe  a row of `status_subscription`, which asks for one kind of status events, is missing or expires soon
+--  to_publish    the webhook posts status events, and some status events have no position yet
+--
+-- A client's status events are queued under a second name, `status_log(client)`.
+--
+--  $1, $2  for each webhook: its client, and a comma-separated list of the kinds of status events that it posts
 --  $3      the minimum remaining time of a subscription that needs no renewal
 select
     coalesce((select max(position) from delivery_event where client = input.client), 0)

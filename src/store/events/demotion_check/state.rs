@@ -42,6 +42,7 @@ pub(super) fn write_state(state: &DecisionState) -> Value {
     serde_json::to_value(stored).expect("texts and numbers can be written as JSON")
 }
 
+/// The stored form of `DecisionState`, which explains the fields.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct StoredState {
