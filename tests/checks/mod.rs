@@ -2,6 +2,7 @@
 
 mod commands;
 mod regular;
+mod sender_domains;
 mod test_emails;
 
 use postrider::{

@@ -251,6 +251,22 @@ async fn each_response_has_its_outcome() {
 }
 
 #[tokio::test]
+async fn codes_about_the_account_or_an_earlier_request_are_not_faults_of_the_email() {
+    for (code, expected) in [
+        ("api-key not found", "MISCONFIGURED ACCOUNT 400 * / misconfigured"),
+        ("Authentication failed", "MISCONFIGURED ACCOUNT 400 * / misconfigured"),
+        ("Insufficient credits", "QUOTA_USED_UP ACCOUNT 400 * / cooldown"),
+        ("DMARC policy requires domain authentication", "MISCONFIGURED SENDER_DOMAIN 400 / misconfigured for domain"),
+        ("DNS records not properly configured", "MISCONFIGURED SENDER_DOMAIN 400 * / misconfigured for domain"),
+        ("duplicate_request", "OUTCOME_UNKNOWN WIRE 400 * / healthy"),
+        ("Request already processed", "OUTCOME_UNKNOWN WIRE 400 * / healthy"),
+    ] {
+        let (body, expected) = (refusal(code, "no"), expected.replace('*', code));
+        assert_verdicts(&SUBJECT, &[(400, JSON, body.as_str(), expected.as_str())]).await;
+    }
+}
+
+#[tokio::test]
 async fn a_refused_recipient_is_identified_by_its_list_or_its_address() {
     let invalid = |message| refusal("invalid_parameter", message);
     assert_verdicts_for(

@@ -128,6 +128,8 @@ async fn ses_is_asked_for_its_account() {
     let answers = [
         (200, r#"{"SendingEnabled":true,"ProductionAccessEnabled":true}"#, WORKS),
         (200, r#"{"SendingEnabled":false}"#, NOT_SET_UP),
+        (200, r#"{"SendingEnabled":true,"EnforcementStatus":"SHUTDOWN"}"#, NOT_SET_UP),
+        (200, r#"{"SendingEnabled":true,"EnforcementStatus":"PROBATION"}"#, WORKS),
         (200, r#"{"SendingEnabled":true,"ProductionAccessEnabled":false}"#, REFUSED),
         (200, r#"{"SendQuota":{"Max24HourSend":50000.0,"SentLast24Hours":50000.0}}"#, USED_UP),
         (200, r#"{"SendQuota":{"Max24HourSend":50000.0,"SentLast24Hours":49999.0}}"#, WORKS),

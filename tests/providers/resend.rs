@@ -128,9 +128,11 @@ async fn a_retry_is_the_same_request_with_the_same_key() {
 }
 
 /// Errors by status, name and message, and what each means where the outcome has `status name` as its code.
-const ERRORS: [(u16, &str, &str, &str); 24] = [
+const ERRORS: [(u16, &str, &str, &str); 26] = [
     (401, "missing_api_key", "Missing", "MISCONFIGURED ACCOUNT * / misconfigured"),
     (401, "restricted_api_key", "This API key may only send emails.", "MISCONFIGURED ACCOUNT * / misconfigured"),
+    (403, "suspended_api_key", "no", "MISCONFIGURED ACCOUNT * / misconfigured"),
+    (403, "invalid_permission", "no", "MISCONFIGURED ACCOUNT * / misconfigured"),
     (403, "invalid_api_key", "Invalid", "MISCONFIGURED ACCOUNT * / misconfigured"),
     (400, "validation_error", "API key is invalid", "MISCONFIGURED ACCOUNT * / misconfigured"),
     (403, "validation_error", "You can only send to your own address.", "MISCONFIGURED ACCOUNT * / Refusing"),

@@ -266,6 +266,7 @@ async fn each_response_has_its_outcome() {
     ] {
         row(403, &kind(name), &no, &format!("MISCONFIGURED ACCOUNT 403 {name} / misconfigured"));
     }
+    row(400, &kind("NotAuthorized"), &no, "MISCONFIGURED ACCOUNT 400 NotAuthorized / misconfigured");
     row(400, SIGNATURE, &no, "MISCONFIGURED ACCOUNT 400 UnrecognizedClientException / misconfigured");
     for name in ["AccountSuspendedException", "AccountSendingPausedException", "SendingPausedException"] {
         row(400, &kind(name), &no, &format!("MISCONFIGURED ACCOUNT 400 {name} / misconfigured"));

@@ -1,0 +1,90 @@
+//! Checks whose answer tells the state of the account's sender domains.
+
+use postrider::proto::v1::ProviderCondition::{Failing, Working};
+use serde_json::{Value, json};
+
+use super::{provider, test};
+use crate::support::{
+    app::TestApp,
+    http_peer::{Behaviour, HttpPeer, response},
+    setup::Setup,
+};
+
+/// Checks a provider once for each answer. Each row has the domain for which it must then be failing, if any.
+async fn assert_failing_domains(setup: Setup, kind: &str, rows: &[(Value, Option<&str>)]) {
+    let answers: Vec<Behaviour> =
+        rows.iter().map(|(answer, _)| Behaviour::Answer(response(200, "", &answer.to_string()))).collect();
+    let peer = HttpPeer::start(&answers).await.scripting_checks();
+    let app = TestApp::start(&setup.api("mail", kind, &peer.base())).await;
+    for (answer, domain) in rows {
+        let tested = test(&app, "mail", "", "").await.unwrap().remove(0);
+        let listed = provider(&app, "mail").await;
+        let condition = if domain.is_some() { Failing } else { Working };
+        assert_eq!((tested.failed, listed.condition()), (domain.is_some(), condition), "{answer}");
+        let summary = domain.map(|domain| format!("the check failed at domain {domain} (sender not verified)"));
+        assert_eq!(listed.problem.map(|problem| problem.summary), summary);
+    }
+    app.finish().await;
+}
+
+fn resend(domains: &[(&str, &str)]) -> Value {
+    let domains: Value = domains.iter().map(|(name, status)| json!({"name": name, "status": status})).collect();
+    json!({"data": domains, "has_more": false})
+}
+
+fn mailgun(domains: &[(&str, &str)]) -> Value {
+    let items: Value = domains.iter().map(|(name, state)| json!({"name": name, "state": state})).collect();
+    json!({"items": items, "total_count": domains.len()})
+}
+
+#[tokio::test]
+async fn resend_fails_for_a_domain_of_the_settings_that_may_not_send() {
+    let with_other = |status| resend(&[("other.example", "verified"), ("Shop.example", status)]);
+    let mut receives_only = with_other("verified");
+    receives_only["data"][1]["capabilities"] = json!({"sending": "disabled", "receiving": "enabled"});
+    let rows = [
+        (with_other("failed"), Some("shop.example")),
+        (with_other("verified"), None),
+        (with_other("pending"), Some("shop.example")),
+        (with_other("partially_verified"), None),
+        (with_other("not_started"), Some("shop.example")),
+        (with_other("temporary_failure"), None),
+        (receives_only, Some("shop.example")),
+        (resend(&[("old.example", "failed"), ("shop.example", "verified")]), None),
+    ];
+    assert_failing_domains(Setup::new().set("policy.sender_domains", vec!["shop.example"]), "resend", &rows).await;
+}
+
+#[tokio::test]
+async fn mailgun_fails_for_a_domain_of_the_settings_that_may_not_send() {
+    let with_other = |state| mailgun(&[("other.example", "active"), ("shop.example", state)]);
+    let mut disabled = with_other("active");
+    disabled["items"][1]["is_disabled"] = json!(true);
+    let rows = [
+        (with_other("unverified"), Some("shop.example")),
+        (with_other("active"), None),
+        (with_other("disabled"), Some("shop.example")),
+        (disabled, Some("shop.example")),
+    ];
+    assert_failing_domains(Setup::new().set("policy.sender_domains", vec!["shop.example"]), "mailgun", &rows).await;
+}
+
+#[tokio::test]
+async fn a_domain_that_the_settings_do_not_name_fails_only_if_no_other_may_send() {
+    let mut first_page = resend(&[("shop.example", "failed")]);
+    first_page["has_more"] = json!(true);
+    let rows = [
+        (resend(&[("shop.example", "failed")]), Some("shop.example")),
+        (resend(&[("shop.example", "failed"), ("other.example", "verified")]), None),
+        (first_page, None),
+    ];
+    assert_failing_domains(Setup::new(), "resend", &rows).await;
+
+    let mut first_page = mailgun(&[("shop.example", "unverified")]);
+    first_page["total_count"] = json!(2);
+    let rows = [
+        (mailgun(&[("sandbox1a.mailgun.org", "active"), ("shop.example", "unverified")]), Some("shop.example")),
+        (first_page, None),
+    ];
+    assert_failing_domains(Setup::new(), "mailgun", &rows).await;
+}
