@@ -22,6 +22,7 @@ mod positions;
 mod provider_state;
 mod query;
 mod refused_text;
+pub mod reported;
 mod retention;
 mod retirement;
 mod settle;

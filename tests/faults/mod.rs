@@ -6,6 +6,7 @@ mod deferred;
 mod failover;
 mod late;
 mod recipients;
+mod reported;
 mod retry;
 mod times;
 mod unknown;

@@ -206,3 +206,24 @@ async fn an_abandoned_statement_ends_on_the_server_too() {
     other.rollback().await.unwrap();
     assert_eq!(outbox.status(&ids, None).await.unwrap().len(), 1);
 }
+
+#[tokio::test]
+async fn scans_leave_connections_for_sending() {
+    let db = Database::new().await;
+    let claimed = super::claimed_one(&db, &Draft::default()).await;
+    // The lock makes every scan of the suppression list last until the test ends it.
+    let mut lock = db.sql.begin().await.unwrap();
+    sqlx::raw_sql("lock table suppression").execute(&mut *lock).await.unwrap();
+    let mut scans = tokio::task::JoinSet::new();
+    for _ in 0..12 {
+        let list = db.store.suppressions.clone();
+        scans.spawn(async move { list.list(&Default::default(), &Default::default(), 1).await.map(drop) });
+    }
+    let waiting = "pg_locks where not granted and relation = 'suppression'::regclass
+        and database = (select oid from pg_database where datname = current_database())";
+    until("the scans have their connections", || async { db.count(waiting).await >= 3 }).await;
+
+    begin(&db, &claimed).await;
+    lock.rollback().await.unwrap();
+    assert!(scans.join_all().await.iter().all(Result::is_ok));
+}

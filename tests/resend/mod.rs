@@ -5,6 +5,7 @@ mod bulk;
 mod cli;
 mod console;
 mod submitted;
+mod timing;
 
 use postrider::{
     config::KeyHash,

@@ -3,6 +3,7 @@
 mod calls;
 mod causes;
 mod commands;
+mod outage;
 mod providers;
 mod removal;
 mod sending;
