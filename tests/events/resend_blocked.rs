@@ -20,6 +20,7 @@ use super::{
     stream::read,
     webhooks::with_webhook,
 };
+use crate::providers::{brevo, resend, sendgrid};
 use crate::support::{
     app::TestApp,
     caller::{email_to, emails, history, until},
@@ -114,6 +115,38 @@ async fn a_blocked_recipient_gets_one_copy_whose_events_name_the_first_message()
     until("the cursor is removed", || async { app.database.count("resend_cursor").await == 0 }).await;
     assert_eq!(app.database.count("blocked_recipient").await, 0);
     for app in [without, app] {
+        app.finish().await;
+    }
+}
+
+#[tokio::test]
+async fn blocked_bcc_recipients_get_a_copy_each_through_a_provider_that_requires_to() {
+    const HIDDEN: [&str; 2] = ["anna@example.net", "vera@example.com"];
+    for subject in [&sendgrid::SUBJECT, &resend::SUBJECT, &brevo::SUBJECT] {
+        let gateway = accepting_peer().await;
+        let mut backup = HttpPeer::start(&[Behaviour::Answer((subject.accept)())]).await;
+        let setup = Setup::new().http("primary", &gateway.url()).api("backup", subject.kind, &backup.base());
+        let app = TestApp::start(&setup.set("policy.resend_blocked", true).set("retention.interval", "100ms")).await;
+        let mut request = email_to("bob@example.org");
+        request.email.as_mut().unwrap().bcc =
+            HIDDEN.map(|to| Mailbox { address: to.into(), name: String::new() }).into();
+        let id = app.send(request).await;
+        app.wait_for(&id, Status::SuccessSent).await;
+
+        let bounces = HIDDEN.map(|address| {
+            let mut bounce = blocked(&id);
+            bounce.event.recipient = EmailAddress::parse(address).ok();
+            bounce
+        });
+        report(&app.database, bounces.into()).await;
+        let copies = app.status(&id).await.copies;
+        assert_eq!(copies.len(), 1, "{}", subject.kind);
+        app.wait_for(&copies[0], Status::SuccessSent).await;
+        for expected in [[true, false, false], [false, true, false]] {
+            let body = backup.request().await.json().to_string();
+            assert_eq!([HIDDEN[0], HIDDEN[1], "bob@example.org"].map(|address| body.contains(address)), expected);
+        }
+        assert!(backup.is_quiet());
         app.finish().await;
     }
 }

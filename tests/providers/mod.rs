@@ -11,6 +11,7 @@ pub mod gateway;
 mod graph;
 pub mod mailgun;
 mod nginx;
+mod plain_text;
 pub mod postmark;
 mod proxy;
 pub mod resend;

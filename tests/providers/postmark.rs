@@ -61,6 +61,14 @@ fn event(report: &Report<'_>) -> Value {
 }
 
 #[tokio::test]
+async fn an_empty_to_is_left_out() {
+    let mut message = to_one();
+    message.email.bcc = std::mem::take(&mut message.email.to);
+    let json = sent(&SUBJECT, message).await.0.json();
+    assert_eq!((json.get("To"), json["Bcc"].is_string()), (None, true));
+}
+
+#[tokio::test]
 async fn an_email_is_sent_as_the_api_documents_it() {
     let mut message = carried_by_all();
     message.email.attachments.push(attachment("logo.png", "image/png", Some("logo"), b"\x89PNG".to_vec()));
