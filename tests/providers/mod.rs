@@ -15,6 +15,7 @@ mod plain_text;
 pub mod postmark;
 mod proxy;
 pub mod resend;
+mod sdks;
 pub mod sendgrid;
 mod service;
 pub mod ses;
