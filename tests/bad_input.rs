@@ -5,6 +5,7 @@
 
 mod attachments;
 mod by_machine;
+mod compressed;
 mod many_parts;
 mod wire;
 
