@@ -1,6 +1,7 @@
 //! The commands of the program `postrider`, run as a person or a script runs them: their output and exit codes.
 
 mod cancel;
+mod containers;
 mod content;
 mod dev;
 mod erase;

@@ -8,6 +8,7 @@ mod production;
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::SocketAddr,
+    os::unix::process::ExitStatusExt as _,
     path::{Path, PathBuf},
 };
 
@@ -191,6 +192,49 @@ fn the_program_is_built_on_the_debian_release_that_it_runs_on() {
     for base in ["/rust:${RUST}-slim-trixie\n", "/debian:trixie-slim\n", "/cc-debian13:nonroot\n"] {
         assert!(dockerfile.contains(base), "{base}");
     }
+}
+
+#[test]
+fn images_and_packages_are_built_with_the_rust_that_runs_the_tests() {
+    let version_after = |file: &str, prefix: &str| {
+        let text = read(file);
+        text.split_once(prefix).expect(prefix).1.split(['-', '\n']).next().unwrap().to_owned()
+    };
+    let tested = version_after(".github/workflows/ci.yml", "library/rust:");
+    assert_eq!(version_after("deploy/Dockerfile", "ARG RUST="), tested);
+    assert_eq!(version_after(".github/workflows/release.yml", "library/rust:"), tested);
+}
+
+/// A minimal Debian has no procps, and so no program `kill`.
+#[test]
+fn the_systemd_service_is_reloaded_with_only_a_shell() {
+    let unit = read("deploy/systemd/postrider.service");
+    let reload = unit.lines().find_map(|line| line.strip_prefix("ExecReload=")).expect("a command");
+    assert!(reload.starts_with("/bin/sh "), "{reload}");
+    let mut service = std::process::Command::new("sleep").arg("60").spawn().unwrap();
+    let mut shell = std::process::Command::new("/bin/sh");
+    shell.args(["-c", reload]).env("PATH", "/nonexistent").env("MAINPID", service.id().to_string());
+    let reloaded = shell.status().unwrap();
+    let ended = service.wait().unwrap();
+    assert!(reloaded.success());
+    assert_eq!(ended.signal(), Some(rustix::process::Signal::HUP.as_raw()));
+}
+
+#[test]
+#[ignore = "needs kubectl"]
+fn the_folder_that_the_manual_says_to_copy_works_elsewhere() {
+    let manual = read(CONTAINERS);
+    let (_, rest) = manual.split_once("Copy [the folder `").expect("the step");
+    let name = rest.split('`').next().unwrap();
+    let kubernetes = files(Path::new("deploy/kubernetes"));
+    let original = kubernetes.iter().flat_map(|file| file.ancestors()).find(|path| path.ends_with(name)).expect(name);
+    let folder = tempfile::tempdir().unwrap();
+    assert!(std::process::Command::new("cp").arg("-r").arg(original).arg(folder.path()).status().unwrap().success());
+
+    let copy = files(folder.path()).into_iter().find(|file| file.ends_with("production/kustomization.yaml")).unwrap();
+    let mut kubectl = std::process::Command::new(installed("target/peers/conda/bin/kubectl"));
+    let built = kubectl.arg("kustomize").arg(copy.parent().unwrap()).output().unwrap();
+    assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
 }
 
 #[test]

@@ -152,3 +152,42 @@ async fn on_a_wildcard_address_the_inbox_takes_any_host_and_the_console_needs_no
     assert_eq!(foreign.send().await.unwrap().status(), StatusCode::FORBIDDEN);
     assert!(terminate(&mut dev.process).await.success());
 }
+
+/// The host 0.0.0.0 reaches the mocks on this machine, but does not count as loopback.
+#[tokio::test]
+async fn with_the_variables_of_production_no_notice_leaves_and_all_else_that_does_is_named() {
+    let (mut chat, mut webhook, collector) = (receiver().await, receiver().await, receiver().await);
+    let remote = |peer: &HttpPeer| peer.url().replace("127.0.0.1", "0.0.0.0");
+    let mut command = Dev::command();
+    command.env("POSTRIDER_ALERTS__WEBHOOK_URL", remote(&chat)).env("POSTRIDER_ALERTS__AFTER", "1s");
+    command.env("POSTRIDER_EVENTS__WEBHOOK__URL", remote(&webhook) + "?token=Hemlig");
+    command.env("POSTRIDER_EVENTS__WEBHOOK__SECRET", "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw");
+    command.env("OTEL_EXPORTER_OTLP_ENDPOINT", remote(&collector)).env("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf");
+    let mut dev = Dev::spawn(&mut command).await;
+    assert!(dev.printed.contains("Ignoring alerts.webhook_url: "), "{}", dev.printed);
+    let warning = dev.printed.split("\n\n").find(|text| text.starts_with("Warning: ")).expect("a warning");
+    for expected in ["made-up events", &remote(&webhook), "OTEL_EXPORTER_OTLP_ENDPOINT"] {
+        assert!(warning.contains(expected), "{expected}: {warning}");
+    }
+    assert!(!dev.printed.contains("Hemlig"), "{}", dev.printed);
+
+    let mut send = postrider(["send", "--address", dev.caller.url(), "--text=Hello"]);
+    send.args(["--from=shop@example.com", "--to=ada@example.org"]);
+    run(send).await.expect_success();
+    webhook.request().await;
+    assert!(terminate(&mut dev.process).await.success());
+    assert!(chat.is_quiet());
+}
+
+#[tokio::test]
+async fn the_variables_for_another_database_have_no_effect() {
+    let mut command = Dev::command();
+    command.envs([
+        ("PGSSLMODE", "verify-full"),
+        ("PGSSLROOTCERT", "missing.pem"),
+        ("PGHOSTADDR", "127.0.0.2"),
+        ("PGOPTIONS", "-c role=missing"),
+    ]);
+    let mut dev = Dev::spawn(&mut command).await;
+    assert!(terminate(&mut dev.process).await.success());
+}

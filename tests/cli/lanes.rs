@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use postrider::config::KeyHash;
 use serde_json::{Value, json};
 
 use super::{EMAIL, service};
+use crate::support::program::{NOBODY, Program};
 
 #[tokio::test]
 async fn a_lane_is_paused_and_resumed() {
@@ -37,5 +39,18 @@ async fn a_lane_is_paused_and_resumed() {
     let inbox = gateway.inbox();
     inbox.wait_until(|inbox| inbox.count() == 1, Duration::from_secs(10)).await.expect("what waited is sent");
     assert_eq!(program.run(["lanes", "pause", "nowhere", "high", "shop"]).await.code, 5);
+    program.stop().await;
+}
+
+#[tokio::test]
+async fn pausing_the_lane_of_an_unknown_client_warns_with_the_nearest_name() {
+    let key = KeyHash::from_key(b"key");
+    let program = Program::serve(&format!("{NOBODY}[clients.shop]\nkeys = ['{key}']\nscopes = ['operate']\n")).await;
+    let unknown = "postrider: the settings have no client \"shpo\", did you mean \"shop\"?\n";
+    for (client, warning) in [("shpo", unknown), ("shop", "")] {
+        let output = program.run(["lanes", "pause", "default", "bulk", client, "--api-key=key"]).await;
+        assert_eq!(output.expect_success(), format!("default  BULK  {client}  paused\n"));
+        assert_eq!(output.err, warning);
+    }
     program.stop().await;
 }

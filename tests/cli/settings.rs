@@ -1,12 +1,17 @@
 //! `postrider check-config`, `serve` and `migrate`: errors about invalid settings and unusable databases.
 
 use clap::CommandFactory as _;
-use postrider::{cli::Cli, config::KeyHash};
+use postrider::{
+    cli::Cli,
+    config::KeyHash,
+    sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
+};
 use secrecy::ExposeSecret;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 
 use crate::support::{
     certificates::TestCa,
+    http_peer::{Behaviour, HttpPeer, response},
     program::{DATABASE_PASSWORD, NOBODY, Workspace, postrider, run, terminate},
 };
 
@@ -295,6 +300,95 @@ async fn variables_that_would_have_no_effect_are_pointed_out() {
         command.env(name, value);
         let output = run(command).await;
         assert!(output.code == code && output.err.contains(&format!("{name}: {expected}")), "{output:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_variable_with_single_underscores_is_pointed_out_with_its_right_name() {
+    let mut command = postrider(["check-config"]);
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("postrider.toml"), NOBODY).unwrap();
+    command.current_dir(&folder).env("POSTRIDER_DATABASE__URL", "postgres://postrider@127.0.0.1:1/postrider");
+    // Kubernetes sets these for services such as postrider-clients-api and postrider-database.
+    command.envs([
+        ("POSTRIDER_CLIENTS_API_SERVICE_HOST", "127.0.0.1"),
+        ("POSTRIDER_CLIENTS_API_SERVICE_PORT_GRPC", "1"),
+        ("POSTRIDER_DATABASE_SERVICE_PORT", "1"),
+        ("POSTRIDER_PROVIDERS_RELAY_PORT", "tcp://127.0.0.1:1"),
+        ("POSTRIDER_PROVIDERS_RELAY_PORT_1_TCP_PORT", "1"),
+        ("POSTRIDER_WEB_PORT_1_UDP_ADDR", "127.0.0.1"),
+    ]);
+    let names = [
+        "CHAINS__HIGH_VOLUME",
+        "CLIENTS__MY_SHOP__POLICY__SENDER_DOMAINS",
+        "CLIENTS__SHOP__KEYS",
+        "INTAKE__SHOP__URL_FILE",
+        "PROVIDERS__BACKUP__PORT",
+        "PROVIDERS__MAIL__EVENTS__SECRET",
+        "PROVIDERS__RELAY__DKIM__SHOP__SELECTOR",
+    ];
+    let mut expected = String::new();
+    for name in names {
+        let given = format!("POSTRIDER_{}", name.replace("__", "_"));
+        expected += &format!("postrider: {given}: is ignored, did you mean POSTRIDER_{name}?\n");
+        command.env(given, "Hemlig");
+    }
+    let output = run(command).await;
+    output.expect_success();
+    assert_eq!(output.err, expected);
+}
+
+#[tokio::test]
+async fn a_secret_in_place_of_its_file_is_never_printed() {
+    let workspace = Workspace::new(NOBODY).await;
+    for secret in ["Hemlig", "/Hemlig+base64/A=", "postgres://user:Hemlig@127.0.0.1:1/postrider"] {
+        for (command, variable) in [
+            ("check-config", "POSTRIDER_PROVIDERS__NOBODY__TOKEN_FILE"),
+            ("check-config", "POSTRIDER_SERVER__TLS__KEY_FILE"),
+            ("status", "POSTRIDER_API_KEY_FILE"),
+            ("status", "POSTRIDER_KEY_FILE"),
+        ] {
+            let mut failing = workspace.postrider([command]);
+            if command == "status" {
+                let certificate = workspace.write("client.pem", TestCa::new().pem());
+                failing.args(["0190163d-8694-739b-aea5-966c26f8ad91", "--address=https://127.0.0.1:1"]);
+                failing.arg("--certificate-file").arg(certificate);
+            }
+            failing.env(variable, secret);
+            let output = run(failing).await;
+            assert!(output.code == 2 && output.err.contains("No such file"), "{variable}: {output:?}");
+            assert!(!output.err.contains("Hemlig"), "{variable}: {output:?}");
+
+            let mut help = workspace.postrider([command, "--help"]);
+            help.env(variable, secret);
+            assert!(!run(help).await.expect_success().contains("Hemlig"), "{variable}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_line_end_is_no_part_of_a_password_and_a_refused_login_mentions_quotes() {
+    let credentials = Some(SmtpCredentials { username: "shop".to_owned(), password: "Hemlig ".to_owned() });
+    let relay = SmtpServer::start(SmtpOptions { credentials, ..SmtpOptions::default() }).await.unwrap();
+    let api = HttpPeer::start(&[Behaviour::Answer(response(401, "", ""))]).await.scripting_checks();
+    let smtp = format!(
+        "kind = 'smtp'\nhost = '127.0.0.1'\nport = {}\ntls = 'none'\nusername = 'shop'",
+        relay.address().port()
+    );
+    let resend = format!("kind = 'resend'\nurl = '{}'", api.base());
+    for (provider, key, secret, code, mentions_quotes) in [
+        (&smtp, "PASSWORD", "Hemlig \r\n", 0, false),
+        (&smtp, "PASSWORD", "Hemlig", 1, false),
+        (&smtp, "PASSWORD", "\"Hemlig \"", 1, true),
+        (&resend, "KEY", "'Hemlig'\n", 1, true),
+    ] {
+        let workspace = Workspace::new(&format!("[providers.one]\n{provider}\n[chains]\ndefault = ['one']\n")).await;
+        let mut command = workspace.postrider(["check-config", "--connect"]);
+        command.env(format!("POSTRIDER_PROVIDERS__ONE__{key}"), secret);
+        let output = run(command).await;
+        let is_mentioned = output.err.lines().any(|line| line.contains("failed") && line.contains("in quotes"));
+        assert_eq!((output.code, is_mentioned), (code, mentions_quotes), "{secret:?}: {}", output.err);
+        assert!(!output.err.contains("Hemlig"), "{}", output.err);
     }
 }
 

@@ -112,3 +112,43 @@ async fn a_service_without_a_file_has_tls_a_route_and_dkim() {
     assert!(email.contains("DKIM-Signature:") && email.contains("d=shop.example"), "{email}");
     program.stop().await;
 }
+
+#[test]
+fn case_spaces_and_quoted_numbers_do_not_matter() {
+    let settings = |kind: &str, tls: &str, port: &str, write: &str, priority: &str, variables: &[(&str, &str)]| {
+        let text = format!(
+            "content_store.write = {write}\n{WHOLE}\
+             [providers.spare]\nkind = {kind}\nhost = 'h'\ntls = {tls}\nport = {port}\n\
+             [providers.api]\nkind = 'resend'\n\
+             [[routes]]\nchain = 'default'\npriorities = [{priority}]\n"
+        );
+        load(&text, variables).unwrap()
+    };
+    let variables = |[compression, host, key, roles]: [&'static str; 4]| {
+        [
+            ("POSTRIDER_DATABASE__COMPRESSION", compression),
+            ("POSTRIDER_PROVIDERS__RELAY__HOST", host),
+            ("POSTRIDER_PROVIDERS__API__KEY", key),
+            ("POSTRIDER_PROCESS__ROLES", roles),
+        ]
+    };
+    let exact = variables(["true", "relay.example", "key", "api,dispatch"]);
+    let loose = variables(["TRUE", "relay.example ", " key \n", "API, Dispatch"]);
+    assert_eq!(
+        settings("'SMTP'", "'StartTLS '", "'587'", "'False'", "'high'", &loose).summary(),
+        settings("'smtp'", "'starttls'", "587", "false", "'HIGH'", &exact).summary()
+    );
+}
+
+#[test]
+fn a_route_for_a_client_that_is_not_configured_gets_a_warning() {
+    let route = format!("{WHOLE}[[routes]]\nchain = 'default'\nclients = ['shop', 'Shop', 'billing']\n");
+    assert!(load(&route, &[]).unwrap().warnings().is_empty(), "without clients, a caller chooses its name");
+    assert_eq!(
+        load(&route, &[("POSTRIDER_CLIENTS__SHOP__KEYS", HASH)]).unwrap().warnings(),
+        [
+            r#"routes[0].clients: the settings have no client "Shop", did you mean "shop"?"#,
+            r#"routes[0].clients: the settings have no client "billing""#,
+        ]
+    );
+}
