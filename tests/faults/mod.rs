@@ -1,6 +1,7 @@
 //! Faults of providers: a whole service, called over gRPC, with real providers.
 
 mod accounts;
+mod bursts;
 mod classes;
 mod deferred;
 mod failover;
@@ -8,6 +9,7 @@ mod late;
 mod recipients;
 mod reported;
 mod retry;
+mod strangers;
 mod times;
 mod unknown;
 mod waiting;

@@ -14,6 +14,7 @@ mod nginx;
 mod plain_text;
 pub mod postmark;
 mod proxy;
+mod quotes;
 pub mod resend;
 mod sdks;
 pub mod sendgrid;
