@@ -27,6 +27,8 @@ impl HealthCause {
     pub(crate) const CREDENTIALS_REFUSED: Self = Self::new("credentials refused");
     /// The provider does not allow our account to send.
     pub(crate) const ACCOUNT_BLOCKED: Self = Self::new("account may not send");
+    /// The provider takes emails only from listed IP addresses, and ours is not among them.
+    pub(crate) const IP_NOT_ALLOWED: Self = Self::new("our IP address may not send");
     /// Our account is in the provider's sandbox, which sends to verified recipients only.
     pub(crate) const ACCOUNT_IN_SANDBOX: Self = Self::new("account in the sandbox, recipient not verified");
     /// A check found that our account is a sandbox account: it accepts emails, but delivers none or only some.

@@ -50,8 +50,12 @@ named_enum! {
 impl FailureKind {
     /// Returns the kind of failure if the provider or our account is at fault; `None` for any other outcome.
     pub fn from_outcome(outcome: &Outcome) -> Option<Self> {
-        let refusals =
-            [HealthCause::ACCOUNT_BLOCKED, HealthCause::ACCOUNT_IN_SANDBOX, HealthCause::SENDER_NOT_VERIFIED];
+        let refusals = [
+            HealthCause::ACCOUNT_BLOCKED,
+            HealthCause::IP_NOT_ALLOWED,
+            HealthCause::ACCOUNT_IN_SANDBOX,
+            HealthCause::SENDER_NOT_VERIFIED,
+        ];
         let class = outcome.overall_verdict()?.class;
         match outcome.signal {
             ProviderSignal::MisconfiguredForSenderDomain => Some(Self::Refusal),

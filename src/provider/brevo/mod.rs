@@ -103,11 +103,18 @@ impl Api for Brevo {
             None if is_success => return Some(Classification::accepted(fields::provider_id(&json["messageId"]))),
             None => return None,
             // The idempotency key was used before. Brevo does not say whether that request succeeded.
-            Some("duplicate_parameter") => Classification::idempotency_key_reused(),
-            Some("not_enough_credits") => Classification::new(OutcomeClass::QuotaUsedUp),
-            Some("unauthorized") => Classification::misconfigured(HealthCause::CREDENTIALS_REFUSED),
+            Some("duplicate_parameter" | "duplicate_request" | "Request already processed") => {
+                Classification::idempotency_key_reused()
+            }
+            Some("not_enough_credits" | "Insufficient credits") => Classification::new(OutcomeClass::QuotaUsedUp),
+            Some("unauthorized" | "api-key not found" | "Authentication failed") => {
+                Classification::misconfigured(HealthCause::CREDENTIALS_REFUSED)
+            }
             Some("permission_denied" | "account_under_validation") => {
                 Classification::misconfigured(HealthCause::ACCOUNT_BLOCKED)
+            }
+            Some("DMARC policy requires domain authentication" | "DNS records not properly configured") => {
+                Classification::sender_not_verified()
             }
             Some("invalid_parameter") => classify_invalid_parameter(context, &message.to_lowercase()),
             Some(_) if is_success => classify::server_error(context.unknown_outcome),

@@ -164,7 +164,8 @@ fn attachment_json(attachment: &Attachment, contents: &mut JsonAttachments) -> V
 fn classify_by_code(context: &RequestContext<'_>, response: &ApiResponse, code: u64, message: &str) -> Classification {
     match code {
         10 => Classification::misconfigured(HealthCause::CREDENTIALS_REFUSED),
-        412 | 413 => Classification::misconfigured(HealthCause::ACCOUNT_BLOCKED),
+        412 | 413 | 422 => Classification::misconfigured(HealthCause::ACCOUNT_BLOCKED),
+        1480 => Classification::misconfigured(HealthCause::IP_NOT_ALLOWED),
         1235 | 1236 => Classification::misconfigured(HealthCause::new("message stream unknown or not for sending")),
         100 => Classification::new(OutcomeClass::Unavailable),
         300 => classify_invalid_field(context, message),

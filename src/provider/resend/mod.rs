@@ -166,7 +166,7 @@ fn attachment_json(attachment: &Attachment, contents: &mut JsonAttachments) -> V
 }
 
 fn is_about_api_key(json: &Value) -> bool {
-    let names = ["missing_api_key", "restricted_api_key", "invalid_api_key"];
+    let names = ["missing_api_key", "restricted_api_key", "invalid_api_key", "suspended_api_key", "invalid_permission"];
     let message = json["message"].as_str().unwrap_or_default().to_lowercase();
     // A deleted key is reported as `validation_error`.
     names.iter().any(|name| json["name"] == *name) || message.starts_with("api key is invalid")

@@ -39,7 +39,7 @@ use crate::{
 };
 
 /// The AWS error types that mean that our credentials are unknown or not authorized.
-const CREDENTIAL_ERRORS: [&str; 14] = [
+const CREDENTIAL_ERRORS: [&str; 15] = [
     "AccessDenied",
     "AccessDeniedException",
     "ExpiredToken",
@@ -50,6 +50,7 @@ const CREDENTIAL_ERRORS: [&str; 14] = [
     "InvalidSignatureException",
     "MissingAuthenticationToken",
     "MissingAuthenticationTokenException",
+    "NotAuthorized",
     "OptInRequired",
     "RequestExpired",
     "SignatureDoesNotMatch",
@@ -349,7 +350,7 @@ fn classify_refused_identity(context: &RequestContext<'_>, lowercase_text: &str)
 /// The problem that the response to `GetAccount` shows, if any
 /// (<https://docs.aws.amazon.com/ses/latest/APIReference-V2/API_GetAccount.html>).
 fn account_fault(account: &Value) -> Option<CheckFinding> {
-    if account["SendingEnabled"] == false {
+    if account["SendingEnabled"] == false || account["EnforcementStatus"] == "SHUTDOWN" {
         return Some(CheckFinding::misconfigured(HealthCause::ACCOUNT_BLOCKED));
     }
     if account["ProductionAccessEnabled"] == false {
