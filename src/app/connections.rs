@@ -87,7 +87,7 @@ async fn test_provider(
 ) -> (String, Vec<CheckStep>) {
     let email = build_test_message(settings, name, addresses).ok().flatten().filter(|_| is_suppressed.is_some());
     let mut steps = match registry::build(name, provider) {
-        Ok(adapter) => test_unrecorded(&*adapter, email, is_suppressed == Some(true)).await,
+        Ok(adapter) => test_unrecorded(&*adapter, settings, email, is_suppressed == Some(true)).await,
         Err(error) => vec![CheckStep::new("settings", StepResult::Failed, error.to_string())],
     };
     if addresses.is_some() && is_suppressed.is_none() {

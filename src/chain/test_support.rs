@@ -153,7 +153,13 @@ impl Provider for MockProvider {
                 ProviderSignal::Misconfigured | ProviderSignal::Failing { .. } => StepResult::Failed,
                 _ => StepResult::Inconclusive,
             };
-            Check { steps: vec![CheckStep::new("login", result, "")], signal, cause: None, backoff: None }
+            Check {
+                steps: vec![CheckStep::new("login", result, "")],
+                signal,
+                cause: None,
+                backoff: None,
+                domains: crate::delivery::SenderDomains::default(),
+            }
         })
     }
 

@@ -12,6 +12,7 @@ mod refused_logins;
 mod report;
 mod requests;
 mod schedule;
+mod sender_domains;
 mod steps;
 
 use std::sync::Arc;
@@ -77,7 +78,7 @@ impl Checker {
         // If a first check passes, `save_check` records that as proof that this process's settings are right. A check
         // that retries a refused login proves the same if it passes, so it is saved as a first check too.
         let is_first = is_first || has_stopped_logins(&**adapter);
-        let check = steps::check(&**adapter).await;
+        let check = steps::check(&**adapter, &self.settings()).await;
         self.providers.record_check(adapter, &check);
         // Store the number of refused logins first. Once the result is saved, other processes may claim the next check,
         // and they need that number to decide whether they may log in.

@@ -9,10 +9,15 @@ use futures_util::FutureExt as _;
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};
 
-use super::direct_send::{DirectSendError, DirectSender};
+use super::{
+    direct_send::{DirectSendError, DirectSender},
+    sender_domains::with_domain_step,
+};
 use crate::{
     config::{self, Settings},
-    delivery::{Check, CheckStep, HealthCause, Outcome, OutcomeClass, ProviderSignal, StepResult, TestAddresses},
+    delivery::{
+        Check, CheckStep, HealthCause, Outcome, OutcomeClass, ProviderSignal, SenderDomains, StepResult, TestAddresses,
+    },
     message::{ClientId, Message, RecipientIndex, mime::MimeCache},
     policy::{Draft, DraftMailbox, Policy, Violations},
     provider::{CHECK_TIMEOUT, ConversionCache, OtherRecipients, Provider, SendRequest},
@@ -105,11 +110,12 @@ fn all_sender_domains(settings: &Settings) -> Vec<String> {
 /// database.
 pub(crate) async fn test_unrecorded(
     adapter: &dyn Provider,
+    settings: &Settings,
     email: Option<Message>,
     is_suppressed: bool,
 ) -> Vec<CheckStep> {
     let deadline = Instant::now() + TEST_TIMEOUT;
-    let mut steps = check(adapter).await.steps;
+    let mut steps = check(adapter, settings).await.steps;
     if let Some(message) = email {
         steps.push(match no_time_for_email_step(deadline) {
             Some(step) => step,
@@ -132,9 +138,9 @@ pub(super) fn database_unavailable_step(error: &StoreError) -> CheckStep {
     CheckStep::new(EMAIL_STEP, StepResult::Failed, "not sent: the database is not available")
 }
 
-pub(super) async fn check(adapter: &dyn Provider) -> Check {
+pub(super) async fn check(adapter: &dyn Provider, settings: &Settings) -> Check {
     match timeout(TEST_TIMEOUT, AssertUnwindSafe(async { adapter.check().await }).catch_unwind()).await {
-        Ok(Ok(check)) => check,
+        Ok(Ok(check)) => with_domain_step(check, settings),
         Ok(Err(_)) => unfinished_check(StepResult::Inconclusive, "the adapter panicked".to_owned(), None),
         Err(_) => {
             let detail = format!("the provider did not complete the check within {} s", TEST_TIMEOUT.as_secs());
@@ -150,6 +156,7 @@ fn unfinished_check(result: StepResult, detail: String, cause: Option<HealthCaus
         signal: ProviderSignal::Neutral,
         cause,
         backoff: None,
+        domains: SenderDomains::default(),
     }
 }
 

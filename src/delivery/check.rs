@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::{HealthCause, ProviderSignal};
+use crate::message::EmailAddress;
 
 /// The result of checking a provider.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,6 +18,26 @@ pub struct Check {
     pub cause: Option<HealthCause>,
     /// How long to wait before the next check. It is set if our credentials lack the permission for a check.
     pub backoff: Option<Duration>,
+    /// What the provider's answer says about the account's sender domains.
+    pub domains: SenderDomains,
+}
+
+/// The state of an account's sender domains. The default says nothing against any domain.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SenderDomains {
+    /// The domains that may not send, each with the provider's word for its state.
+    pub unusable: Vec<(String, String)>,
+    /// Whether the account has other domains, which may send or which the answer does not list.
+    pub has_others: bool,
+}
+
+impl SenderDomains {
+    /// Adds a domain in the form that addresses have. A name that is not a domain is ignored, since it would be logged.
+    pub(crate) fn add_unusable(&mut self, name: &str, state: &str) {
+        if let Ok(address) = EmailAddress::parse(&format!("a@{name}")) {
+            self.unusable.push((address.domain().to_owned(), state.to_owned()));
+        }
+    }
 }
 
 impl Check {

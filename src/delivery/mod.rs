@@ -49,7 +49,7 @@ mod transition;
 
 pub use crate::config::Growth;
 pub use cause::HealthCause;
-pub use check::{Check, NoticeEmail, StepResult, TestAddresses};
+pub use check::{Check, NoticeEmail, SenderDomains, StepResult, TestAddresses};
 pub(crate) use check::{CheckStep, ProviderRequest};
 pub use events::{
     Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, SuppressionReason,

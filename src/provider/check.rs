@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::{
     credentials::CredentialError,
-    delivery::{Check, CheckStep, HealthCause, ProviderSignal, StepResult, Verdict},
+    delivery::{Check, CheckStep, HealthCause, ProviderSignal, SenderDomains, StepResult, Verdict},
 };
 
 /// The longest wait for the result of a check. Shorter timeouts in the settings apply too.
@@ -27,6 +27,7 @@ pub(super) struct CheckFinding {
     pub(super) cause: Option<HealthCause>,
     /// How long to wait before the next check; see [`Check::backoff`].
     pub(super) backoff: Option<Duration>,
+    pub(super) domains: SenderDomains,
 }
 
 impl CheckFinding {
@@ -38,6 +39,7 @@ impl CheckFinding {
             signal: ProviderSignal::Healthy,
             cause: None,
             backoff: None,
+            domains: SenderDomains::default(),
         }
     }
 
@@ -85,7 +87,13 @@ impl CheckFinding {
         let earlier = steps.into_iter().take_while(|(step, _)| *step != name);
         let passed = earlier.map(|(name, detail)| CheckStep::new(name, StepResult::Passed, detail));
         let last = CheckStep::new(name, self.result, self.detail);
-        Check { steps: passed.chain([last]).collect(), signal: self.signal, cause: self.cause, backoff: self.backoff }
+        Check {
+            steps: passed.chain([last]).collect(),
+            signal: self.signal,
+            cause: self.cause,
+            backoff: self.backoff,
+            domains: self.domains,
+        }
     }
 }
 

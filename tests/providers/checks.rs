@@ -91,7 +91,7 @@ async fn mailgun_gets_an_empty_message_or_is_asked_for_its_domains() {
         (403, r#"{"message":"Forbidden"}"#, UNCLEAR),
         (404, "", REFUSED),
     ];
-    assert_checks(&mailgun::SUBJECT, "GET /v4/domains?limit=1", &answers).await;
+    assert_checks(&mailgun::SUBJECT, "GET /v4/domains?limit=50", &answers).await;
     let answers = [(400, r#"{"message":"from parameter is missing"}"#, REFUSED), (401, "Forbidden", NOT_SET_UP)];
     assert_checks(&MAILGUN_IN_SANDBOX, "POST /v3/sandbox1a.mailgun.org/messages", &answers).await;
 }

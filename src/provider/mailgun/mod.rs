@@ -23,7 +23,7 @@ use super::{
 };
 use crate::{
     config::{ApiProvider, MailgunRegion},
-    delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, StepResult},
+    delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, SenderDomains, StepResult},
     message::{EmailAddress, Requirement},
     outbound::{ApiResponse, Request, SettingsError, api_key, authorization_header, body::MultipartForm},
 };
@@ -32,6 +32,9 @@ use crate::{
 const WRONG_PATH: HealthCause = HealthCause::new("url has a wrong path");
 
 const SANDBOX_DOMAIN: &str = "the domain is a sandbox, which sends only to authorized recipients";
+
+/// How many domains a check lists. Many more would exceed the size limit of a response.
+const DOMAINS_IN_CHECK: &str = "50";
 
 pub(super) struct Mailgun {
     endpoint: ApiEndpoint,
@@ -152,7 +155,7 @@ impl Api for Mailgun {
     fn check_request(&self) -> Request {
         let Some(domain) = &self.domain else {
             let mut request = self.endpoint.get(&["v4", "domains"]);
-            request.url.query_pairs_mut().append_pair("limit", "1");
+            request.url.query_pairs_mut().append_pair("limit", DOMAINS_IN_CHECK);
             return request;
         };
         self.post(domain, MultipartForm::new("postrider-check".to_owned()).field("o:testmode", "yes"), "messages")
@@ -166,6 +169,7 @@ impl Api for Mailgun {
             (Some(domain), 400) if is_key_accepted && is_sandbox(domain) => CheckFinding::sandbox(SANDBOX_DOMAIN),
             (Some(_), 400) if is_key_accepted => CheckFinding::passed("the key is accepted"),
             (None, 200) if only_domain.is_some_and(is_sandbox) => CheckFinding::sandbox(SANDBOX_DOMAIN),
+            (None, 200) => CheckFinding { domains: sender_domains(&json), ..default_finding },
             // A valid key that may only send for one domain gets the same 401 as a wrong key. So the signal is only
             // `Refusing`, and emails are still tried.
             (None, 401) => CheckFinding { signal: ProviderSignal::Refusing, ..default_finding }
@@ -186,6 +190,22 @@ impl Api for Mailgun {
         let lists = ["bounces", "complaints", "unsubscribes"];
         Some(Ok(lists.map(|list| self.endpoint.delete(&["v3", domain, list], address)).into()))
     }
+}
+
+/// Reads the list of domains. The sandbox domain does not count, since it cannot send to everybody.
+fn sender_domains(list: &serde_json::Value) -> SenderDomains {
+    let items = list["items"].as_array().map(Vec::as_slice).unwrap_or_default();
+    let has_more = list["total_count"].as_u64().is_some_and(|count| count > items.len() as u64);
+    let mut domains = SenderDomains { unusable: Vec::new(), has_others: has_more };
+    for domain in items {
+        let Some(name) = domain["name"].as_str().filter(|name| !is_sandbox(name)) else { continue };
+        match domain["state"].as_str() {
+            Some(state @ ("unverified" | "disabled")) => domains.add_unusable(name, state),
+            _ if domain["is_disabled"] == true => domains.add_unusable(name, "disabled"),
+            _ => domains.has_others = true,
+        }
+    }
+    domains
 }
 
 /// Whether this is the domain that each account gets for testing.

@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     config::ApiProvider,
-    delivery::{HealthCause, OutcomeClass},
+    delivery::{HealthCause, OutcomeClass, SenderDomains},
     message::{Attachment, EmailAddress, Mailbox},
     outbound::{ApiResponse, Request, SettingsError, api_key, authorization_header, body::JsonAttachments},
 };
@@ -133,13 +133,29 @@ impl Api for Resend {
             Some(json) if response.status == 401 && json["name"] == "restricted_api_key" => {
                 CheckFinding::passed("the key is valid, and may only send")
             }
-            _ => default_finding,
+            Some(json) => CheckFinding { domains: sender_domains(&json), ..default_finding },
+            None => default_finding,
         }
     }
 
     fn removal_requests(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
         Some(Ok(vec![self.0.delete(&["suppressions"], address)]))
     }
+}
+
+/// Reads the list of domains (<https://resend.com/docs/api-reference/domains/list-domains>). A domain that is partly
+/// verified, or has a temporary failure, may still be able to send.
+fn sender_domains(list: &Value) -> SenderDomains {
+    let mut domains = SenderDomains { unusable: Vec::new(), has_others: list["has_more"] == true };
+    for domain in list["data"].as_array().into_iter().flatten() {
+        let Some(name) = domain["name"].as_str() else { continue };
+        match domain["status"].as_str() {
+            Some(status @ ("failed" | "pending" | "not_started")) => domains.add_unusable(name, status),
+            _ if domain["capabilities"]["sending"] == "disabled" => domains.add_unusable(name, "disabled"),
+            _ => domains.has_others = true,
+        }
+    }
+    domains
 }
 
 fn mailboxes<'a>(list: impl IntoIterator<Item = &'a Mailbox>) -> Value {
