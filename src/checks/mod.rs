@@ -1,5 +1,5 @@
 //! Finds out whether providers work before they are needed. It uses checks, which send no email, and test emails. A
-//! *test* is a check, optionally followed by a test email.
+//! *test* is a check, optionally followed by a test email. In a *full test*, that email has every field.
 //!
 //! `steps.rs` talks to the provider, and [`Checker`] records the results. `due.rs` and `refused_logins.rs` decide what
 //! is due, `schedule.rs` starts it, and `report.rs` logs and exports the results. [`crate::provider_health::Evidence`]
@@ -7,6 +7,7 @@
 
 mod direct_send;
 mod due;
+mod full_email;
 mod notices;
 mod refused_logins;
 mod report;
@@ -22,7 +23,7 @@ use tokio::time::Instant;
 use crate::{
     chain::ManagedProviders,
     config::{Reloadable, Settings},
-    delivery::{Check, CheckStep, StepResult, TestAddresses},
+    delivery::{Check, CheckStep, StepResult, TestEmail, TestEmailKind},
     message::MessageId,
     provider::{LoginGate, Provider},
     provider_health::registry::ProviderRegistry,
@@ -58,16 +59,24 @@ impl Checker {
 
     /// Checks a provider immediately, and sends a test email if `email` is set. Returns `None` if this process does not
     /// have the provider.
-    pub async fn test(&self, provider: &str, email: Option<&TestAddresses>) -> Option<Vec<CheckStep>> {
+    pub(crate) async fn test(&self, provider: &str, email: Option<&TestEmail>) -> Option<Vec<CheckStep>> {
         let adapter = self.providers.adapters().into_iter().find(|adapter| adapter.name().as_str() == provider)?;
         let deadline = Instant::now() + steps::TEST_TIMEOUT;
         let mut steps = self.check(&adapter, false).await.steps;
-        let Some(addresses) = email else { return Some(steps) };
+        let Some(email) = email else { return Some(steps) };
         if let Some(step) = steps::no_time_for_email_step(deadline) {
             steps.push(step);
         } else {
-            let result = self.send_test_email(&*adapter, addresses, deadline).await;
+            let result = self.send_test_email(&*adapter, email, deadline).await;
             steps.extend(result.unwrap_or_else(|error| vec![steps::database_unavailable_step(&error)]));
+        }
+        if let TestEmailKind::Full(_) = email.kind
+            && let Some(step) = steps.iter_mut().find(|step| step.name == steps::EMAIL_STEP)
+        {
+            CheckStep::FULL_EMAIL.clone_into(&mut step.name);
+            if step.result == StepResult::Passed {
+                steps.extend(full_email::remaining_steps(adapter.capabilities()));
+            }
         }
         Some(steps)
     }
@@ -110,12 +119,15 @@ impl Checker {
     async fn send_test_email(
         &self,
         adapter: &dyn Provider,
-        addresses: &TestAddresses,
+        TestEmail { addresses, kind }: &TestEmail,
         deadline: Instant,
     ) -> Result<Vec<CheckStep>, StoreError> {
         let (settings, checks, name) = (self.settings(), &self.store.checks, adapter.name());
         let now = self.store.database.clock().now();
-        let message = test_message(&settings, name.as_str(), addresses, now);
+        let message = match *kind {
+            TestEmailKind::Plain => test_message(&settings, name.as_str(), addresses, now),
+            TestEmailKind::Full(id) => full_email::message(&settings, adapter, addresses, id, now),
+        };
         let id = message.as_ref().map_or_else(|_| MessageId::new_at(now), |message| message.id);
         let is_suppressed = match &message {
             Ok(message) => !self.store.suppressions.suppressed(message).await?.0.is_empty(),
@@ -123,7 +135,7 @@ impl Checker {
         };
         checks.add_test_email(id, name, addresses).await?;
         let sender = DirectSender::new(adapter, &settings, Some(&self.store.outbox));
-        let TestEmailResult { answer, step } = steps::send(sender, message, is_suppressed, deadline).await;
+        let TestEmailResult { answer, step } = steps::send(sender, message, *kind, is_suppressed, deadline).await;
         let mut steps = vec![step];
         let Some(mut answer) = answer else {
             tracing::warn!(
@@ -139,7 +151,7 @@ impl Checker {
             *awaited_until = Some(self.store.database.clock().now() + limit);
             let limit = humantime::format_duration(limit);
             let detail = format!("the provider counts as failing unless it reports the delivery within {limit}");
-            steps.push(CheckStep::new("delivery", StepResult::Inconclusive, detail));
+            steps.push(CheckStep::new(CheckStep::DELIVERY, StepResult::Inconclusive, detail));
         }
         if let Err(error) = checks.finish_test_email(id, &answer, &steps[0].detail).await {
             tracing::warn!(provider = name.as_str(), %error, "the result of a test email was not recorded");

@@ -29,7 +29,7 @@ use super::{
 use crate::{
     chain::ProviderInUse,
     config::{self, AccountFingerprint, Settings},
-    delivery::{ProviderName, TestAddresses},
+    delivery::{ProviderName, TestAddresses, TestEmail, TestEmailKind},
     provider::{LoginGate, Provider},
     provider_health::ProviderMode,
     store::{Notifier, ProviderRecord, StoreError},
@@ -249,8 +249,8 @@ impl Schedule {
         {
             let (checker, adapter) = (self.checker.clone(), adapter.clone());
             self.tasks.spawn(async move {
-                let (addresses, deadline) = (TestAddresses { from, to }, Instant::now() + TEST_TIMEOUT);
-                if let Err(error) = checker.send_test_email(&*adapter, &addresses, deadline).await {
+                let email = TestEmail { addresses: TestAddresses { from, to }, kind: TestEmailKind::Plain };
+                if let Err(error) = checker.send_test_email(&*adapter, &email, Instant::now() + TEST_TIMEOUT).await {
                     tracing::warn!(provider = adapter.name().as_str(), %error, "a test email was not sent");
                 }
             });

@@ -17,6 +17,7 @@ use crate::{
     config::{self, Settings},
     delivery::{
         Check, CheckStep, HealthCause, Outcome, OutcomeClass, ProviderSignal, SenderDomains, StepResult, TestAddresses,
+        TestEmailKind,
     },
     message::{ClientId, Message, RecipientIndex, mime::MimeCache},
     policy::{Draft, DraftMailbox, Policy, Violations},
@@ -35,12 +36,12 @@ const MIN_TIME_FOR_EMAIL: Duration = Duration::from_secs(10);
 /// The client name of test emails and notices.
 const CLIENT: &str = "postrider";
 
-const EMAIL_STEP: &str = "email";
+pub(super) const EMAIL_STEP: &str = "email";
 
 /// The result of sending a test email.
 pub(super) struct TestEmailResult {
-    /// The result to record for the provider. It is `None` if the email failed because of its addresses or the daily
-    /// limit, which says nothing about the provider.
+    /// The result to record for the provider. It is `None` if the email failed because of its addresses, its fields or
+    /// the daily limit, which says nothing about the provider.
     pub(super) answer: Option<TestEmailAnswer>,
     pub(super) step: CheckStep,
 }
@@ -119,7 +120,10 @@ pub(crate) async fn test_unrecorded(
     if let Some(message) = email {
         steps.push(match no_time_for_email_step(deadline) {
             Some(step) => step,
-            None => send(DirectSender::uncounted(adapter), Ok(message), is_suppressed, deadline).await.step,
+            None => {
+                let sender = DirectSender::uncounted(adapter);
+                send(sender, Ok(message), TestEmailKind::Plain, is_suppressed, deadline).await.step
+            }
         });
     }
     steps
@@ -163,6 +167,7 @@ fn unfinished_check(result: StepResult, detail: String, cause: Option<HealthCaus
 pub(super) async fn send(
     sender: DirectSender<'_>,
     message: Result<Message, Violations>,
+    kind: TestEmailKind,
     is_suppressed: bool,
     deadline: Instant,
 ) -> TestEmailResult {
@@ -171,7 +176,13 @@ pub(super) async fn send(
         Ok(message) => message,
         Err(violations) => return TestEmailResult::not_sent(&violations.summary()),
     };
-    let recipients = vec![RecipientIndex(0)];
+    let mut recipients: Vec<RecipientIndex> =
+        (0..=u16::MAX).take(message.email.recipient_count()).map(RecipientIndex).collect();
+    // All recipients have the same address, which some servers refuse twice in an envelope. Only the last one is kept,
+    // so the email of a full test arrives through its Bcc.
+    if sender.adapter.capabilities().separate_envelope {
+        recipients = recipients.pop().into_iter().collect();
+    }
     if let Some(missing) =
         sender.adapter.capabilities().missing(&message.email, &recipients, OtherRecipients::NoneOrRejected)
     {
@@ -186,7 +197,7 @@ pub(super) async fn send(
         traceparent: String::new(),
     };
     match sender.send(request).await {
-        Ok(outcome) => classify_outcome(outcome),
+        Ok(outcome) => classify_outcome(outcome, kind),
         Err(error @ DirectSendError::DailyLimit) => TestEmailResult::not_sent(&error.to_string()),
         Err(error @ DirectSendError::Panicked) => {
             TestEmailResult::failed(FailureKind::Outage, "panic", error.to_string())
@@ -194,7 +205,7 @@ pub(super) async fn send(
     }
 }
 
-fn classify_outcome(outcome: Outcome) -> TestEmailResult {
+fn classify_outcome(outcome: Outcome, email_kind: TestEmailKind) -> TestEmailResult {
     let verdict = outcome.overall_verdict();
     let reply = verdict.map(|verdict| format!("{} {}", verdict.code, verdict.detail)).unwrap_or_default();
     match (verdict.map(|verdict| verdict.class), FailureKind::from_outcome(&outcome)) {
@@ -206,6 +217,10 @@ fn classify_outcome(outcome: Outcome) -> TestEmailResult {
             }),
         },
         (Some(OutcomeClass::RecipientRejected), None) => TestEmailResult::failed_for_address(reply.trim()),
+        // The provider may refuse just one of the many fields, and still work for other emails.
+        (Some(OutcomeClass::Declined | OutcomeClass::MessageRejected), None) if email_kind != TestEmailKind::Plain => {
+            TestEmailResult::failed_for_address(reply.trim())
+        }
         (_, kind) => {
             let cause = outcome.health_cause();
             let cause = cause.as_ref().map_or("no cause is known", HealthCause::as_str);

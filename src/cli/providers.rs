@@ -1,18 +1,28 @@
 //! `postrider providers`: lists providers, sets their mode, and tests them. It also formats the steps of a test.
 
+use std::time::Duration;
+
 use clap::{Args, Subcommand, ValueEnum, builder::NonEmptyStringValueParser};
 use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
 
 use super::{
     CommandError, ExitStatus,
-    connection::{ConnectionOptions, OperatorClient},
-    output::{Format, cell, table},
+    connection::{ConnectionOptions, OperatorClient, seconds_parser},
+    output::{Format, cell, clear_progress, show_progress, table},
     status::{enum_name, or_null, time_text},
 };
-use crate::proto::v1::{
-    EventCause, ListProvidersRequest, ListProvidersResponse, Provider, ProviderChain, ProviderCondition,
-    ProviderDemotion, ProviderMode, ProviderTest, SetProviderModeRequest, TestProviderRequest, TestStep,
+use crate::{
+    delivery::CheckStep,
+    proto::v1::{
+        EventCause, GetTestDeliveryRequest, ListProvidersRequest, ListProvidersResponse, Provider, ProviderChain,
+        ProviderCondition, ProviderDemotion, ProviderMode, ProviderTest, SetProviderModeRequest, TestProviderRequest,
+        TestStep, TestStepResult,
+    },
 };
+
+/// How often a full test asks for the delivery of its email.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Show the state of each provider, test providers, or turn one off or on.
 #[derive(Debug, Args)]
@@ -21,6 +31,7 @@ Examples:
   postrider providers
   postrider providers test
   postrider providers test backup --from shop@example.com --to ops@example.com
+  postrider providers test backup --full --from shop@example.com --to ops@example.com
   postrider providers set primary off
   postrider providers set primary on")]
 pub(super) struct Providers {
@@ -43,13 +54,24 @@ enum ProvidersAction {
         mode: ModeArg,
     },
     /// Check providers now and print each step. Exits with 1 if a step fails.
-    Test {
-        /// Name of the provider in the settings. Default: all providers.
-        #[arg(value_parser = NonEmptyStringValueParser::new())]
-        name: Option<String>,
-        #[command(flatten)]
-        email: TestEmailOptions,
-    },
+    Test(TestOptions),
+}
+
+#[derive(Debug, Args)]
+struct TestOptions {
+    /// Name of the provider in the settings. Default: all providers.
+    #[arg(value_parser = NonEmptyStringValueParser::new())]
+    name: Option<String>,
+    #[command(flatten)]
+    email: TestEmailOptions,
+    /// Send an email with every field, and wait for its delivery.
+    ///
+    /// The addresses default to the settings checks.from and checks.to.
+    #[arg(long, requires = "name")]
+    full: bool,
+    /// How long --full waits for the delivery.
+    #[arg(long, requires = "full", default_value_t = 60, value_name = "SECONDS", value_parser = seconds_parser(0))]
+    wait: u64,
 }
 
 /// The options for a test email.
@@ -100,33 +122,78 @@ impl Providers {
                 let provider = client.set_provider_mode(self.service.request(request)).await?.into_inner().provider;
                 ListProvidersResponse { providers: provider.into_iter().collect(), chains: Vec::new() }
             }
-            Some(ProvidersAction::Test { name, email }) => return self.test(&mut client, name.as_deref(), email).await,
+            Some(ProvidersAction::Test(options)) => return self.test(&mut client, options).await,
         };
         let json = response.providers.iter().map(|provider| provider_json(provider, &response.chains)).collect();
         self.format.print(&json, &providers_text(&response))?;
         Ok(ExitStatus::Done)
     }
 
-    async fn test(
-        &self,
-        client: &mut OperatorClient,
-        name: Option<&str>,
-        email: &TestEmailOptions,
-    ) -> Result<ExitStatus, CommandError> {
-        let (from, to) = email.addresses().unwrap_or_default();
-        let request = TestProviderRequest { provider: name.unwrap_or_default().to_owned(), from, to };
-        let tests = client.test_provider(self.service.request(request)).await?.into_inner().tests;
+    async fn test(&self, client: &mut OperatorClient, options: &TestOptions) -> Result<ExitStatus, CommandError> {
+        let (from, to) = options.email.addresses().unwrap_or_default();
+        let provider = options.name.clone().unwrap_or_default();
+        let request = TestProviderRequest { provider, from, to, full: options.full };
+        let mut tests = client.test_provider(self.service.request(request)).await?.into_inner().tests;
+        for test in &mut tests {
+            if !test.full_email_id.is_empty() {
+                let delivery = self.wait_for_delivery(client, &test.full_email_id, options.wait).await;
+                clear_progress();
+                test.steps.retain(|step| step.name != CheckStep::DELIVERY);
+                add_step(test, delivery);
+            } else if options.full && test.steps.iter().all(|step| step.name != CheckStep::FULL_EMAIL) {
+                add_step(test, failed_step(CheckStep::FULL_EMAIL, "not sent: the server's version has no full test"));
+            }
+        }
 
-        let mut rows = Vec::new();
-        for test in &tests {
-            for step in &test.steps {
+        self.format.print(&tests.iter().map(test_json).collect(), &tests_text(&tests))?;
+        exit_status_of_tests(tests.iter().filter(|test| test.failed).map(|test| test.provider.as_str()))
+    }
+
+    /// Returns the step "delivery" when no event is expected any more, or after this many seconds.
+    async fn wait_for_delivery(&self, client: &mut OperatorClient, id: &str, seconds: u64) -> TestStep {
+        let deadline = Instant::now() + Duration::from_secs(seconds);
+        loop {
+            let request = GetTestDeliveryRequest { message_id: id.to_owned() };
+            let delivery = match client.get_test_delivery(self.service.request(request)).await {
+                Ok(response) => response.into_inner(),
+                Err(error) => return failed_step(CheckStep::DELIVERY, &format!("not known: {}", error.message())),
+            };
+            if !delivery.awaited || Instant::now() >= deadline {
+                return delivery.step.unwrap_or_default();
+            }
+            show_progress(&format!("waiting up to {seconds} s for the provider's event"));
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+}
+
+fn failed_step(name: &str, detail: &str) -> TestStep {
+    TestStep { name: name.to_owned(), result: TestStepResult::Failed.into(), detail: detail.to_owned() }
+}
+
+fn add_step(test: &mut ProviderTest, step: TestStep) {
+    test.failed |= step.result() == TestStepResult::Failed;
+    test.steps.push(step);
+}
+
+/// Formats the table of steps, followed by what to look for in the inbox.
+fn tests_text(tests: &[ProviderTest]) -> String {
+    let mut rows = Vec::new();
+    let mut inbox = Vec::new();
+    for test in tests {
+        for step in &test.steps {
+            if step.name == CheckStep::INBOX {
+                inbox.push(step.detail.as_str());
+            } else {
                 rows.push([test.provider.clone(), step.name.clone(), step_result(step), cell(&step.detail)]);
             }
         }
-        let text = table(["PROVIDER", "STEP", "RESULT", "DETAIL"], rows);
-        self.format.print(&tests.iter().map(test_json).collect(), &text)?;
-        exit_status_of_tests(tests.iter().filter(|test| test.failed).map(|test| test.provider.as_str()))
     }
+    let steps = table(["PROVIDER", "STEP", "RESULT", "DETAIL"], rows);
+    if inbox.is_empty() {
+        return steps;
+    }
+    format!("{steps}\nOpen the email, and check that:\n- {}\n", inbox.join("\n- "))
 }
 
 /// Returns an error that lists the names in `failed`, or success if there are none.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{HealthCause, ProviderSignal};
-use crate::message::EmailAddress;
+use crate::message::{EmailAddress, MessageId};
 
 /// The result of checking a provider.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -70,6 +70,13 @@ pub struct CheckStep {
 }
 
 impl CheckStep {
+    /// The step that sends the email of a full test. An answer without it comes from a version that has no full test.
+    pub(crate) const FULL_EMAIL: &'static str = "full email";
+    /// The step that tells whether the provider has reported the delivery of a test email.
+    pub(crate) const DELIVERY: &'static str = "delivery";
+    /// A step of a full test that names something to look for in the inbox.
+    pub(crate) const INBOX: &'static str = "inbox";
+
     pub fn new(name: &str, result: StepResult, detail: impl Into<String>) -> Self {
         Self { name: name.to_owned(), result, detail: detail.into() }
     }
@@ -80,6 +87,21 @@ impl CheckStep {
 pub struct TestAddresses {
     pub from: String,
     pub to: String,
+}
+
+/// A test email to send.
+#[derive(Clone)]
+pub(crate) struct TestEmail {
+    pub addresses: TestAddresses,
+    pub kind: TestEmailKind,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TestEmailKind {
+    /// One line of text.
+    Plain,
+    /// Every field that the provider can carry. The email gets this ID, by which its delivery is looked up.
+    Full(MessageId),
 }
 
 /// The email of a notice about problems.
@@ -94,8 +116,8 @@ pub struct NoticeEmail {
 
 /// A request that one process makes to another process, which is able to send through the provider.
 pub(crate) enum ProviderRequest {
-    /// Check the provider, and send a test email if addresses are given.
-    Test(Option<TestAddresses>),
+    /// Check the provider, and send a test email if one is given.
+    Test(Option<TestEmail>),
     /// Send this notice through the provider.
     Notice(NoticeEmail),
 }

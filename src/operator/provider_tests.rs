@@ -6,18 +6,47 @@ use futures_util::future::try_join_all;
 use super::{Error, Operator, audit::target, input};
 use crate::{
     checks::{ask_another_process, test_message},
-    delivery::{CheckStep, ProviderRequest, StepResult, TestAddresses},
+    delivery::{CheckStep, ProviderRequest, StepResult, TestAddresses, TestEmail, TestEmailKind},
+    message::MessageId,
     policy::Violations,
+    status::NotFound,
     store::{Actor, AuditAction, AuditTarget},
 };
+
+const NO_EVENT_YET: &str =
+    "no event yet: check the provider's webhook. Without one within events.report_timeout, it counts as failing";
 
 /// The result of testing one provider.
 pub(crate) struct ProviderTest {
     pub provider: String,
     pub steps: Vec<CheckStep>,
+    /// The ID of the email of a full test, if the provider has accepted it.
+    pub full_email_id: Option<MessageId>,
+}
+
+/// What the provider has reported about a test email.
+pub(crate) struct TestDelivery {
+    pub step: CheckStep,
+    /// Whether an event is still expected.
+    pub is_awaited: bool,
 }
 
 impl ProviderTest {
+    /// Adds a failed step if a full test was requested, but the steps are not those of one.
+    fn new(provider: String, mut steps: Vec<CheckStep>, email: Option<&TestEmail>) -> Self {
+        let mut full_email_id = None;
+        if let Some(TestEmailKind::Full(id)) = email.map(|email| email.kind) {
+            match steps.iter().find(|step| step.name == CheckStep::FULL_EMAIL) {
+                Some(step) => full_email_id = (step.result == StepResult::Passed).then_some(id),
+                None => {
+                    let detail = "no process has confirmed it; one of an older version sends a plain email instead";
+                    steps.push(CheckStep::new(CheckStep::FULL_EMAIL, StepResult::Failed, detail));
+                }
+            }
+        }
+        Self { provider, steps, full_email_id }
+    }
+
     pub(crate) fn has_failed(&self) -> bool {
         self.steps.iter().any(|step| step.result == StepResult::Failed)
     }
@@ -33,12 +62,63 @@ impl Operator {
         from: &str,
         to: &str,
     ) -> Result<Vec<ProviderTest>, Error> {
-        let email = self.read_test_addresses(from, to)?;
+        let addresses = self.read_test_addresses(from, to)?;
+        let email = addresses.map(|addresses| TestEmail { addresses, kind: TestEmailKind::Plain });
+        self.run_provider_tests(actor, provider, email).await
+    }
+
+    /// Tests one provider with an email that has every field. Without addresses, those of the regular test email apply.
+    pub(crate) async fn test_provider_in_full(
+        &self,
+        actor: &Actor,
+        provider: &str,
+        from: &str,
+        to: &str,
+    ) -> Result<Vec<ProviderTest>, Error> {
+        if provider.is_empty() {
+            return Err(Error::invalid("provider", "is missing: a full test is for one provider"));
+        }
+        let settings = self.settings();
+        let (from, to) = match (&settings.checks.from, &settings.checks.to) {
+            (Some(sender), Some(recipient)) if from.is_empty() && to.is_empty() => {
+                (sender.as_str(), recipient.as_str())
+            }
+            _ => (from, to),
+        };
+        let Some(addresses) = self.read_test_addresses(from, to)? else {
+            return Err(Error::invalid("to", "is missing: a full test needs both addresses, or the setting checks.to"));
+        };
+        let kind = TestEmailKind::Full(MessageId::new_at(self.store.outbox.clock().now()));
+        self.run_provider_tests(actor, provider, Some(TestEmail { addresses, kind })).await
+    }
+
+    /// Looks up the delivery of a test email that its provider has accepted.
+    pub(crate) async fn test_delivery(&self, id: MessageId) -> Result<TestDelivery, Error> {
+        let email = self.store.checks.test_email_delivery(id).await?;
+        let email = email.ok_or(NotFound::Unknown { id, owner: "a provider test" })?;
+        let now = self.store.outbox.clock().now();
+        let is_awaited = email.delivered.is_none() && email.awaited_until.is_some_and(|until| until > now);
+        let (result, detail) = match (email.delivered, email.awaited_until) {
+            (Some(true), _) => (StepResult::Passed, "the provider has reported the delivery".to_owned()),
+            (Some(false), _) => (StepResult::Failed, format!("bounced: {}", email.bounce_reply)),
+            (None, None) => (StepResult::Inconclusive, "the provider is not set up to report deliveries".to_owned()),
+            (None, Some(_)) if is_awaited => (StepResult::Inconclusive, NO_EVENT_YET.to_owned()),
+            (None, Some(_)) => (StepResult::Failed, "no event has arrived within events.report_timeout".to_owned()),
+        };
+        Ok(TestDelivery { step: CheckStep::new(CheckStep::DELIVERY, result, detail), is_awaited })
+    }
+
+    async fn run_provider_tests(
+        &self,
+        actor: &Actor,
+        provider: &str,
+        email: Option<TestEmail>,
+    ) -> Result<Vec<ProviderTest>, Error> {
         let names = self.providers_to_test(provider).await?;
         let providers = if provider.is_empty() { "all providers".to_owned() } else { format!("provider {provider}") };
         let target = match &email {
-            Some(_) => AuditTarget {
-                address: Some(input::address("to", to)?),
+            Some(email) => AuditTarget {
+                address: Some(input::address("to", &email.addresses.to)?),
                 ..target::described(format!("{providers}: check and test email"))
             },
             None => target::described(format!("{providers}: check")),
@@ -82,18 +162,18 @@ impl Operator {
         Ok(vec![provider.to_owned()])
     }
 
-    async fn test_provider(&self, provider: String, email: Option<&TestAddresses>) -> Result<ProviderTest, Error> {
+    async fn test_provider(&self, provider: String, email: Option<&TestEmail>) -> Result<ProviderTest, Error> {
         // Only a process with the dispatch role has a checker.
         if let Some(checker) = &self.checker
             && let Some(steps) = checker.test(&provider, email).await
         {
-            return Ok(ProviderTest { provider, steps });
+            return Ok(ProviderTest::new(provider, steps, email));
         }
         let request = ProviderRequest::Test(email.cloned());
         let answer = ask_another_process(&self.store.checks, &self.notifier, &provider, &request).await?;
         let detail = "no process that sends through it has answered in time; its state may show the result later";
         let steps = answer.unwrap_or_else(|| vec![CheckStep::new("request", StepResult::Failed, detail)]);
-        Ok(ProviderTest { provider, steps })
+        Ok(ProviderTest::new(provider, steps, email))
     }
 }
 

@@ -33,6 +33,8 @@ pub struct Capabilities {
     pub repeated_headers: RepeatedHeaders,
     /// Whether a message may have no recipient in To.
     pub allows_empty_to: bool,
+    /// Whether To, Cc and Bcc may have the same address, as only the email of a full test does.
+    pub allows_duplicate_recipients: bool,
     /// Whether a message may have no subject.
     pub allows_empty_subject: bool,
     /// Whether it supports non-ASCII local parts (RFC 6531).
@@ -143,6 +145,7 @@ impl Capabilities {
             allows_non_ascii_headers: true,
             repeated_headers: RepeatedHeaders::Any,
             allows_empty_to: true,
+            allows_duplicate_recipients: true,
             allows_empty_subject: true,
             smtputf8: true,
             originals: None,

@@ -151,6 +151,7 @@ async fn each_call_needs_its_scope() {
                 "ListProblems",
                 "ListProviders",
                 "TestProvider",
+                "GetTestDelivery",
                 "TestAlerts",
                 "SetProviderMode",
                 "ListLanes",
@@ -182,7 +183,7 @@ async fn inspect_and_monitor_allow_only_their_reading_calls() {
     .await;
     let channel = lazy(&service);
     let changes = "ResendMessages CancelMessages EraseMessages RetryWebhooks AddSuppression RemoveSuppression \
-        RemoveSuppressions ImportSuppressions TestProvider TestAlerts SetProviderMode SetLaneMode";
+        RemoveSuppressions ImportSuppressions TestProvider GetTestDelivery TestAlerts SetProviderMode SetLaneMode";
     let reads = "ListMessages GetMessage ListFailedWebhooks ListSuppressions ExportSuppressions";
     // The scope that the error names for a client with read, with monitor and with inspect.
     for (part, methods, missing) in [

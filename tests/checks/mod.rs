@@ -1,6 +1,7 @@
 //! Checks of providers and test emails, in whole services.
 
 mod commands;
+mod full_test;
 mod regular;
 mod sender_domains;
 mod test_emails;
@@ -62,6 +63,6 @@ async fn becomes(service: &Caller, name: &str, condition: ProviderCondition) -> 
 }
 
 async fn test(service: &Caller, provider: &str, from: &str, to: &str) -> Result<Vec<ProviderTest>, tonic::Status> {
-    let request = TestProviderRequest { provider: provider.into(), from: from.into(), to: to.into() };
+    let request = TestProviderRequest { provider: provider.into(), from: from.into(), to: to.into(), full: false };
     Ok(operator(service).await.test_provider(request).await?.into_inner().tests)
 }

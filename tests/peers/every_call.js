@@ -108,6 +108,9 @@ async function operate(operators, { sent, waiting, failed }) {
   assert.deepEqual(providers.map(({ name, mode }) => [name, mode]), [["gateway", "PROVIDER_MODE_DRAIN"]]);
   const [test] = (await operators.TestProvider({ provider: "gateway" })).tests;
   assert.deepEqual([test.provider, test.steps[0].result], ["gateway", "TEST_STEP_RESULT_PASSED"]);
+  const full = { provider: "gateway", from: "shop@example.com", to: "ops@example.org", full: true };
+  const [{ full_email_id: message_id }] = (await operators.TestProvider(full)).tests;
+  assert.equal((await operators.GetTestDelivery({ message_id })).step.name, "delivery");
   const lane = { chain: "default", priority: "PRIORITY_BULK", client: "shop", paused: true };
   assert.equal((await operators.SetLaneMode(lane)).paused, true);
   const { lanes } = await operators.ListLanes({});

@@ -113,6 +113,10 @@ def operate(operators, sent, waiting, failed):
     equal((provider.name, provider.mode), ("gateway", operator.PROVIDER_MODE_DRAIN))
     [test] = operators.TestProvider(operator.TestProviderRequest(provider="gateway")).tests
     equal((test.failed, test.steps[0].result), (False, operator.TEST_STEP_RESULT_PASSED))
+    full = operator.TestProviderRequest(provider="gateway", full=True, to="ops@example.org")
+    setattr(full, "from", "shop@example.com")
+    [test] = operators.TestProvider(full).tests
+    equal(operators.GetTestDelivery(operator.GetTestDeliveryRequest(message_id=test.full_email_id)).awaited, False)
     lane = operator.SetLaneModeRequest(chain="default", priority=words.PRIORITY_BULK, client="shop", paused=True)
     equal(operators.SetLaneMode(lane).paused, True)
     lanes = operators.ListLanes(operator.ListLanesRequest()).lanes

@@ -79,6 +79,9 @@ async function manageProviders(call) {
   assert.deepEqual(providers.map(({ name, mode }) => [name, mode]), [["gateway", "PROVIDER_MODE_DRAIN"]]);
   const [test] = (await call("TestProvider", { provider: "gateway" })).tests;
   assert.deepEqual([test.provider, test.steps[0].result], ["gateway", "TEST_STEP_RESULT_PASSED"]);
+  const full = { provider: "gateway", from: "shop@example.com", to: "ops@example.org", full: true };
+  const [{ fullEmailId }] = (await call("TestProvider", full)).tests;
+  assert.equal((await call("GetTestDelivery", { messageId: fullEmailId })).step.name, "delivery");
   const lane = { chain: "default", priority: "PRIORITY_BULK", client: "shop", paused: true };
   assert.equal((await call("SetLaneMode", lane)).paused, true);
   const bulk = (await call("ListLanes", {})).lanes.filter(({ priority }) => priority === "PRIORITY_BULK");

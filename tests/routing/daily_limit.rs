@@ -162,7 +162,7 @@ async fn recipients_unknown_outcomes_test_emails_and_notices_count_and_refusals_
     let operator = OperatorServiceClient::new(process.channel());
     let test_email = async || {
         let (from, to) = ("shop@shop.example".to_owned(), "ops@example.org".to_owned());
-        let request = TestProviderRequest { provider: "small".into(), from, to };
+        let request = TestProviderRequest { provider: "small".into(), from, to, full: false };
         operator.clone().test_provider(request).await.unwrap().into_inner().tests.remove(0).steps.pop().unwrap().detail
     };
     let notice =

@@ -289,9 +289,22 @@ impl OperatorService for OperatorApi {
     }
 
     async fn test_provider(&self, request: Request<pb::TestProviderRequest>) -> Reply<pb::TestProviderResponse> {
-        let (actor, pb::TestProviderRequest { provider, from, to }) = split_actor(request);
-        let tests = self.operator().test_providers(&actor, &provider, &from, &to).await?;
+        let (actor, pb::TestProviderRequest { provider, from, to, full }) = split_actor(request);
+        let tests = if full {
+            self.operator().test_provider_in_full(&actor, &provider, &from, &to).await?
+        } else {
+            self.operator().test_providers(&actor, &provider, &from, &to).await?
+        };
         Ok(Response::new(pb::TestProviderResponse { tests: tests.into_iter().map(providers::test).collect() }))
+    }
+
+    async fn get_test_delivery(
+        &self,
+        request: Request<pb::GetTestDeliveryRequest>,
+    ) -> Reply<pb::GetTestDeliveryResponse> {
+        let delivery = self.operator().test_delivery(read_id(&request.get_ref().message_id)?).await?;
+        let step = Some(providers::test_step(delivery.step));
+        Ok(Response::new(pb::GetTestDeliveryResponse { step, awaited: delivery.is_awaited }))
     }
 
     async fn test_alerts(&self, request: Request<pb::TestAlertsRequest>) -> Reply<pb::TestAlertsResponse> {

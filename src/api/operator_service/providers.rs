@@ -76,10 +76,11 @@ pub(super) fn test(test: ProviderTest) -> pb::ProviderTest {
         failed: test.has_failed(),
         provider: test.provider,
         steps: test.steps.into_iter().map(test_step).collect(),
+        full_email_id: test.full_email_id.map(|id| id.to_string()).unwrap_or_default(),
     }
 }
 
-fn test_step(CheckStep { name, result, detail }: CheckStep) -> pb::TestStep {
+pub(super) fn test_step(CheckStep { name, result, detail }: CheckStep) -> pb::TestStep {
     let result = match result {
         StepResult::Passed => pb::TestStepResult::Passed,
         StepResult::Failed => pb::TestStepResult::Failed,

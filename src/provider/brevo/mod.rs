@@ -61,6 +61,7 @@ impl Api for Brevo {
             allows_non_ascii_headers: false,
             repeated_headers: RepeatedHeaders::None,
             allows_empty_to: false,
+            allows_duplicate_recipients: true,
             allows_empty_subject: false,
             smtputf8: false,
             originals: None,

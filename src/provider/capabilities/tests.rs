@@ -18,6 +18,7 @@ fn restricted() -> Capabilities {
         allows_non_ascii_headers: false,
         repeated_headers: RepeatedHeaders::None,
         allows_empty_to: false,
+        allows_duplicate_recipients: false,
         allows_empty_subject: false,
         smtputf8: false,
         originals: None,

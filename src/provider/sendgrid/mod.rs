@@ -45,6 +45,7 @@ impl Api for Sendgrid {
             allows_empty_files: false,
             repeated_headers: RepeatedHeaders::None,
             allows_empty_to: false,
+            allows_duplicate_recipients: false,
             allows_empty_subject: false,
             smtputf8: false,
             ..Capabilities::unlimited()

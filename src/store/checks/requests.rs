@@ -8,7 +8,10 @@ use uuid::Uuid;
 
 use super::CheckStore;
 use crate::{
-    delivery::{CheckStep, NoticeEmail, ProviderName, ProviderRequest, StepResult, TestAddresses},
+    delivery::{
+        CheckStep, NoticeEmail, ProviderName, ProviderRequest, StepResult, TestAddresses, TestEmail, TestEmailKind,
+    },
+    message::MessageId,
     store::{
         StoreError,
         error::{interval, unreadable},
@@ -57,13 +60,21 @@ impl CheckStore {
                 (None, Some(serde_json::to_value(StoredNotice { from, to, subject, text }).map_err(unreadable)?))
             }
         };
+        let full_email_id = match email.map(|email| email.kind) {
+            Some(TestEmailKind::Full(id)) => Some(id.as_uuid()),
+            Some(TestEmailKind::Plain) | None => None,
+        };
         let statement = sqlx::query!(
-            "insert into provider_test_request (id, provider, sender, recipient, notice) values ($1, $2, $3, $4, $5)",
+            r#"
+            insert into provider_test_request (id, provider, sender, recipient, notice, full_email_id)
+            values ($1, $2, $3, $4, $5, $6)
+            "#,
             id,
             provider,
-            email.map(|email| email.from.as_str()),
-            email.map(|email| email.to.as_str()),
-            notice
+            email.map(|email| email.addresses.from.as_str()),
+            email.map(|email| email.addresses.to.as_str()),
+            notice,
+            full_email_id
         );
         statement.execute(&self.database.general_pool).await?;
         Ok(id)
@@ -81,7 +92,7 @@ impl CheckStore {
             where provider = $1
                 and requested_at > now() - $2::interval
                 and not is_claimed
-            returning id, sender, recipient, notice
+            returning id, sender, recipient, notice, full_email_id
             "#,
             provider.as_str(),
             interval(ABANDONED_AFTER)
@@ -93,7 +104,10 @@ impl CheckStore {
                     ProviderRequest::Notice(NoticeEmail { from, to, subject, text })
                 }
                 None => {
-                    ProviderRequest::Test(row.sender.zip(row.recipient).map(|(from, to)| TestAddresses { from, to }))
+                    let full_email_id = row.full_email_id.and_then(|id| MessageId::from_uuid(id).ok());
+                    let kind = full_email_id.map_or(TestEmailKind::Plain, TestEmailKind::Full);
+                    let addresses = row.sender.zip(row.recipient).map(|(from, to)| TestAddresses { from, to });
+                    ProviderRequest::Test(addresses.map(|addresses| TestEmail { addresses, kind }))
                 }
             };
             requests.push((row.id, request));

@@ -31,6 +31,15 @@ pub enum TestEmailAnswer {
     },
 }
 
+/// What is known about the delivery of a test email.
+pub(crate) struct TestEmailDelivery {
+    /// `None` until an event reports a delivery or a bounce.
+    pub delivered: Option<bool>,
+    pub bounce_reply: String,
+    /// The deadline for that event, if one is expected.
+    pub awaited_until: Option<OffsetDateTime>,
+}
+
 impl CheckStore {
     /// Records a test email before it is sent, and removes old ones. Runs one SQL statement.
     ///
@@ -115,6 +124,19 @@ impl CheckStore {
         };
         self.database.general_pool.with_retries("provider_checks", statement).await?;
         Ok(())
+    }
+
+    /// Returns `None` if no test email with this ID was accepted. Runs one SQL statement.
+    pub(crate) async fn test_email_delivery(&self, id: MessageId) -> Result<Option<TestEmailDelivery>, StoreError> {
+        let statement = || {
+            sqlx::query_as!(
+                TestEmailDelivery,
+                "select delivered, bounce_reply, awaited_until from test_email where id = $1 and accepted",
+                id.as_uuid()
+            )
+            .fetch_optional(&self.database.general_pool)
+        };
+        self.database.general_pool.with_retries("provider_checks", statement).await
     }
 
     /// Erases the addresses and the provider's replies from all test emails that were sent from or to this address.
