@@ -185,6 +185,7 @@ async fn a_problem_of_a_mailbox_stops_the_provider_only_if_that_mailbox_sends_al
         ((403, "ErrorAccessDenied", DENIED), UNFIT, NOT_SET_UP),
         ((403, "ErrorSendAsDenied", "The user account does not have the right to send mail."), UNFIT, UNFIT),
         ((403, "ErrorExceededMessageLimit", "Daily Message/Recipient limit exceeded."), LATER, USED_UP),
+        ((423, "resourceLocked", "The resource is locked."), UNFIT, NOT_SET_UP),
         ((507, "quotaLimitReached", "No space is left."), LATER, USED_UP),
         ((400, "ErrorMessageSizeExceeded", "The message exceeds the maximum supported size."), UNFIT, UNFIT),
         ((400, "ErrorInvalidRecipients", "A message can't be sent because it contains no recipients."), UNFIT, UNFIT),

@@ -177,6 +177,7 @@ async fn each_response_has_its_outcome() {
             (400, JSON, &limit, "UNFIT_HERE MESSAGE_AT_PROVIDER 400 personalizations.0.to / healthy"),
             (400, JSON, &refusal("Bad Request", ""), "UNFIT_HERE MESSAGE_AT_PROVIDER 400 / healthy"),
             (400, "", "bad request", "UNFIT_HERE MESSAGE_AT_PROVIDER 400 / healthy"),
+            (451, JSON, &refusal("no", ""), "MISCONFIGURED ACCOUNT 451 / misconfigured"),
             (413, JSON, &refusal("payload too large", ""), "UNFIT_HERE MESSAGE_AT_PROVIDER 413 / healthy"),
             (404, JSON, &refusal("not found", ""), "MISCONFIGURED PROVIDER 404 / misconfigured"),
             (405, "", "", "MISCONFIGURED PROVIDER 405 / misconfigured"),

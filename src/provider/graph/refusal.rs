@@ -148,7 +148,7 @@ fn reason(status: u16, code: &str, text: &str) -> Reason {
         "ErrorSendAsDenied" => Reason::SendAsDenied,
         "ErrorInvalidRecipients" => Reason::InvalidRecipients,
         "ErrorMessageSizeExceeded" | "ErrorExceededMaxRecipientLimit" => Reason::EmailOverLimit,
-        _ if status == 404 => Reason::MailboxUnusable,
+        _ if status == 404 || status == 423 => Reason::MailboxUnusable,
         _ if status == 507 => Reason::MailboxQuota,
         _ if status == 509 => Reason::Throttled,
         _ => Reason::Other,

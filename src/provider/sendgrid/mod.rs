@@ -101,6 +101,7 @@ impl Api for Sendgrid {
                 let delay = response.retry_after().or_else(|| response.delay_from_header("x-ratelimit-reset"));
                 Classification::new(OutcomeClass::Throttled).with_retry_after(delay)
             }
+            451 => Classification::misconfigured(HealthCause::new("refused by the account's data residency")),
             _ if errors.is_empty() => return None,
             400 | 403 if lowercase.contains("sender identity") => Classification::sender_not_verified(),
             400 => classify_bad_request(context, &errors),
