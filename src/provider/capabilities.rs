@@ -252,28 +252,23 @@ impl Capabilities {
     /// indexes count through To, Cc and Bcc in that order.
     ///
     /// If all To recipients were rejected and the provider requires one, the Cc recipients move to To. Without a Cc
-    /// recipient, a single Bcc recipient moves there. Several Bcc recipients never move, since they must not see each
-    /// other.
+    /// recipient, each Bcc recipient is the To of a [separate request](Self::sends_separately).
     pub(super) fn to_field_end(&self, email: &Email, offered: &[RecipientIndex]) -> usize {
         let has_offered_in_to = offered.iter().any(|recipient| usize::from(recipient.0) < email.to.len());
         if self.sends_separately(email, offered) {
             email.recipient_count()
         } else if has_offered_in_to || self.allows_empty_to || self.separate_envelope || email.to.is_empty() {
             email.to.len()
-        } else if offered.len() == 1 {
-            email.recipient_count()
         } else {
             email.to.len() + email.cc.len()
         }
     }
 
     /// Whether each offered recipient gets a separate request that names it in To. This happens if the provider
-    /// requires To, and the headers of a MIME email name none of the offered recipients.
+    /// requires To, and all offered recipients are in Bcc, so that they must not see each other.
     pub(super) fn sends_separately(&self, email: &Email, offered: &[RecipientIndex]) -> bool {
         let first_bcc = email.to.len() + email.cc.len();
-        !self.allows_empty_to
-            && email.converted().is_some()
-            && offered.iter().all(|recipient| usize::from(recipient.0) >= first_bcc)
+        !self.allows_empty_to && offered.iter().all(|recipient| usize::from(recipient.0) >= first_bcc)
     }
 
     /// Whether an address in the headers or an offered recipient needs RFC 6531.

@@ -94,9 +94,12 @@ async fn the_other_recipients_get_the_email_through_a_provider_without_an_envelo
         let sent = resend.request().await.json();
         assert_eq!([&sent["to"], &sent["cc"], &sent["bcc"]], [&json!([ADA]), &json!(null), &bcc]);
     }
-    let hidden = app.send(email(GONE, &[], &[ADA, "archive@example.net"])).await;
-    app.wait(&hidden, |message| message.rounds > 0).await;
-    assert!(resend.is_quiet(), "blind copies must not see each other");
+    let hidden = [ADA, "archive@example.net"];
+    assert_eq!(send(&app, email(GONE, &[], &hidden)).await.status(), Status::SuccessSent);
+    for address in hidden {
+        let sent = resend.request().await.json();
+        assert_eq!([&sent["to"], &sent["bcc"]], [&json!([address]), &json!(null)], "they must not see each other");
+    }
     app.finish().await;
 }
 
