@@ -61,14 +61,6 @@ fn event(report: &Report<'_>) -> Value {
 }
 
 #[tokio::test]
-async fn an_empty_to_is_left_out() {
-    let mut message = to_one();
-    message.email.bcc = std::mem::take(&mut message.email.to);
-    let json = sent(&SUBJECT, message).await.0.json();
-    assert_eq!((json.get("To"), json["Bcc"].is_string()), (None, true));
-}
-
-#[tokio::test]
 async fn an_email_is_sent_as_the_api_documents_it() {
     let mut message = carried_by_all();
     message.email.attachments.push(attachment("logo.png", "image/png", Some("logo"), b"\x89PNG".to_vec()));
@@ -124,11 +116,11 @@ async fn empty_fields_are_left_out() {
 }
 
 #[tokio::test]
-async fn the_to_field_may_be_empty() {
+async fn an_empty_to_is_left_out() {
     let mut message = to_one();
     message.email.cc = std::mem::take(&mut message.email.to);
     let json = sent(&SUBJECT, message).await.0.json();
-    assert_eq!((&json["To"], &json["Cc"]), (&json!(""), &json!("\"Анна Петрова\" <anna@example.com>")));
+    assert_eq!((json.get("To"), &json["Cc"]), (None, &json!("\"Анна Петрова\" <anna@example.com>")));
 }
 
 #[tokio::test]

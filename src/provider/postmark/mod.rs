@@ -67,7 +67,7 @@ impl Api for Postmark {
             email.attachments.iter().map(|each| attachment_json(each, &mut contents)).collect();
         let json = fields::object([
             ("From", fields::mailbox(&email.from).into()),
-            ("To", fields::mailboxes(context.mailboxes(List::To, email)).into()),
+            ("To", non_empty(fields::mailboxes(context.mailboxes(List::To, email))).into()),
             ("Cc", non_empty(fields::mailboxes(context.mailboxes(List::Cc, email))).into()),
             ("Bcc", non_empty(fields::mailboxes(context.mailboxes(List::Bcc, email))).into()),
             ("ReplyTo", non_empty(fields::mailboxes(&email.reply_to)).into()),
