@@ -39,6 +39,8 @@ pub enum Repair {
     SubjectCut,
     /// The provider requires a subject.
     SubjectAdded,
+    /// The provider would evaluate a part of the subject as a template.
+    TemplateTag,
     /// The provider refuses empty attachments.
     EmptyFile,
     /// A file name was invalid, or the provider refuses its extension.
@@ -76,6 +78,7 @@ impl Repair {
             Self::TextAttached => "text attached as a file",
             Self::SubjectCut => "subject cut",
             Self::SubjectAdded => "subject added",
+            Self::TemplateTag => "template tag in the subject split",
             Self::EmptyFile => "line end added to an empty file",
             Self::FileRenamed => "file renamed",
             Self::FileZipped => "file put into a ZIP archive",

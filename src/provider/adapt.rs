@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use bytes::{BufMut as _, Bytes};
 
-use super::{AttachmentNames, Capabilities, capabilities};
+use super::{AttachmentNames, Capabilities, capabilities, template_tags};
 use crate::message::{Attachment, Email, EmailHeader, HeaderKind, Repair, Repairs};
 
 const NO_SUBJECT: &str = "(no subject)";
@@ -31,6 +31,10 @@ pub(super) fn adapt_to_limits(email: &mut Email, limits: &Capabilities) -> Repai
     if !limits.allows_empty_subject && email.subject.trim().is_empty() {
         NO_SUBJECT.clone_into(&mut email.subject);
         repairs.insert(Repair::SubjectAdded);
+    }
+    if limits.evaluates_templates && template_tags::has_tag(&email.subject) {
+        email.subject = template_tags::split_tags(&email.subject);
+        repairs.insert(Repair::TemplateTag);
     }
     if !limits.allows_empty_to && email.to.is_empty() && !email.cc.is_empty() {
         email.to = std::mem::take(&mut email.cc);

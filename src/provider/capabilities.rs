@@ -2,6 +2,7 @@
 
 use std::{collections::HashSet, time::Duration};
 
+use super::template_tags;
 use crate::message::{ConversionError, Email, EmailHeader, Mailbox, RecipientIndex, Requirement, mime};
 
 mod size;
@@ -37,6 +38,9 @@ pub struct Capabilities {
     pub allows_duplicate_recipients: bool,
     /// Whether a message may have no subject.
     pub allows_empty_subject: bool,
+    /// Whether it evaluates template tags such as `{{ name }}`. Its adapter escapes them in the bodies, but a subject
+    /// has no escapes.
+    pub evaluates_templates: bool,
     /// Whether it supports non-ASCII local parts (RFC 6531).
     pub smtputf8: bool,
     /// The highest level of MIME (`Requirement`) that the provider accepts in an original: 7-bit only, also 8-bit
@@ -117,6 +121,8 @@ pub enum MissingCapability {
     NoTo,
     #[error("does not carry a message without a subject")]
     NoSubject,
+    #[error("would evaluate {{{{, {{% or {{# in the subject as a template")]
+    TemplateTag,
     /// The provider needs the converted form of a MIME email, and there is none.
     #[error("does not take the original, which cannot be converted: {0}")]
     Conversion(ConversionError),
@@ -147,6 +153,7 @@ impl Capabilities {
             allows_empty_to: true,
             allows_duplicate_recipients: true,
             allows_empty_subject: true,
+            evaluates_templates: false,
             smtputf8: true,
             originals: None,
             idempotency: None,
@@ -191,6 +198,9 @@ impl Capabilities {
         }
         if !self.allows_empty_subject && email.subject.trim().is_empty() {
             return Some(Missing::NoSubject);
+        }
+        if self.evaluates_templates && template_tags::has_tag(&email.subject) {
+            return Some(Missing::TemplateTag);
         }
         if email.attachments.iter().any(|file| !self.attachments.allows(&file.filename)) {
             return Some(Missing::Attachment);
@@ -307,7 +317,7 @@ impl MissingCapability {
             MissingCapability::Header(_) | MissingCapability::NonAsciiHeader | MissingCapability::RepeatedHeader => {
                 "email.headers".to_owned()
             }
-            MissingCapability::NoSubject => "email.subject".to_owned(),
+            MissingCapability::NoSubject | MissingCapability::TemplateTag => "email.subject".to_owned(),
         }
     }
 }

@@ -18,6 +18,7 @@ mod sendgrid;
 mod ses;
 pub mod smtp;
 mod suppression_lists;
+mod template_tags;
 
 pub use capabilities::MissingCapability;
 pub(crate) use capabilities::{AttachmentNames, Capabilities, Encoding, OtherRecipients, RepeatedHeaders};

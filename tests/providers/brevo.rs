@@ -91,10 +91,10 @@ async fn empty_fields_are_left_out() {
     let mut message = to_one();
     message.email.reply_to.clear();
     message.email.tags.clear();
-    message.email.html = None;
+    message.email.text = None;
     let json = sent(&SUBJECT, message).await.0.json();
     let fields: Vec<&String> = json.as_object().unwrap().keys().collect();
-    assert_eq!(fields, ["headers", "sender", "subject", "textContent", "to"]);
+    assert_eq!(fields, ["headers", "htmlContent", "sender", "subject", "to"]);
 }
 
 #[tokio::test]

@@ -16,11 +16,12 @@ use super::{
         Api, ApiEndpoint, Classification, List, RemovalRequests, RequestContext, UnsupportedMessage, classify,
         fields::{self, MESSAGE_ID_FIELD},
     },
+    template_tags,
 };
 use crate::{
     config::ApiProvider,
     delivery::{HealthCause, OutcomeClass},
-    message::{Attachment, EmailAddress, Mailbox, Message},
+    message::{Attachment, Email, EmailAddress, Mailbox, Message},
     outbound::{ApiResponse, Request, SettingsError, api_key, body::JsonAttachments, secret_header},
 };
 
@@ -63,6 +64,8 @@ impl Api for Brevo {
             allows_empty_to: false,
             allows_duplicate_recipients: true,
             allows_empty_subject: false,
+            // Brevo reports an error in a template only after it has accepted the email, and does not send it.
+            evaluates_templates: true,
             smtputf8: false,
             originals: None,
             idempotency: Some(IDEMPOTENCY_WINDOW),
@@ -81,8 +84,9 @@ impl Api for Brevo {
             ("bcc", mailboxes(context.mailboxes(List::Bcc, email))),
             ("replyTo", email.reply_to.first().map(reply_to).into()),
             ("subject", email.subject.as_str().into()),
-            ("textContent", email.text.as_deref().into()),
-            ("htmlContent", email.html.as_deref().into()),
+            // Plain text has no escapes, so a text with a template tag is left to the HTML.
+            ("textContent", email.text.as_deref().filter(|text| !template_tags::has_tag(text)).into()),
+            ("htmlContent", html_content(email).into()),
             ("headers", custom_headers(context, message)),
             ("tags", email.tags.iter().map(String::as_str).collect()),
             ("attachment", attachments.into()),
@@ -156,6 +160,21 @@ fn has_no_credits(account: &Value) -> bool {
     let plans = account["plan"].as_array().into_iter().flatten();
     let mut email_plans = plans.filter(|plan| plan["type"] != "sms").peekable();
     email_plans.peek().is_some() && email_plans.all(|plan| plan["credits"].as_f64() == Some(0.0))
+}
+
+/// The HTML without template tags. An email without HTML gets some, because Brevo would otherwise replace its text with
+/// HTML, by rules that it does not document.
+fn html_content(email: &Email) -> Option<String> {
+    match &email.html {
+        Some(html) => Some(template_tags::escape_in_html(html)),
+        None => email.text.as_deref().map(|text| template_tags::escape_in_html(&text_as_html(text))),
+    }
+}
+
+fn text_as_html(text: &str) -> String {
+    let escaped = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
+    let lines: Vec<&str> = escaped.lines().collect();
+    format!(r#"<div style="white-space: pre-wrap">{}</div>"#, lines.join("<br>"))
 }
 
 fn mailbox(mailbox: &Mailbox) -> Value {

@@ -20,6 +20,7 @@ fn restricted() -> Capabilities {
         allows_empty_to: false,
         allows_duplicate_recipients: false,
         allows_empty_subject: false,
+        evaluates_templates: true,
         smtputf8: false,
         originals: None,
         idempotency: None,
@@ -101,6 +102,7 @@ fn the_field_that_needs_a_capability_is_named_by_its_path() {
     let table = [
         (email(|e| e.html = Some("x".repeat(3_001))), "email"),
         (email(|e| e.cc.push(mailbox("third@example.net"))), "email.to"),
+        (email(|e| e.subject = "{{ a }}".to_owned()), "email.subject"),
         (
             email(|e| e.attachments.extend([attachment(10, None), attachment(10, Some("logo"))])),
             "email.attachments[1].content_id",
