@@ -2,6 +2,7 @@
 
 mod events;
 mod operating;
+mod repairs;
 mod sending;
 
 use postrider::{
