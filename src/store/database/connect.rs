@@ -58,7 +58,8 @@ impl Database {
             // so no plan could be cached.
             Pooling::Transaction => Runner::new(settings, servers, hot_path_size, Plans::PerCall),
         };
-        let slow_query_pool = general_pool.with_statement_timeout(LONG_TIMEOUT);
+        // Sending needs the general pool too, for retries and failovers, so scans must not fill it.
+        let slow_query_pool = general_pool.with_statement_timeout(LONG_TIMEOUT).with_share(general_size.div_ceil(2));
         Self {
             general_pool,
             hot_path_pool,

@@ -67,7 +67,8 @@ pub struct Database {
     pub(super) general_pool: Runner,
     /// For the frequent statements, such as those that accept, claim and settle messages.
     pub(super) hot_path_pool: Runner,
-    /// For statements that read many rows or change tables: the connections of `general_pool` with a longer timeout.
+    /// For statements that read many rows or change tables. They get a longer timeout, and at most half of the
+    /// connections of `general_pool`, rounded up. Never use it while holding one of its connections.
     pub(super) slow_query_pool: Runner,
     pub(super) clock: Clock,
     pub(super) schema: Arc<str>,
@@ -116,6 +117,11 @@ impl Runner {
     /// Returns a runner on the same connections, with this timeout for each statement.
     pub(super) fn with_statement_timeout(&self, statement_timeout: Duration) -> Self {
         Self { statement_timeout, ..self.clone() }
+    }
+
+    /// Returns a runner that uses at most `max` of the same connections concurrently.
+    pub(super) fn with_share(self, max: u32) -> Self {
+        Self { pool: self.pool.share(max), ..self }
     }
 
     /// Returns a runner whose timeout is one second longer for each megabyte of parameters, to allow for slow networks.

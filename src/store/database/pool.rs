@@ -18,6 +18,7 @@ use sqlx::{
 };
 use tokio::{
     runtime::Handle,
+    sync::{OwnedSemaphorePermit, Semaphore},
     time::{sleep, timeout},
 };
 
@@ -45,6 +46,9 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The maximum age of a connection, because the server's memory for a session only grows.
 const MAX_CONNECTION_AGE: Duration = Duration::from_secs(30 * 60);
+
+/// The longest wait for one of a limited share of the connections. The statements before it in the queue may be slow.
+const SHARE_TIMEOUT: Duration = Duration::from_secs(60);
 
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 const MIN_CONNECT_DELAY: Duration = Duration::from_millis(10);
@@ -148,6 +152,8 @@ pub(in crate::store) async fn close_connection(connection: PgConnection) {
 pub(super) struct ConnectionPool {
     connections: managed::Pool<Connector>,
     acquire_timeout: Duration,
+    /// Limits how many of the connections this value and its clones may borrow concurrently.
+    share: Option<Arc<Semaphore>>,
 }
 
 impl ConnectionPool {
@@ -167,11 +173,23 @@ impl ConnectionPool {
             .build()
             .expect("no timeout is set that would need a runtime");
         tokio::spawn(close_idle(connections.weak()));
-        Self { connections, acquire_timeout }
+        Self { connections, acquire_timeout, share: None }
+    }
+
+    /// Returns a pool that lends at most `max` of the same connections concurrently.
+    pub(super) fn share(&self, max: u32) -> Self {
+        Self { share: Some(Arc::new(Semaphore::new(max as usize))), ..self.clone() }
+    }
+
+    async fn wait_for_share(&self) -> sqlx::Result<Option<OwnedSemaphorePermit>> {
+        let Some(share) = self.share.clone() else { return Ok(None) };
+        let permit = timeout(SHARE_TIMEOUT, share.acquire_owned()).await.map_err(|_| sqlx::Error::PoolTimedOut)?;
+        permit.map(Some).map_err(|_| sqlx::Error::PoolClosed)
     }
 
     /// Lends a connection, with this timeout for each statement.
     pub(super) async fn borrow(&self, statement_timeout: Duration) -> sqlx::Result<PooledConnection> {
+        let share_permit = self.wait_for_share().await?;
         let open = match timeout(self.acquire_timeout, self.connections.get()).await {
             Ok(Ok(open)) => open,
             Ok(Err(PoolError::Backend(error))) => return Err(error),
@@ -185,6 +203,7 @@ impl ConnectionPool {
             statement_timeout,
             is_busy: false,
             is_in_transaction: false,
+            share_permit,
         })
     }
 
@@ -232,6 +251,7 @@ pub(super) struct PooledConnection {
     /// Whether a statement was started whose result is not known yet.
     is_busy: bool,
     is_in_transaction: bool,
+    share_permit: Option<OwnedSemaphorePermit>,
 }
 
 impl PooledConnection {
@@ -308,7 +328,13 @@ impl Drop for PooledConnection {
         if !self.is_busy && !self.is_in_transaction {
             open.idle_since = Instant::now();
         } else if let Ok(runtime) = Handle::try_current() {
-            runtime.spawn(clean_up(open, self.servers.clone(), self.statement_timeout, self.is_in_transaction));
+            let cleaned = clean_up(open, self.servers.clone(), self.statement_timeout, self.is_in_transaction);
+            // An abandoned statement still has its connection, so it counts against the share until it ends.
+            let share_permit = self.share_permit.take();
+            runtime.spawn(async move {
+                cleaned.await;
+                drop(share_permit);
+            });
         } else {
             discard(open);
         }

@@ -11,6 +11,7 @@ use crate::{
     store::{
         LaneId, Outbox, StoreError,
         cluster::CHAIN_GRACE_PERIOD,
+        database::{LONG_TIMEOUT, Runner},
         error::{interval, read_priority},
         outbox::lanes::find_or_create,
     },
@@ -30,15 +31,21 @@ impl Outbox {
         let mut moved = 0;
         for (orphan, priority, client) in self.orphaned_lanes().await? {
             let default = (DEFAULT_CHAIN.to_owned(), priority, client);
-            let lanes = find_or_create(&self.database.slow_query_pool, &[&default].into()).await?;
+            let lanes = find_or_create(&self.requeue_pool(), &[&default].into()).await?;
             let Some((_, default)) = lanes.into_iter().next() else { continue };
             moved += self.move_lane(orphan, default).await?;
         }
         Ok(moved)
     }
 
+    /// The process's heartbeat waits for the statements that move messages, so they must not queue behind scans.
+    fn requeue_pool(&self) -> Runner {
+        self.database.general_pool.with_statement_timeout(LONG_TIMEOUT)
+    }
+
     /// The lanes with messages that no process will send.
     async fn orphaned_lanes(&self) -> Result<Vec<(LaneId, Priority, ClientId)>, StoreError> {
+        let database = self.requeue_pool();
         let statement = || {
             sqlx::query!(
                 r#"
@@ -65,15 +72,16 @@ impl Outbox {
                 DEFAULT_CHAIN,
                 interval(CHAIN_GRACE_PERIOD)
             )
-            .fetch_all(&self.database.slow_query_pool)
+            .fetch_all(&database)
         };
-        let rows = self.database.slow_query_pool.with_retries("adopt", statement).await?;
+        let rows = database.with_retries("adopt", statement).await?;
         rows.into_iter()
             .map(|row| Ok((LaneId::new(row.id), read_priority(&row.priority)?, ClientId::new(&row.client))))
             .collect()
     }
 
     async fn move_lane(&self, from: LaneId, to: LaneId) -> Result<u64, StoreError> {
+        let database = self.requeue_pool();
         let mut total = 0;
         loop {
             let statement = || {
@@ -101,9 +109,9 @@ impl Outbox {
                     to.as_i32(),
                     MAX_MOVED_PER_STATEMENT
                 )
-                .execute(&self.database.slow_query_pool)
+                .execute(&database)
             };
-            let moved = self.database.slow_query_pool.with_retries("adopt", statement).await?.rows_affected();
+            let moved = database.with_retries("adopt", statement).await?.rows_affected();
             total += moved;
             if moved < MAX_MOVED_PER_STATEMENT.unsigned_abs() {
                 return Ok(total);
