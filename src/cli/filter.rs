@@ -10,7 +10,7 @@ use super::{
     connection::{ConnectionOptions, OperatorClient},
     input_files,
     output::{self, table},
-    status::enum_name,
+    status::{enum_name, time_text},
 };
 use crate::{
     contract::from_proto::has_recipient_filter,
@@ -333,6 +333,9 @@ impl SelectedMessages {
             // A page may be empty although more pages follow, so go on to the next one.
             if !page.messages.is_empty() {
                 return Ok(Some(page.messages));
+            }
+            if page.searched_back_to.is_some() {
+                output::show_progress(&format!("searched back to {} …", time_text(page.searched_back_to)));
             }
         }
         Ok(None)

@@ -2,7 +2,7 @@
 
 use std::{
     ops::ControlFlow,
-    time::{Duration, Instant},
+    time::{Duration, Instant, SystemTime},
 };
 
 use clap::Args;
@@ -115,7 +115,10 @@ impl List {
                 return Ok(ExitStatus::Done);
             }
             if shows_progress {
-                output::show_progress(&format!("searched back to {} …", time_text(page.searched_back_to)));
+                output::show_progress(&format!(
+                    "searching … to go on later: --before {}",
+                    resume_time(page.searched_back_to)
+                ));
             }
         }
         output::print_note(&format!("there may be more: --limit {} is reached", self.limit))?;
@@ -158,6 +161,13 @@ impl List {
         }
         output::print_part_colored(&table.format_rows(messages.iter().map(summary_row)))
     }
+}
+
+/// The value of `--before` with which a list goes on. It is a millisecond late, because other messages of that
+/// millisecond may not have been examined.
+fn resume_time(searched_back_to: Option<prost_types::Timestamp>) -> String {
+    let time = searched_back_to.and_then(|time| SystemTime::try_from(time).ok());
+    time_text(time.map(|time| (time + Duration::from_millis(1)).into()))
 }
 
 fn summary_json(message: &MessageSummary) -> Value {

@@ -2,11 +2,17 @@
 
 use std::process::Stdio;
 
+use postrider::proto::v1::Status;
 use serde_json::Value;
 use tokio::process::Command;
 
 use super::{EMAIL, service};
-use crate::support::program::{CommandOutput, NOBODY, Program, Workspace, postrider, run};
+use crate::support::{
+    app::TestApp,
+    caller::email_to,
+    program::{CommandOutput, NOBODY, Program, Workspace, postrider, run},
+    setup::Setup,
+};
 
 /// Characters that clear the screen of a terminal, and characters that change the direction of writing.
 const OBEYED: &str = "a\u{9b}2J\u{7f}b\u{202e}c\u{200f}\u{2066}d";
@@ -46,6 +52,32 @@ async fn colours_and_progress_appear_only_on_a_terminal() {
     assert!(shown.contains("1 so far …") && shown.ends_with("1 was erased\r\n"), "{shown:?}");
     let output = program.run(["erase", "anna@example.com"]).await;
     assert_eq!((output.expect_success(), output.err.as_str()), ("0 were erased\n", ""));
+    program.stop().await;
+}
+
+#[tokio::test]
+#[ignore = "needs script"]
+async fn a_long_scan_shows_how_far_it_has_come_and_how_to_go_on() {
+    let (gateway, program) = service().await;
+    let app = TestApp::start(&Setup::new().http("gateway", &gateway.url())).await;
+    app.wait_for(&app.send(email_to("anna@example.com")).await, Status::SuccessSent).await;
+    // One page examines fewer messages than these.
+    let more = "insert into message
+        select copy.*
+        from message, generate_series(1, 21000) as number, jsonb_populate_record(
+            message, jsonb_build_object('id', left(message.id::text, 24) || lpad(number::text, 12, '0'))
+        ) as copy";
+    app.database.execute(more).await;
+
+    let list = format!("list --address {} --timeout 120", app.url());
+    let shown = on_a_terminal(&program, &format!("{list} --provider other"), &[]).await;
+    let (_, rest) = shown.split_once("to go on later: --before ").expect("a line of progress");
+    let (time, _) = rest.split_once('Z').expect("a time");
+    let further = on_a_terminal(&program, &format!("{list} --provider gateway --before {time}Z"), &[]).await;
+    assert!(further.contains("anna@example.com"), "{further:?}");
+
+    app.database.execute("delete from message where id not in (select message_id from event)").await;
+    app.finish().await;
     program.stop().await;
 }
 
