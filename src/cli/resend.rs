@@ -29,7 +29,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 ///
 /// With filters, a copy goes to each matching recipient that a provider has accepted, unless its latest event is a
 /// delivery. No recipient gets a second copy, so the command can be interrupted and run again. On a terminal, it counts
-/// and asks first.
+/// and asks first. --since includes emails that were accepted earlier and sent since then.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:

@@ -34,6 +34,7 @@ pub(in crate::operator) fn messages(filter: &Filter) -> AuditTarget {
         document_type,
         accepted_after,
         accepted_before,
+        includes_sent_later: _,
         last_outcome,
         lane,
         recipient_domain,

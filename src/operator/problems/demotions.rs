@@ -330,6 +330,7 @@ async fn has_email_to_resend(operator: &Operator, ended: &EndedDemotion) -> Resu
         recipient_domain: domain_filter(&ended.demotion).map(str::to_owned),
         delivery: cause.is_none().then(|| delivery_filter(&ended.demotion)),
         cause,
+        includes_sent_later: true,
         ..Filter::default()
     };
     let query = ListQuery { filter, search: None };

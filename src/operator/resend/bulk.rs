@@ -121,7 +121,9 @@ impl Operator {
     }
 
     async fn resend_page(&self, request: &BulkResendRequest) -> Result<BulkResendPage, Error> {
-        let (ids, next) = self.store.outbox.list_ids(&request.filter, request.from, MAX_PAGE_SIZE).await?;
+        // A provider's fault hits the emails that were sent in its time, whenever they were accepted.
+        let filter = Filter { includes_sent_later: true, ..request.filter.clone() };
+        let (ids, next) = self.store.outbox.list_ids(&filter, request.from, MAX_PAGE_SIZE).await?;
         let sizes = self.store.outbox.content_sizes(&ids).await?;
         let mut page = BulkResendPage { next, ..BulkResendPage::default() };
         let started_at = Instant::now();

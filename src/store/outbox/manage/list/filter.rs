@@ -35,6 +35,9 @@ pub struct Filter {
     pub accepted_after: Option<OffsetDateTime>,
     /// Accepted before that time.
     pub accepted_before: Option<OffsetDateTime>,
+    /// Whether a message from before `accepted_after` matches too, if a provider accepted it between the two times. It
+    /// was scheduled, or had to wait. Only lists support this.
+    pub includes_sent_later: bool,
     /// The outcome of the last attempt.
     pub last_outcome: Option<OutcomeClass>,
     /// Its lane. Only unfinished messages have one.

@@ -135,9 +135,15 @@ impl Outbox {
                     (Some(_), None) => continue,
                     _ => day.ids(),
                 };
-                let bounds = Bounds { min_id: min_id.max(first), below: below.min(next), size: limit + 1 };
-                if let ControlFlow::Break(next) = self.fill_page(&mut page, criteria, lookup, bounds).await? {
-                    return Ok(page.finish(Some(next)));
+                let in_period = Bounds { min_id: min_id.max(first), below: below.min(next), size: limit + 1 };
+                let mut ranges = vec![in_period];
+                if query.filter.includes_sent_later {
+                    ranges.push(Bounds { min_id: first, below: in_period.below.min(min_id), ..in_period });
+                }
+                for bounds in ranges {
+                    if let ControlFlow::Break(next) = self.fill_page(&mut page, criteria, lookup, bounds).await? {
+                        return Ok(page.finish(Some(next)));
+                    }
                 }
             }
         }

@@ -191,7 +191,8 @@ async fn read_matching(
         &exact.ids,
         filter.recipient_domain.as_deref(),
         filter.cause.map(EventCause::as_str),
-        filter.recipient_provider().map(LastProvider::stored)
+        filter.recipient_provider().map(LastProvider::stored),
+        filter.includes_sent_later
     )
     .fetch_all(tx)
     .await

@@ -8,6 +8,7 @@
 --  $18 … $21 the values that make a match exact. The conditions must agree with `find_by_index.sql`: a match that only
 --            this statement considers exact would be missing from both phases of a search
 --  $22 … $24 the domain, the cause and the provider of a recipient; null matches anything
+--  $25       whether an earlier message matches too, if a provider accepted it in the period from $10 to $11
 --
 -- `status::matching_recipients` has the same conditions for recipients.
 select
@@ -77,8 +78,22 @@ cross join lateral (
         and ($7::text is null or document_type = $7)
         and ($8::text is null or tags @> array[$8])
         and ($9::text is null or exists (select from unnest(recipients) as recipient where recipient ~ $9))
-        and ($10::timestamptz is null or accepted_at >= $10)
         and ($11::timestamptz is null or accepted_at < $11)
+        and (
+            $10::timestamptz is null
+            or accepted_at >= $10
+            or $25::boolean and (
+                select true
+                from event
+                where event.message_id = examined.id
+                    and event.message_id >= $2
+                    and event.message_id <= $3
+                    and event.at >= $10
+                    and ($11 is null or event.at < $11)
+                    and (event.class = 'ACCEPTED' or event.verdicts @> '[{"class": "ACCEPTED"}]')
+                limit 1
+            )
+        )
         and (
             $17::boolean is null
             or $17 = coalesce(

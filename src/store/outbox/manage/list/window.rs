@@ -2,6 +2,7 @@
 //! possible, otherwise by scanning the day.
 
 use sqlx::AssertSqlSafe;
+use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::Filter;
@@ -143,6 +144,13 @@ impl Outbox {
     /// Returns the next window by reading the day's ids in order. If the filter selects only unfinished messages,
     /// finished messages are not read. Runs one transaction.
     pub(super) async fn scan(&self, filter: &Filter, bounds: Bounds) -> Result<IdWindow, StoreError> {
+        // Only a filter with `includes_sent_later` has bounds that end before its period.
+        let (first_in_period, _) = filter.ids();
+        if let Some(since) = filter.accepted_after
+            && bounds.below <= first_in_period
+        {
+            return self.scan_sent_later(since, bounds).await;
+        }
         let has_statuses = !filter.statuses.is_empty();
         let only_unfinished =
             filter.lane.is_some() || (has_statuses && filter.statuses.iter().all(|status| !status.is_finished()));
@@ -156,6 +164,25 @@ impl Outbox {
                 sql_limit(bounds.size),
                 only_unfinished,
                 only_failed
+            )
+            .fetch_one(&mut tx)
+            .await?;
+            tx.commit().await?;
+            Ok(IdWindow::new(found.ids, found.sizes, bounds))
+        };
+        self.database.slow_query_pool.with_retries("examine", statement).await
+    }
+
+    /// Returns the next window of messages from before `since` that may have been sent after it. Runs one transaction.
+    async fn scan_sent_later(&self, since: OffsetDateTime, bounds: Bounds) -> Result<IdWindow, StoreError> {
+        let statement = || async {
+            let mut tx = self.database.slow_query_pool.begin(BY_INDEX).await?;
+            let found = sqlx::query_file!(
+                "src/store/outbox/manage/list/scan_sent_later.sql",
+                bounds.min_id,
+                bounds.below,
+                sql_limit(bounds.size),
+                since
             )
             .fetch_one(&mut tx)
             .await?;

@@ -1,0 +1,36 @@
+-- Like `scan.sql`, but returns only the messages that may have been sent since a time: those that have finished since
+-- then, and those that are partly sent.
+--
+--  $1, $2  the range of ids, within one day; the end is exclusive
+--  $3      the maximum number of messages
+--  $4      the time
+select
+    coalesce(array_agg(newest.id order by newest.id desc), '{}') as "ids!",
+    coalesce(array_agg(stored.size_bytes order by newest.id desc), '{}') as "sizes!"
+from (
+    (
+        select message_id as id
+        from event
+        where message_id >= $1
+            and message_id < $2
+            and finished_at >= $4
+        order by message_id desc
+        limit $3
+    )
+    union all
+    select id
+    from pending
+    where id >= $1
+        and id < $2
+        and accepted_before
+    order by id desc
+    limit $3
+) as newest
+cross join lateral (
+    select octet_length(content)::bigint as size_bytes
+    from message
+    where message.id = newest.id
+        and message.id >= $1
+        and message.id < $2
+    limit 1
+) as stored
