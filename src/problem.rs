@@ -60,6 +60,8 @@ named_enum! {
         ManyAttemptsFailed = "MANY_ATTEMPTS_FAILED",
         /// Many emails of a client bounce at a provider.
         ManyBounces = "MANY_BOUNCES",
+        /// A domain has rejected many addresses as unknown that had deliveries, and they are on the suppression list.
+        GoodAddressesSuppressed = "GOOD_ADDRESSES_SUPPRESSED",
         /// A client's emails are being refused.
         EmailsRefused = "EMAILS_REFUSED",
         /// A client sends unusually many emails to one address.

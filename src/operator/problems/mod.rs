@@ -12,6 +12,7 @@ mod lanes;
 mod messages;
 mod process;
 mod providers;
+mod suppressions;
 
 use std::{
     collections::{BTreeSet, HashSet},
@@ -146,6 +147,7 @@ impl Operator {
         problems.extend(lanes);
         problems.extend(messages::find(self, snapshot.now, &backlog, &last_hour).await?);
         problems.extend(providers::many_bounces(self, &last_hour).await?);
+        problems.extend(suppressions::find(self).await?);
         problems.extend(demotions::ended(self, &snapshot).await?);
         Ok(())
     }

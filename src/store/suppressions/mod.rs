@@ -4,12 +4,12 @@
 //! statement that stores a message for the express path, and the statement that reads a message's content, also look up
 //! its recipients in the list.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::{Database, StoreError, address_pattern::AddressPattern};
+use super::{Database, StoreError, address_pattern::AddressPattern, error::interval};
 use crate::{
     delivery::{ProviderName, SuppressedRecipients, SuppressionEntry, SuppressionReason},
     message::{ClientId, EmailAddress, Message, MessageId},
@@ -50,6 +50,16 @@ pub struct SuppressionCursor {
     pub address: String,
     /// The client of that entry; empty for an entry that applies to all clients.
     pub client: String,
+}
+
+/// The entries that the bounces of one domain have added in a short time.
+pub(crate) struct BounceBurst {
+    pub domain: String,
+    pub count: i64,
+    /// How many of the addresses are known to have had a delivery before. Not all are examined.
+    pub delivered: i64,
+    pub since: OffsetDateTime,
+    pub before: OffsetDateTime,
 }
 
 struct EntryRow {
@@ -220,6 +230,27 @@ impl SuppressionList {
             .execute(&self.database.slow_query_pool)
         };
         self.database.slow_query_pool.with_retries("erase", statement).await.map(drop)
+    }
+
+    /// Finds bursts of the last `max_age` in which a domain rejected at least `min_percent` of its recipients, and at
+    /// least `min_delivered` addresses that had a delivery. Runs one SQL statement.
+    pub(crate) async fn bounce_bursts(
+        &self,
+        max_age: Duration,
+        min_delivered: u32,
+        min_percent: u32,
+    ) -> Result<Vec<BounceBurst>, StoreError> {
+        let statement = || {
+            sqlx::query_file_as!(
+                BounceBurst,
+                "src/store/suppressions/bursts.sql",
+                interval(max_age),
+                i64::from(min_delivered),
+                i64::from(min_percent)
+            )
+            .fetch_all(&self.database.slow_query_pool)
+        };
+        self.database.slow_query_pool.with_retries("recent_bounces", statement).await
     }
 
     /// Up to `limit` entries, sorted by address and client. Runs one SQL statement.
