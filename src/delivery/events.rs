@@ -25,6 +25,13 @@ named_enum! {
     }
 }
 
+impl DeliveryEventKind {
+    /// Whether the email has arrived. A recipient who complains or unsubscribes must have received it too.
+    pub(crate) fn shows_delivery(self) -> bool {
+        matches!(self, Self::Delivered | Self::Complained | Self::Unsubscribed)
+    }
+}
+
 named_enum! {
     /// Why an email bounced.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

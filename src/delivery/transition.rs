@@ -7,6 +7,8 @@
 //!
 //! - `dispatch/settle_late.sql` and `dispatch/settle.sql`: a recipient that a late outcome shows as accepted is
 //!   finished, and a message without open recipients is marked as sent.
+//! - `dispatch/reported.sql`: a delivery event for a recipient with an unknown outcome is such a late outcome.
+//! - `needless_copies.sql`: a copy is not sent to a recipient who has received the first email meanwhile.
 //! - `manage/cancel.sql`: the status of a canceled message that nobody is sending, as in `DeliveryState::end_status`.
 //!
 //! `dispatch/claim.sql` and `dispatch/reclaim.sql` select the messages for [`reclaim`]. A new reason to end a message

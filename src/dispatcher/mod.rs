@@ -13,6 +13,7 @@ mod express;
 mod lane_index;
 mod leases;
 mod poll_schedule;
+mod reported;
 mod send;
 mod settler;
 mod suppression;

@@ -172,6 +172,9 @@ impl Sender {
             return self.settler.release(claimed.lease, claimed.lane).await;
         };
 
+        if !self.ensure_not_reported(chain, &claimed).await {
+            return;
+        }
         let Some(window) = resend_window(chain, &claimed, self.outbox.clock().now()) else {
             return self.fail(&claimed, Status::FailedOutcomeUnknown, recipients.open).await;
         };
@@ -215,6 +218,7 @@ impl Sender {
         let state = DeliveryState { cancel_requested: renewal.lease().cancel_requested(), ..claimed.state };
         let now = self.outbox.clock().now();
         let next = delivery::next(&state, &recipients.allowed, &round, &self.retry, now, rand::random());
+        let next = self.avoid_reported_failure(claimed.lease.id, &round, next).await;
         let mut settlement = Settlement::new(claimed.lease, state.rounds + 1, round, next);
         recipients.add_rejection(&mut settlement);
         settlement.attempts = settlement.attempts.into_iter().skip(attempt_log.progress.recorded_count()).collect();

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::ResendRefusal;
 use crate::{
-    delivery::{DeliveryEventKind, ProviderName, RecipientState},
+    delivery::{ProviderName, RecipientState},
     intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key},
     message::{ClientId, EmailAddress, Message, MessageId, Priority, RecipientIndex},
     operator::{Error, MAX_PAGE_SIZE, Operator},
@@ -255,7 +255,7 @@ impl Candidate<'_> {
         }
         let (mut allowed, mut skips) = (Vec::new(), Vec::new());
         for (index, recipient) in self.requested_recipients() {
-            if is_delivered(&recipient) {
+            if recipient.delivery.is_some_and(|event| event.kind.shows_delivery()) {
                 skips.push(ResendSkip::Delivered);
             } else if links.conflict(self.first.id, CopyKind::Exclusive, &[index]).is_some() {
                 skips.push(ResendSkip::AlreadySent);
@@ -287,12 +287,6 @@ impl Candidate<'_> {
         let all = (0..).map(RecipientIndex).zip(status::recipients(self.first));
         all.filter(|(index, _)| self.recipients.contains(index)).collect()
     }
-}
-
-/// A complaint or an unsubscribe also proves delivery, since the recipient must have received the email.
-fn is_delivered(recipient: &Recipient<'_>) -> bool {
-    use DeliveryEventKind::{Complained, Delivered, Unsubscribed};
-    recipient.delivery.is_some_and(|event| matches!(event.kind, Delivered | Complained | Unsubscribed))
 }
 
 /// Turns a refusal, which concerns one message, into a skip. Any other error ends the whole call.

@@ -1,7 +1,8 @@
-//! Stores delivery events: finds their messages and recipients, drops duplicates, and suppresses addresses.
+//! Stores delivery events: finds their messages and recipients, drops duplicates, and suppresses addresses. Then it
+//! stops retries and copies that the events have made needless.
 
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     time::Duration,
 };
 
@@ -19,7 +20,7 @@ use crate::{
     message::{ClientId, EmailAddress, MessageId, address_key},
     sha256,
     store::{
-        ERASED_ADDRESS, StoreError,
+        ERASED_ADDRESS, Outbox, PartialReports, StoreError,
         checks::test_emails::record_test_events,
         database::{BY_INDEX, Tx, transaction},
         day::{Day, id_range},
@@ -74,6 +75,7 @@ fn process_stopping() -> StoreError {
 }
 
 async fn commit_in_groups(log: EventLog, complaints: ComplaintScope, mut calls: mpsc::Receiver<Call>) {
+    let outbox = Outbox::new(log.database.clone(), log.clone(), log.statistics.clone());
     let mut group: Vec<Call> = Vec::new();
     while calls.recv_many(&mut group, MAX_BATCH_EVENTS).await > 0 {
         let events: Vec<&IncomingEvent> = group.iter().flat_map(|call| &call.events).collect();
@@ -81,6 +83,9 @@ async fn commit_in_groups(log: EventLog, complaints: ComplaintScope, mut calls: 
         for batch in events.chunks(MAX_BATCH_EVENTS) {
             result =
                 log.database.general_pool.with_retries("record_events", || log.store_events(batch, complaints)).await;
+            if result.is_ok() {
+                result = prevent_duplicates(&outbox, batch).await;
+            }
             if result.is_err() {
                 break;
             }
@@ -90,6 +95,21 @@ async fn commit_in_groups(log: EventLog, complaints: ComplaintScope, mut calls: 
             drop(call.reply.send(result.clone()));
         }
     }
+}
+
+/// Applies committed events to the messages that would otherwise arrive twice. This includes duplicate events, since a
+/// provider posts an event again if this step has failed.
+async fn prevent_duplicates(outbox: &Outbox, events: &[&IncomingEvent]) -> Result<(), StoreError> {
+    let (mut reported, mut delivered) = (BTreeSet::new(), BTreeSet::new());
+    for incoming in events {
+        let Some(id) = incoming.message_id else { continue };
+        reported.insert(id.as_uuid());
+        if incoming.event.kind.shows_delivery() {
+            delivered.insert(id.as_uuid());
+        }
+    }
+    outbox.settle_reported(&Vec::from_iter(reported), PartialReports::Ignore).await?;
+    outbox.cancel_needless_copies(&Vec::from_iter(delivered)).await
 }
 
 impl EventLog {

@@ -13,7 +13,7 @@ use super::{
     Outbox,
     accept::{NewRow, StoredMessages, insert_unclaimed},
     content,
-    copy_links::{self, NewCopy},
+    copy_links::{self, CopyKind, NewCopy},
 };
 use crate::{
     message::MessageId,
@@ -58,6 +58,13 @@ impl Outbox {
         let (stored, conflicts) =
             self.database.general_pool.with_retries("accept", || self.commit_copies(copies, &rows)).await?;
         self.count_accepted(&rows, &stored);
+
+        // A delivery may have been reported after the recipients were chosen, and before the copy could be seen.
+        let exclusive = copies.iter().filter(|copy| copy.kind == CopyKind::Exclusive);
+        let first_ids: Vec<_> = exclusive.map(|copy| copy.first.as_uuid()).collect();
+        if let Err(error) = self.cancel_needless_copies(&first_ids).await {
+            tracing::warn!(%error, "copies were not compared with the latest delivery events");
+        }
 
         let mut results = Vec::new();
         for row in &rows {

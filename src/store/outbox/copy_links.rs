@@ -162,6 +162,25 @@ impl Outbox {
         self.database.general_pool.with_retries("query", || read(&self.database.general_pool, first_ids)).await
     }
 
+    /// Keeps the copies of these distinct messages from recipients who have received the email since the copy was made.
+    /// A copy without another recipient is canceled. Runs one SQL statement, and another one to cancel.
+    pub(in crate::store) async fn cancel_needless_copies(&self, first_ids: &[Uuid]) -> Result<(), StoreError> {
+        if first_ids.is_empty() {
+            return Ok(());
+        }
+        let statement = || {
+            sqlx::query_file_scalar!("src/store/outbox/needless_copies.sql", first_ids)
+                .fetch_all(&self.database.general_pool)
+        };
+        let needless = self.database.general_pool.with_retries("cancel", statement).await?;
+        let ids: Vec<MessageId> = needless.into_iter().filter_map(|id| MessageId::from_uuid(id).ok()).collect();
+        if !ids.is_empty() {
+            let count = self.cancel_many(&ids).await?.len();
+            tracing::info!(count, "copies were canceled, because their first emails have arrived");
+        }
+        Ok(())
+    }
+
     /// Deletes, in batches, the links of the removed messages of `day`. `oldest` is the oldest day that has partitions.
     /// If `day` is `oldest`, the call also covers all earlier days, because an older release may have dropped their
     /// partitions and left their links behind.

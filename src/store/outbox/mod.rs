@@ -36,6 +36,7 @@ pub(crate) use copy_links::{CopyKind, CopyLinks, NewCopy};
 pub use dispatch::block_reasons::ContentFault;
 pub(crate) use dispatch::block_reasons::UnblockedLane;
 pub(super) use dispatch::history::{VerdictColumns, read_provider};
+pub(crate) use dispatch::reported::PartialReports;
 pub use dispatch::{AcceptResult, IdempotencyKey, Lane, LaneId};
 pub use dispatch::{ClaimRequest, ClaimResult, ClaimedMessage, LaneClaim, LaneResult, Remaining};
 pub use dispatch::{

@@ -224,6 +224,11 @@ impl Outbox {
         if found.is_empty() {
             return Ok(Vec::new());
         }
+        // A message that its events settle here has changed, so the statement below leaves it alone.
+        let unknown: Vec<Uuid> =
+            found.iter().filter(|row| row.begun_at.or(row.unknown_since).is_some()).map(|row| row.id).collect();
+        self.try_settle_reported(&unknown).await;
+
         let decisions: Vec<ReclaimDecision> = found.iter().map(|row| row.decide(claim)).collect();
         let lease = claim.map(|request| request.lease).unwrap_or_default();
         let statement = || async {
@@ -255,6 +260,11 @@ impl Outbox {
         let waiting_again = rows.iter().filter(|row| row.waits_again).count();
         let given_up = rows.iter().filter(|row| row.is_given_up).count();
         self.overdue.record(waiting_again, given_up);
+
+        // Once a message has failed, events also settle single recipients.
+        let ended = rows.iter().filter(|row| row.token.is_none() && row.unknown_since.is_some());
+        let ended: Vec<Uuid> = ended.filter_map(|row| row.id).collect();
+        self.try_settle_reported(&ended).await;
         Ok(rows)
     }
 

@@ -6,6 +6,7 @@ pub(super) mod history;
 mod lease;
 pub(super) mod overdue;
 mod refused_text;
+pub(super) mod reported;
 pub(super) mod settle;
 pub(super) mod unconfirmed;
 

@@ -21,7 +21,8 @@ impl Outbox {
     /// Stores the results of rounds, and returns a result for each, in input order.
     ///
     /// Takes one statement for messages that were sent at the first try, one transaction for the others, and another
-    /// one for those whose lease was lost. A retry after a lost reply writes nothing twice.
+    /// one for those whose lease was lost. A retry after a lost reply writes nothing twice. Unknown outcomes are then
+    /// compared with the delivery events.
     ///
     /// If there is only one settlement and Postgres rejects its values, the write is retried with the provider's reply
     /// text reduced to ASCII, and then without that text.
@@ -40,6 +41,10 @@ impl Outbox {
         let late: Vec<&Settlement> = settlements.iter().filter(|s| !held.contains(&lease_key(s.lease))).collect();
         let late_results = self.settle_late(&late).await?;
         self.statistics.record_status_changes(settlements.len());
+
+        let unknown: HashSet<Uuid> =
+            settlements.iter().filter(|s| may_leave_outcome_unknown(s)).map(|s| s.lease.id.as_uuid()).collect();
+        self.try_settle_reported(&Vec::from_iter(unknown)).await;
 
         let mut results = Vec::with_capacity(settlements.len());
         for settlement in settlements {
@@ -139,7 +144,7 @@ impl Outbox {
         Ok(settled)
     }
 
-    async fn add_late(&self, late: &[&Settlement]) -> Result<Vec<(Lease, SettleResult)>, StoreError> {
+    pub(super) async fn add_late(&self, late: &[&Settlement]) -> Result<Vec<(Lease, SettleResult)>, StoreError> {
         let ids = column(late, |settlement| settlement.lease.id.as_uuid());
         let accepted =
             column(late, |settlement| history::join_indexes(history::accepted_recipients(&settlement.attempts)));
@@ -200,6 +205,15 @@ fn is_simple_success(settlement: &Settlement) -> bool {
     let [attempt] = &settlement.attempts[..] else { return false };
     settlement.next == Next::Finished(Status::SuccessSent)
         && attempt.outcome.verdicts.iter().all(|(_, verdict)| verdict.class == OutcomeClass::Accepted)
+}
+
+/// Whether the round had an unknown outcome, or has failed a message that may have had one before.
+fn may_leave_outcome_unknown(settlement: &Settlement) -> bool {
+    settlement.unknown_since.is_some()
+        || matches!(
+            settlement.next,
+            Next::Failed { status: Status::FailedOutcomeUnknown | Status::FailedRetriesExhausted, .. }
+        )
 }
 
 /// The stored columns of a [`Next`].
