@@ -171,7 +171,10 @@ impl Settings {
     fn read(mut tree: Table, file: Option<&Path>, environment: &Environment, problems: &mut SettingsProblems) -> Self {
         environment.overlay(&mut tree, problems);
         reader::paths::locate_files(&mut tree, file, problems);
-        let settings = SettingsReader::read(String::new(), tree, Self::default(), problems);
+        let mut settings = SettingsReader::read(String::new(), tree, Self::default(), problems);
+        for priority in settings.routes.iter_mut().flat_map(|route| &mut route.priorities) {
+            priority.make_ascii_uppercase();
+        }
         environment.find_single_underscores(&section::entries(settings.clone()), problems);
         settings.check(problems);
         settings

@@ -138,7 +138,7 @@ mod tests {
 
     #[test]
     fn no_role_and_unknown_roles_are_refused() {
-        for words in ["", "api,", "api,mail", "API"] {
+        for words in ["", "api,", "api,mail"] {
             let error = words.parse::<Roles>().unwrap_err();
             assert_eq!(error, r#"expected a list of one or more of "api", "dispatch" or "maintain""#);
         }

@@ -349,8 +349,8 @@ fn each_mistake_in_chains_and_routes_is_reported() {
             ],
         ),
         (
-            route("chain = \"default\"\npriorities = [\"high\"]"),
-            vec![r#"routes[0].priorities = "high": expected "HIGH", "NORMAL" or "BULK" (line 3)"#],
+            route("chain = \"default\"\npriorities = [\"URGENT\"]"),
+            vec![r#"routes[0].priorities = "URGENT": expected "HIGH", "NORMAL" or "BULK" (line 3)"#],
         ),
         (
             "[routes]\nchain = \"default\"\n".to_owned(),

@@ -111,7 +111,7 @@ impl Value for Kind {
 
     fn read(raw: &RawValue) -> Option<Self> {
         let text = String::read(raw)?;
-        Self::all().find(|kind| kind.name() == text.trim())
+        Self::all().find(|kind| kind.name().eq_ignore_ascii_case(&text))
     }
 
     fn show(&self) -> String {

@@ -46,7 +46,8 @@ const SEPARATOR: &str = "__";
 pub(crate) struct Environment(BTreeMap<String, String>);
 
 impl Environment {
-    /// Keeps the variables with the prefix. An empty variable counts as not set.
+    /// Keeps the variables with the prefix, without the white space around their values. An empty variable counts as
+    /// not set.
     pub(crate) fn new<K, V>(variables: impl IntoIterator<Item = (K, V)>, problems: &mut SettingsProblems) -> Self
     where
         K: Into<OsString>,
@@ -58,7 +59,10 @@ impl Environment {
             match value.into().into_string() {
                 Ok(value) if value.is_empty() => {}
                 Ok(value) => {
-                    prefixed.insert(name, value);
+                    // A password may begin or end with a space.
+                    let is_password = name.to_uppercase().ends_with("__PASSWORD");
+                    let value = if is_password { value.trim_end_matches(['\r', '\n']) } else { value.trim() };
+                    prefixed.insert(name, value.to_owned());
                 }
                 Err(_) => problems.add_line("", format!("{name}: expected UTF-8")),
             }

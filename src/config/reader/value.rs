@@ -122,8 +122,7 @@ macro_rules! whole_numbers {
             fn read(raw: &RawValue) -> Option<Self> {
                 match raw {
                     RawValue::Integer(number) => Self::try_from(*number).ok(),
-                    RawValue::EnvText(text) => text.trim().replace('_', "").parse().ok(),
-                    _ => None,
+                    _ => raw.as_text()?.trim().replace('_', "").parse().ok(),
                 }
             }
 
@@ -145,8 +144,7 @@ impl Value for f64 {
         match raw {
             RawValue::Float(number) => Some(*number),
             RawValue::Integer(number) => i32::try_from(*number).ok().map(f64::from),
-            RawValue::EnvText(text) => text.trim().parse().ok(),
-            _ => None,
+            _ => raw.as_text()?.trim().parse().ok(),
         }
     }
 
@@ -163,8 +161,7 @@ impl Value for bool {
     fn read(raw: &RawValue) -> Option<Self> {
         match raw {
             RawValue::Bool(value) => Some(*value),
-            RawValue::EnvText(text) => text.trim().parse().ok(),
-            _ => None,
+            _ => raw.as_text()?.trim().to_ascii_lowercase().parse().ok(),
         }
     }
 
@@ -203,7 +200,7 @@ impl Value for String {
     }
 
     fn read(raw: &RawValue) -> Option<Self> {
-        raw.as_text().map(str::to_owned)
+        Some(raw.as_text()?.trim().to_owned())
     }
 
     fn show(&self) -> String {
@@ -307,7 +304,7 @@ impl<T: EnumValue> Value for T {
 
     fn read(raw: &RawValue) -> Option<Self> {
         let text = raw.as_text()?.trim();
-        T::WORDS.iter().find(|(_, word)| *word == text).map(|(value, _)| *value)
+        T::WORDS.iter().find(|(_, word)| word.eq_ignore_ascii_case(text)).map(|(value, _)| *value)
     }
 
     fn show(&self) -> String {
@@ -417,6 +414,6 @@ mod tests {
         assert_eq!(Duration::read(&RawValue::Integer(5)), None);
         assert_eq!(u16::read(&RawValue::Integer(70_000)), None);
         assert_eq!(u32::read(&RawValue::Integer(-1)), None);
-        assert_eq!(u32::read(&RawValue::Text("5".to_owned())), None);
+        assert_eq!(u32::read(&RawValue::Text("five".to_owned())), None);
     }
 }
