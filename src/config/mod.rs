@@ -164,6 +164,9 @@ impl Settings {
         warnings.extend(credentials::warnings());
         warnings.extend(source::warnings(&section::entries(Self::default())));
         warnings.extend(policy::empty_recipient_variables());
+        for path in section::quoted_secrets(self.clone()) {
+            warnings.push(format!("{path}: is in quotes, which count as a part of it"));
+        }
         warnings
     }
 

@@ -12,6 +12,7 @@ mod http_api;
 mod login_gate;
 mod mailgun;
 mod postmark;
+mod quoted_credential;
 pub mod registry;
 mod resend;
 mod sendgrid;

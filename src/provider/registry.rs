@@ -14,6 +14,7 @@ use super::{
     http_api::Api,
     mailgun::{Mailgun, events::MailgunEvents},
     postmark::{Postmark, events::PostmarkEvents},
+    quoted_credential::QuotedCredential,
     resend::{Resend, events::ResendEvents},
     sendgrid::{Sendgrid, events::SendgridEvents},
     ses::{Ses, events::SesEvents},
@@ -36,7 +37,11 @@ pub struct BuildError {
 /// Creates an adapter. Reads the certificate files of the settings; opens no connection.
 pub fn build(name: &str, settings: &config::Provider) -> Result<Arc<dyn Provider>, BuildError> {
     let name = ProviderName::new(name);
-    adapter(name.clone(), settings).map_err(|reason| BuildError { name, reason })
+    let adapter = adapter(name.clone(), settings).map_err(|reason| BuildError { name, reason })?;
+    match settings.quoted_credential() {
+        Some(setting) => Ok(Arc::new(QuotedCredential { adapter, setting })),
+        None => Ok(adapter),
+    }
 }
 
 /// Creates the adapter for a provider's delivery events; `None` if the settings accept none.

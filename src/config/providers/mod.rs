@@ -134,6 +134,11 @@ impl Provider {
         matches!(self.kind, ProviderKind::Smtp(_))
     }
 
+    /// The name of a setting with which it logs in, if that secret is in quotes.
+    pub(crate) fn quoted_credential(&self) -> Option<String> {
+        section::quoted_secrets(Self { events: None, ..self.clone() }).into_iter().next()
+    }
+
     /// A placeholder into which a provider's table is read before its kind is known.
     pub(super) fn blank() -> Self {
         Self::new(ProviderKind::Http(HttpProvider::new("")))

@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, fmt, ops::RangeInclusive, path::PathBuf};
 
-use secrecy::SecretString;
+use secrecy::{ExposeSecret as _, SecretString};
 
 use super::value::Value;
 use crate::config::pem::{Pem, text_setting};
@@ -199,6 +199,8 @@ pub(crate) struct SettingEntry {
     pub key: String,
     /// Its value as in the file; `None` if it is not set.
     pub value: Option<String>,
+    /// Whether it is a secret that begins and ends with the same quotation mark.
+    is_quoted_secret: bool,
 }
 
 /// All settings of the section, in order.
@@ -208,11 +210,17 @@ pub(crate) fn entries(section: impl Section) -> Vec<SettingEntry> {
     printer.entries
 }
 
+/// The paths of the secrets that are in quotes. `docker run --env-file` passes quotes on, where a shell removes them.
+pub(crate) fn quoted_secrets(section: impl Section) -> Vec<String> {
+    let quoted = entries(section).into_iter().filter(|entry| entry.is_quoted_secret);
+    quoted.map(|entry| join_path(&entry.table, &entry.key)).collect()
+}
+
 /// Prints the section as TOML. A table's own settings come before its subtables, so that each table has one header.
 pub(crate) fn print(section: impl Section) -> String {
     // Each entry holds a table's path, its header, and its lines so far.
     let mut tables: Vec<(String, String, String)> = Vec::new();
-    for SettingEntry { table, heading, key, value } in entries(section) {
+    for SettingEntry { table, heading, key, value, .. } in entries(section) {
         let line = match value {
             Some(value) => format!("{key} = {value}\n"),
             None => format!("# {key} is not set\n"),
@@ -243,9 +251,13 @@ struct SettingsPrinter {
 }
 
 impl SettingsPrinter {
-    fn add(&mut self, key: &str, value: Option<String>) {
+    fn entry(&self, key: &str, value: Option<String>) -> SettingEntry {
         let (table, heading) = (self.table.clone(), format!("[{}]", self.heading));
-        self.entries.push(SettingEntry { table, heading, key: key.to_owned(), value });
+        SettingEntry { table, heading, key: key.to_owned(), value, is_quoted_secret: false }
+    }
+
+    fn add(&mut self, key: &str, value: Option<String>) {
+        self.entries.push(self.entry(key, value));
     }
 
     /// Visits the subtable `key`. `header_name` is how its name is written in the TOML header.
@@ -268,7 +280,10 @@ impl Visitor for SettingsPrinter {
     }
 
     fn secret(&mut self, key: &str, value: Option<SecretString>) -> Option<SecretString> {
-        self.add(key, value.as_ref().map(|_| MASK.to_owned()));
+        let bytes = value.as_ref().map_or("", |secret| secret.expose_secret()).as_bytes();
+        let is_quoted_secret = matches!(bytes, [b'"', .., b'"'] | [b'\'', .., b'\'']);
+        let entry = self.entry(key, value.as_ref().map(|_| MASK.to_owned()));
+        self.entries.push(SettingEntry { is_quoted_secret, ..entry });
         self.add(&format!("{key}_file"), None);
         value
     }

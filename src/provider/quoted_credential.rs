@@ -1,0 +1,71 @@
+//! Wraps an adapter whose password or key is in quotes, and mentions them when the provider refuses the account. The
+//! quotes are sent all the same, since they can be a part of the secret.
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+
+use super::{Capabilities, LoginGate, Provider, Removal, SendRequest};
+use crate::{
+    delivery::{Check, Outcome, ProviderName, ProviderSignal, Verdict, one_line},
+    message::EmailAddress,
+};
+
+pub(super) struct QuotedCredential {
+    pub(super) adapter: Arc<dyn Provider>,
+    /// The name of the setting, such as `password`.
+    pub(super) setting: String,
+}
+
+impl QuotedCredential {
+    fn with_hint(&self, detail: &str) -> String {
+        let hint = format!(" (the setting {} is in quotes, which count as a part of it)", self.setting);
+        one_line(detail, Verdict::DETAIL_LIMIT.saturating_sub(hint.len())) + &hint
+    }
+}
+
+impl Provider for QuotedCredential {
+    fn name(&self) -> &ProviderName {
+        self.adapter.name()
+    }
+
+    fn capabilities(&self) -> &Capabilities {
+        self.adapter.capabilities()
+    }
+
+    fn send(&self, request: SendRequest) -> BoxFuture<'_, Outcome> {
+        Box::pin(async move {
+            let mut outcome = self.adapter.send(request).await;
+            if outcome.signal == ProviderSignal::Misconfigured {
+                for (_, verdict) in &mut outcome.verdicts {
+                    verdict.detail = self.with_hint(&verdict.detail);
+                }
+            }
+            outcome
+        })
+    }
+
+    fn check(&self) -> BoxFuture<'_, Check> {
+        Box::pin(async move {
+            let mut check = self.adapter.check().await;
+            if check.signal == ProviderSignal::Misconfigured
+                && let Some(step) = check.steps.last_mut()
+            {
+                step.detail = self.with_hint(&step.detail);
+            }
+            check
+        })
+    }
+
+    fn login_gate(&self) -> Option<&LoginGate> {
+        self.adapter.login_gate()
+    }
+
+    fn unsuppress(&self, address: &EmailAddress, sender_domain: Option<&str>) -> Option<BoxFuture<'_, Removal>> {
+        self.adapter.unsuppress(address, sender_domain)
+    }
+
+    fn retire(&self) {
+        self.adapter.retire();
+    }
+}
