@@ -11,7 +11,7 @@ use url::Url;
 
 use super::{CommandError, ExitStatus, output};
 use crate::{
-    config::{Pem, WebhookSecret, read_secret},
+    config::{Pem, WebhookSecret, read_secret, show_file},
     provider::events::BounceForwarder,
 };
 
@@ -54,7 +54,7 @@ impl ReportBounce {
         let url = Url::parse(&self.url).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
         let url = url.ok_or("--url: expected an http:// or https:// URL")?;
         let secret =
-            self.secret().map_err(|reason| format!("--secret-file {}: {reason}", self.secret_file.display()))?;
+            self.secret().map_err(|reason| format!("--secret-file {}: {reason}", show_file(&self.secret_file)))?;
         let ca = self.ca_file.as_ref().map(Pem::from);
         let forwarder = BounceForwarder::new(url, secret, ca.as_ref()).map_err(|error| error.to_string())?;
         forwarder.forward(email).await.map_err(|error| error.to_string())

@@ -27,7 +27,7 @@ use tonic::{
 
 use super::CommandError;
 use crate::{
-    config::{self, Pem, Profile, read_certificates, read_private_key},
+    config::{self, Pem, Profile, read_certificates, read_private_key, show_file},
     proto::v1::{email_service_client::EmailServiceClient, operator_service_client::OperatorServiceClient},
 };
 
@@ -66,7 +66,7 @@ pub(super) struct ConnectionOptions {
     /// The CA certificates to trust (PEM).
     ///
     /// Only those in this file are trusted. Default: those that browsers trust.
-    #[arg(long, global = true, env = "POSTRIDER_CA_FILE", value_name = "FILE")]
+    #[arg(long, global = true, env = "POSTRIDER_CA_FILE", value_name = "FILE", hide_env_values = true)]
     ca_file: Option<PathBuf>,
     /// The name in the service's certificate.
     ///
@@ -74,13 +74,13 @@ pub(super) struct ConnectionOptions {
     #[arg(long, global = true, env = "POSTRIDER_SERVER_NAME", value_name = "NAME")]
     server_name: Option<String>,
     /// The client certificate (PEM).
-    #[arg(long, global = true, env = "POSTRIDER_CERTIFICATE_FILE", value_name = "FILE")]
+    #[arg(long, global = true, env = "POSTRIDER_CERTIFICATE_FILE", value_name = "FILE", hide_env_values = true)]
     certificate_file: Option<PathBuf>,
     /// Its private key (PEM).
-    #[arg(long, global = true, env = "POSTRIDER_KEY_FILE", value_name = "FILE")]
+    #[arg(long, global = true, env = "POSTRIDER_KEY_FILE", value_name = "FILE", hide_env_values = true)]
     key_file: Option<PathBuf>,
     /// The file with the API key.
-    #[arg(long, global = true, env = "POSTRIDER_API_KEY_FILE", value_name = "FILE")]
+    #[arg(long, global = true, env = "POSTRIDER_API_KEY_FILE", value_name = "FILE", hide_env_values = true)]
     api_key_file: Option<PathBuf>,
     /// The API key.
     ///
@@ -294,7 +294,7 @@ fn read_key(file: &Path) -> Result<SecretString, CommandError> {
 }
 
 fn key_file_error(file: &Path, cause: &str) -> CommandError {
-    CommandError::Usage(format!("the API key's file {}: {cause}", file.display()))
+    CommandError::Usage(format!("the API key's file {}: {cause}", show_file(file)))
 }
 
 /// Parses a secret option. It accepts every value, because clap's error for a rejected value would print the secret.
@@ -323,14 +323,15 @@ fn configure_tls(endpoint: Endpoint, profile: &Profile) -> Result<Endpoint, Comm
         None => RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() },
     };
     let ca_file = profile.ca_file.as_deref();
-    let verifier = config::ServerVerifier::with_file(roots, ca_file.map(Pem::from).as_ref())
-        .map_err(|error| CommandError::Usage(format!("{}: {error}", ca_file.unwrap_or(Path::new("")).display())))?;
+    let verifier = config::ServerVerifier::with_file(roots, ca_file.map(Pem::from).as_ref()).map_err(|error| {
+        CommandError::Usage(format!("--ca-file {}: {error}", ca_file.map(show_file).unwrap_or_default()))
+    })?;
 
     let tls = ClientTlsConfig::new();
     let tls = match (&profile.certificate_file, &profile.key_file) {
         (Some(certificate), Some(key)) => {
-            let certificate_pem = read_pem(certificate, read_certificates)?;
-            let key_pem = read_pem(key, read_private_key)?;
+            let certificate_pem = read_pem("--certificate-file", certificate, read_certificates)?;
+            let key_pem = read_pem("--key-file", key, read_private_key)?;
             tls.identity(Identity::from_pem(certificate_pem, key_pem))
         }
         (None, None) => tls,
@@ -349,9 +350,13 @@ fn configure_tls(endpoint: Endpoint, profile: &Profile) -> Result<Endpoint, Comm
 }
 
 /// Reads a PEM file, after `check` has found its content valid.
-fn read_pem<T>(file: &Path, check: fn(&Pem) -> Result<T, config::CertificateError>) -> Result<Vec<u8>, CommandError> {
+fn read_pem<T>(
+    option: &str,
+    file: &Path,
+    check: fn(&Pem) -> Result<T, config::CertificateError>,
+) -> Result<Vec<u8>, CommandError> {
     let pem = check(&file.into()).and_then(|_| Ok(config::read_pem(file)?));
-    pem.map_err(|error| CommandError::Usage(format!("{}: {error}", file.display())))
+    pem.map_err(|error| CommandError::Usage(format!("{option} {}: {error}", show_file(file))))
 }
 
 /// Builds the error for a failed connection, with advice. A TLS failure is not `Unavailable`, since a retry would not

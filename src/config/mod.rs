@@ -82,7 +82,7 @@ pub use providers::{
 };
 pub(crate) use providers::{AwsPartition, AwsRole, Breaker, ProviderEvents, SendgridRegion};
 pub use reader::SettingsErrors;
-pub(crate) use reader::source::read_secret;
+pub(crate) use reader::{paths::show_file, source::read_secret};
 pub use reload::Reloadable;
 pub(crate) use reload::{AccountFingerprint, Changes, Fingerprint, ReloadResult, SettingsSource};
 pub(crate) use server::{PlainText, Server, ServerTls};

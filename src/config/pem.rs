@@ -92,6 +92,11 @@ impl Value for Pem {
             Self::Text(_) => None,
         }
     }
+
+    /// It may be the secret that belongs in the file.
+    fn show_wrong_type(_: &RawValue) -> Option<String> {
+        None
+    }
 }
 
 /// Reads a PEM file. Converts it to UTF-8 if an editor has saved it in another text encoding.

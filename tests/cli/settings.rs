@@ -64,10 +64,8 @@ async fn a_relative_path_is_tried_in_the_working_directory_and_then_beside_the_s
     std::fs::create_dir_all(here.join("etc/secrets")).unwrap();
     write("etc/postrider.toml", RELATIVE);
     let missing = check().await;
-    for file in ["secrets/url", "password", "ca.pem"] {
-        let tried = format!("tried {:?} and {:?}", here.join(file), here.join("etc").join(file));
-        assert!(missing.code == 2 && missing.err.contains(&tried), "{tried}: {missing:?}");
-    }
+    let folders = format!("the path is relative to {here:?} or {:?}", here.join("etc"));
+    assert!(missing.code == 2 && missing.err.matches(&folders).count() == 3, "{missing:?}");
 
     write("etc/secrets/url", "postgres://postrider@127.0.0.1:1/postrider");
     write("etc/password", "Hemlig-relay");
@@ -77,7 +75,7 @@ async fn a_relative_path_is_tried_in_the_working_directory_and_then_beside_the_s
 
     write("ca.pem", "no certificate");
     let shadowed = check().await;
-    assert!(shadowed.err.contains(&format!("in PEM; tried {:?} (line", here.join("ca.pem"))), "{shadowed:?}");
+    assert!(shadowed.err.contains(&format!("in PEM; the path is relative to {here:?} (line")), "{shadowed:?}");
     write("ca.pem", &TestCa::new().pem());
     assert!(check().await.expect_success().contains("ca_file = \"ca.pem\""));
 

@@ -218,7 +218,7 @@ fn each_kind_of_mistake_is_reported() {
         ),
         (
             "[providers.spare]\nkind = \"smtp\"\nhost = \"h\"\nca_file = \"/nonexistent/ca.pem\"\n",
-            r#"providers.spare.ca_file = "/nonexistent/ca.pem": the file cannot be read: No such file or directory (os error 2) (line 4)"#,
+            r#"providers.spare.ca_file: the file cannot be read: No such file or directory (os error 2) (line 4)"#,
         ),
         (
             "[providers.spare]\nkind = \"smtp\"\nhost = \"h\"\nca_file = \"/dev/null\"\n",
@@ -304,7 +304,7 @@ fn each_kind_of_mistake_is_reported() {
         ),
         (
             "[providers.spare]\nkind = \"http\"\nurl = \"https://h\"\ntoken_file = \"/nonexistent/token\"\n",
-            r#"providers.spare.token_file = "/nonexistent/token": the file cannot be read: No such file or directory (os error 2) (line 4)"#,
+            r#"providers.spare.token_file: the file cannot be read: No such file or directory (os error 2) (line 4)"#,
         ),
         (
             "[providers.spare]\nkind = \"http\"\nurl = \"https://h\"\ntoken_file = \"/dev/null\"\n",

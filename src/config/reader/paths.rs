@@ -1,11 +1,14 @@
 //! Finds the files that settings name by a relative path: in the working directory, or else beside the settings file.
 
-use std::path::{self, Path, PathBuf};
+use std::{
+    env,
+    path::{self, Path, PathBuf},
+};
 
 use super::{RawValue, SettingsProblems, Table};
 
 /// Rewrites each relative path whose file exists beside the settings file but not in the working directory. For the
-/// other relative paths, it records in `problems` which full paths were tried, so that a later error about the file can
+/// other relative paths, it records in `problems` which folders were searched, so that a later error about the file can
 /// list them.
 pub(crate) fn locate_files(tree: &mut Table, settings_file: Option<&Path>, problems: &mut SettingsProblems) {
     let settings_file = settings_file.and_then(|file| path::absolute(file).ok());
@@ -27,7 +30,7 @@ fn locate_below(setting: &str, value: &mut RawValue, folder: Option<&Path>, prob
             match locate(Path::new(file), folder) {
                 Location::Absolute => {}
                 Location::BesideSettings(found) => *file = found,
-                Location::Tried(paths) => problems.set_tried_paths(setting, paths),
+                Location::Searched(folders) => problems.set_searched_folders(setting, folders),
             }
         }
         _ => {}
@@ -37,8 +40,8 @@ fn locate_below(setting: &str, value: &mut RawValue, folder: Option<&Path>, prob
 enum Location {
     Absolute,
     BesideSettings(String),
-    /// The file is in the working directory, or it is missing. These are the full paths that were tried.
-    Tried(Vec<PathBuf>),
+    /// The file is in the working directory, or it is missing. These are the folders that were searched.
+    Searched(Vec<PathBuf>),
 }
 
 fn locate(file: &Path, folder: Option<&Path>) -> Location {
@@ -56,9 +59,17 @@ fn locate(file: &Path, folder: Option<&Path>) -> Location {
         return Location::BesideSettings(text.to_owned());
     }
 
-    let mut tried: Vec<PathBuf> = path::absolute(file).into_iter().chain(beside).collect();
-    tried.dedup();
-    Location::Tried(tried)
+    let mut folders: Vec<PathBuf> = env::current_dir().into_iter().collect();
+    if beside.is_some() {
+        folders.extend(folder.map(Path::to_owned));
+    }
+    folders.dedup();
+    Location::Searched(folders)
+}
+
+/// The path of a file for an error message. If there is no such file, the path may be the secret itself, and is masked.
+pub(crate) fn show_file(file: &Path) -> String {
+    if file.exists() { file.display().to_string() } else { "***".to_owned() }
 }
 
 /// Whether the file exists. Anything but a directory counts, since a secret may come from a named pipe.

@@ -82,8 +82,8 @@ impl fmt::Display for SettingsErrors {
 pub(crate) struct SettingsProblems {
     found: Vec<SettingsProblem>,
     origins: BTreeMap<String, ValueOrigin>,
-    /// For each setting with a relative path, the full paths at which its file was looked for.
-    tried: BTreeMap<String, Vec<PathBuf>>,
+    /// For each setting with a relative path, the folders in which its file was looked for.
+    searched: BTreeMap<String, Vec<PathBuf>>,
     files: BTreeSet<PathBuf>,
 }
 
@@ -102,8 +102,8 @@ impl SettingsProblems {
     }
 
     /// Remembers where the file of a setting was looked for, for later problem messages.
-    pub(crate) fn set_tried_paths(&mut self, path: &str, files: Vec<PathBuf>) {
-        self.tried.insert(path.to_owned(), files);
+    pub(crate) fn set_searched_folders(&mut self, path: &str, folders: Vec<PathBuf>) {
+        self.searched.insert(path.to_owned(), folders);
     }
 
     /// Remembers a file that a setting names, so that it can be watched for changes.
@@ -137,16 +137,15 @@ impl SettingsProblems {
         });
     }
 
-    /// Adds a problem with the file that a setting names. If the file's path is relative, the message lists the full
-    /// paths that were tried.
+    /// Adds a problem with the file that a setting names. If the file's path is relative, the message says where it was
+    /// looked for. A path that leads to no file is not shown, since it may be the secret itself.
     pub(crate) fn add_for_file(&mut self, path: &str, file: &Path, error_text: &str) {
-        let tried: Vec<String> = self.tried.get(path).into_iter().flatten().map(Value::show).collect();
-        let error_text = if tried.is_empty() {
-            error_text.to_owned()
-        } else {
-            format!("{error_text}; tried {}", tried.join(" and "))
-        };
-        self.add(path, Some(&file.to_owned().show()), &error_text);
+        let mut error_text = error_text.to_owned();
+        if let Some(folders) = self.searched.get(path) {
+            let folders: Vec<String> = folders.iter().map(Value::show).collect();
+            error_text += &format!("; the path is relative to {}", folders.join(" or "));
+        }
+        self.add(path, file.exists().then(|| file.to_owned().show()).as_deref(), &error_text);
     }
 
     /// Adds a problem for the first of `paths` if `condition` is false. `paths` lists all settings that the condition

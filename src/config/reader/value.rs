@@ -234,6 +234,11 @@ impl Value for PathBuf {
     fn file(&self) -> Option<&Path> {
         Some(self)
     }
+
+    /// It may be the secret that belongs in the file.
+    fn show_wrong_type(_: &RawValue) -> Option<String> {
+        None
+    }
 }
 
 impl Value for SocketAddr {
