@@ -12,7 +12,7 @@ use super::{
         section::{MASK, entries},
         source::{Environment, read_file, read_inline},
     },
-    tests::with_every_table,
+    variable_names::with_every_table,
 };
 
 /// Values in TOML, of which at least one must suit each setting. Bounds and the words of enums are tried as well.

@@ -44,6 +44,7 @@ mod submission;
 #[cfg(test)]
 mod tests;
 mod text_file;
+mod variable_names;
 mod webhook;
 mod webhook_secret;
 
@@ -163,6 +164,7 @@ impl Settings {
         warnings.extend(policy::warnings(self));
         warnings.extend(credentials::warnings());
         warnings.extend(source::warnings(&section::entries(Self::default())));
+        warnings.extend(variable_names::warnings());
         warnings.extend(policy::empty_recipient_variables());
         for path in section::quoted_secrets(self.clone()) {
             warnings.push(format!("{path}: is in quotes, which count as a part of it"));

@@ -11,8 +11,8 @@
 use std::{collections::BTreeSet, fs};
 
 use super::{
-    Client, Dkim, IntakeSource, Provider, ProviderKind, Route, Settings, SettingsErrors, load_in,
-    providers::kinds::Kind, reader::section::entries,
+    Settings, SettingsErrors, load_in, providers::kinds::Kind, reader::section::entries,
+    variable_names::with_every_table,
 };
 
 const REFERENCE: &str = include_str!("../../docs/configuration.md");
@@ -32,25 +32,6 @@ struct Row<'a> {
     /// The provider kinds that the row applies to. Empty means all kinds that have the setting.
     kinds: Vec<&'a str>,
     default: &'a str,
-}
-
-/// The default settings, with one entry in each table whose keys the user chooses. There is a provider of each kind,
-/// named after its kind. The client, the source and the DKIM entry are called `name`.
-pub(super) fn with_every_table(name: &str) -> Settings {
-    let mut settings = Settings { routes: vec![Route::default()], ..Settings::default() };
-    settings.clients.insert(name.to_owned(), Client::default());
-    settings.intake.insert(name.to_owned(), IntakeSource::default());
-    for kind in Kind::all() {
-        let mut blank = kind.blank();
-        match &mut blank {
-            // An HTTP provider without a URL would count as a provider whose kind is not known yet.
-            ProviderKind::Http(http) => http.url = "EXAMPLE".to_owned(),
-            ProviderKind::Smtp(smtp) => smtp.dkim = [(name.to_owned(), Dkim::default())].into(),
-            ProviderKind::Api(_) => {}
-        }
-        settings.providers.insert(kind.name().to_owned(), Provider::new(blank));
-    }
-    settings
 }
 
 /// Lists every setting. Tables whose keys the user chooses, such as `clients`, get one entry called `NAME`.
