@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient},
-    output::{Format, cell, table},
+    output::{Format, cell, print_note, table},
     overview_clients::{clients_json, clients_text},
     providers::{demotion_json, demotions_table, time_to_second},
     send::PriorityArg,
@@ -78,6 +78,9 @@ impl Lanes {
         let request =
             SetLaneModeRequest { chain: chain.clone(), priority: priority.into(), client: client.clone(), paused };
         let response = operator.set_lane_mode(self.service.request(request)).await?.into_inner();
+        if !response.warning.is_empty() {
+            print_note(&response.warning)?;
+        }
         let mode = lane_mode(response.paused);
         let priority = enum_name(priority.as_str_name(), "PRIORITY_");
         let json = json!({ "chain": chain, "priority": priority, "client": client, "mode": mode });

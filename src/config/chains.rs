@@ -134,6 +134,10 @@ pub(super) fn warnings(settings: &Settings) -> Vec<String> {
             warnings.push(format!("routes[{index}]: is never used, since every message matches routes[{catch_all}]"));
         }
     }
+    for (index, route) in settings.routes.iter().enumerate() {
+        let unknown = route.clients.iter().filter_map(|client| settings.unknown_client_warning(client));
+        warnings.extend(unknown.map(|warning| format!("routes[{index}].clients: {warning}")));
+    }
     // Only a process with the role `api` chooses a message's chain, so other processes need no routes.
     if settings.process.roles.has(Role::Api) {
         let mut routed: BTreeSet<&str> = settings.routes.iter().map(|route| route.chain.as_str()).collect();
@@ -203,7 +207,7 @@ fn check_route(path: &str, route: &Route, settings: &Settings, problems: &mut Se
     );
 }
 
-fn did_you_mean<'a>(name: &str, known: impl Iterator<Item = &'a String>) -> String {
+pub(super) fn did_you_mean<'a>(name: &str, known: impl Iterator<Item = &'a String>) -> String {
     let suggestion = most_similar(name, known.map(String::as_str));
     suggestion.map(|suggestion| format!(", did you mean \"{suggestion}\"?")).unwrap_or_default()
 }

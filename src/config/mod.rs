@@ -172,6 +172,15 @@ impl Settings {
         warnings
     }
 
+    /// Warns if there are clients and none has this name. Without clients, each caller chooses its own name.
+    pub(crate) fn unknown_client_warning(&self, name: &str) -> Option<String> {
+        if self.clients.is_empty() || self.clients.contains_key(name) {
+            return None;
+        }
+        let hint = chains::did_you_mean(&name.to_lowercase(), self.clients.keys());
+        Some(format!("the settings have no client {name:?}{hint}"))
+    }
+
     /// Applies the environment to the tables of the file, reads them into settings, and checks the result.
     fn read(mut tree: Table, file: Option<&Path>, environment: &Environment, problems: &mut SettingsProblems) -> Self {
         environment.overlay(&mut tree, problems);

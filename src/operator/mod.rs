@@ -135,7 +135,7 @@ impl Operator {
         Self { process, ..self }
     }
 
-    fn settings(&self) -> Arc<Settings> {
+    pub(crate) fn settings(&self) -> Arc<Settings> {
         self.settings.get()
     }
 }

@@ -338,8 +338,9 @@ impl OperatorService for OperatorApi {
         let (actor, pb::SetLaneModeRequest { chain, priority, client, paused }) = split_actor(request);
         let (priority, client) = from_proto::lane(priority, &client)?;
         let mode = if paused { LaneMode::Paused } else { LaneMode::Open };
+        let warning = self.operator().settings().unknown_client_warning(client.as_str()).unwrap_or_default();
         self.operator().set_lane_mode(&actor, LaneName { chain, priority, client }, mode).await?;
-        Ok(Response::new(pb::SetLaneModeResponse { paused }))
+        Ok(Response::new(pb::SetLaneModeResponse { paused, warning }))
     }
 }
 
