@@ -18,6 +18,7 @@ mod operator;
 mod output;
 mod overview_clients;
 mod problems;
+mod process;
 mod proto;
 mod providers;
 mod resend;
@@ -183,6 +184,9 @@ impl Cli {
     /// Runs the command. Each command's future is boxed, so that the compiler does not inline all of them into one very
     /// large function.
     async fn run(self) -> Result<ExitStatus, CommandError> {
+        if matches!(self.command, Command::Dev(_) | Command::Demo(_)) {
+            process::remove_postgres_variables()?;
+        }
         match self.command {
             Command::Serve(serve) => serve.run().boxed_local().await,
             Command::Migrate(file) => serve::migrate(&file).boxed_local().await,

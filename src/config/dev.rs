@@ -75,6 +75,8 @@ pub(crate) fn load_for_dev(
         let paths = patterns.iter().flat_map(|pattern| remove(&mut tree, pattern, &|_| true));
         ignored.extend(note(paths.collect(), reason));
     }
+    let remote_alerts = remove(&mut tree, "alerts.webhook_url", &is_remote_url);
+    ignored.extend(note(remote_alerts, "dev sends no notice to another machine"));
     ignored.extend(remove_remote_webhooks(&mut tree));
     ignored.extend(remove_missing_files(&mut tree));
 
@@ -95,20 +97,18 @@ pub(crate) fn load_for_dev(
     Ok(DevSettings { settings, ignored })
 }
 
-/// Removes the webhooks with which the file would send test events or alerts to another machine. A URL from the
-/// environment stays, since that is how a container is told of its neighbour.
+/// Removes the webhooks with which the file would send test events to another machine. A URL from the environment
+/// stays, since that is how a container is told of its neighbour.
 fn remove_remote_webhooks(tree: &mut Table) -> Option<String> {
-    let has_remote_url = |webhook: &Node| child(webhook, "url").is_some_and(is_remote_url_in_file);
-    let mut paths = remove(tree, "alerts.webhook_url", &is_remote_url_in_file);
-    for pattern in WEBHOOKS {
-        paths.extend(remove(tree, pattern, &has_remote_url));
-    }
-    note(paths, "dev posts to another machine only if an environment variable gives the URL")
+    let is_remote_in_file = |url: &Node| matches!(url.origin, ValueOrigin::Line(_)) && is_remote_url(url);
+    let has_remote_url = |webhook: &Node| child(webhook, "url").is_some_and(is_remote_in_file);
+    let paths = WEBHOOKS.iter().flat_map(|pattern| remove(tree, pattern, &has_remote_url));
+    note(paths.collect(), "dev posts events to another machine only if an environment variable gives the URL")
 }
 
 /// An invalid URL does not count, so that it is reported as usual.
-fn is_remote_url_in_file(node: &Node) -> bool {
-    let (ValueOrigin::Line(_), RawValue::Text(url)) = (&node.origin, &node.value) else { return false };
+fn is_remote_url(node: &Node) -> bool {
+    let (RawValue::Text(url) | RawValue::EnvText(url)) = &node.value else { return false };
     Url::parse(url).is_ok_and(|url| url.host_str().is_some_and(|host| !is_loopback(host)))
 }
 

@@ -95,7 +95,8 @@ async fn a_production_file_gives_its_clients_and_policy_and_reaches_nothing_real
         "server.listen, web.listen",
         "server.tls, clients.audit.certificate_names",
         "process",
-        "alerts.webhook_url, clients.audit.webhook",
+        "alerts.webhook_url",
+        "clients.audit.webhook",
         "clients.billing.webhook.secret_file",
     ] {
         assert!(dev.printed.contains(&format!("Ignoring {ignored}: ")), "{ignored}: {}", dev.printed);
@@ -157,7 +158,7 @@ async fn on_a_wildcard_address_the_inbox_takes_any_host_and_the_console_needs_no
 #[tokio::test]
 async fn with_the_variables_of_production_no_notice_leaves_and_all_else_that_does_is_named() {
     let (mut chat, mut webhook, collector) = (receiver().await, receiver().await, receiver().await);
-    let remote = |peer: &HttpPeer| peer.url().replace("127.0.0.1", "0.0.0.0");
+    let remote = |peer: &HttpPeer| peer.base().replace("localhost", "0.0.0.0") + "/hook";
     let mut command = Dev::command();
     command.env("POSTRIDER_ALERTS__WEBHOOK_URL", remote(&chat)).env("POSTRIDER_ALERTS__AFTER", "1s");
     command.env("POSTRIDER_EVENTS__WEBHOOK__URL", remote(&webhook) + "?token=Hemlig");

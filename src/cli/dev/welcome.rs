@@ -9,7 +9,7 @@ use url::{Position, Url};
 
 use super::{BACKUP, LocalSystem, OPERATOR, PRIMARY, example_client, system::DATABASE};
 use crate::{
-    config::{Policy, Server, Settings, Webhook, dev_key},
+    config::{Policy, Server, Settings, Webhook, dev_key, is_loopback},
     web::on_this_machine,
 };
 
@@ -24,7 +24,8 @@ pub(super) struct Welcome<'a> {
 
 impl Welcome<'_> {
     pub(super) fn text(&self) -> String {
-        [self.addresses(), self.clients(), self.warning(), self.examples(), self.experiments()].concat()
+        [self.addresses(), self.clients(), self.warning(), self.outgoing(), self.examples(), self.experiments()]
+            .concat()
     }
 
     fn addresses(&self) -> String {
@@ -164,6 +165,41 @@ at one domain, and it is demoted within seconds. A stall counts only where it ha
             open.join(", ")
         )
     }
+
+    /// Warns of what is sent to other machines.
+    fn outgoing(&self) -> String {
+        let mut lines = String::new();
+        let client_webhooks = self.settings.clients.values().map(|client| &client.webhook);
+        for webhook in client_webhooks.chain([&self.settings.events.webhook]) {
+            if let Some(url) = webhook.url.as_deref().and_then(remote_url) {
+                lines += &format!("  made-up events, signed like real ones, to {url}\n");
+            }
+        }
+        for (variable, data) in COLLECTOR_VARIABLES {
+            if let Some(url) = env::var(variable).ok().as_deref().and_then(remote_url) {
+                lines += &format!("  {data} to {url} ({variable})\n");
+            }
+        }
+        if lines.is_empty() {
+            return lines;
+        }
+        format!("\nWarning: the environment lets this test system send to other machines:\n{lines}")
+    }
+}
+
+/// The variables that name an OpenTelemetry collector, and what it gets.
+const COLLECTOR_VARIABLES: [(&str, &str); 3] = [
+    ("OTEL_EXPORTER_OTLP_ENDPOINT", "traces and metrics"),
+    ("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "traces"),
+    ("OTEL_EXPORTER_OTLP_METRICS_ENDPOINT", "metrics"),
+];
+
+/// The URL without its user and query, which may be secret; `None` if it leads to this machine.
+fn remote_url(url: &str) -> Option<String> {
+    // A collector's address may lack the scheme.
+    let url = if url.contains("://") { Url::parse(url) } else { Url::parse(&format!("https://{url}")) }.ok()?;
+    let is_remote = !is_loopback(url.host_str()?);
+    is_remote.then(|| format!("{}://{}", url.scheme(), &url[Position::BeforeHost..Position::AfterPath]))
 }
 
 const WEBHOOK_HINT: &str =
