@@ -37,11 +37,13 @@ RUN printf '[web]\nlisten = "0.0.0.0:9464"\n' > postrider.toml
 # The image for trials and application tests: `postrider dev` with PostgreSQL. It needs no key and delivers no email.
 FROM ${DEV_BASE} AS dev
 
-# `postrider dev` creates its own cluster, so the package need not create one.
+# `postrider dev` creates its own cluster, so the package need not create one. With libnss-wrapper, it does so under
+# any user ID.
 RUN mkdir -p /etc/postgresql-common/createcluster.d \
     && echo 'create_main_cluster = false' > /etc/postgresql-common/createcluster.d/postrider.conf \
     && apt-get update \
-    && DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends ca-certificates postgresql \
+    && DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \
+        ca-certificates libnss-wrapper postgresql \
     && rm -rf /var/lib/apt/lists/* \
     && groupadd --gid 65532 postrider \
     && useradd --uid 65532 --gid 65532 --create-home postrider

@@ -187,6 +187,10 @@ impl Cli {
         if matches!(self.command, Command::Dev(_) | Command::Demo(_)) {
             process::remove_postgres_variables()?;
         }
+        // These commands handle signals themselves, and stop in an orderly way.
+        if !matches!(self.command, Command::Serve(_) | Command::Dev(_) | Command::Bench(_)) {
+            process::exit_on_signals_as_init()?;
+        }
         match self.command {
             Command::Serve(serve) => serve.run().boxed_local().await,
             Command::Migrate(file) => serve::migrate(&file).boxed_local().await,

@@ -1,8 +1,15 @@
 //! Prepares the process for a command: its environment variables and its signals.
 
-use std::{env, ffi::OsString, os::unix::process::CommandExt as _, process::Command};
+use std::{
+    env,
+    ffi::OsString,
+    os::unix::process::CommandExt as _,
+    process::{self, Command},
+};
 
-use super::CommandError;
+use tokio::signal::unix::SignalKind;
+
+use super::{CommandError, serve::listen};
 
 /// Starts this program again in the same process, without libpq's variables such as `PGSSLMODE` and `PGHOSTADDR`. They
 /// describe another database than a private one. Returns `Ok` if none is set.
@@ -22,4 +29,21 @@ pub(super) fn remove_postgres_variables() -> Result<(), CommandError> {
         command.env_remove(name);
     }
     Err(failed(command.exec()))
+}
+
+/// Makes SIGTERM and SIGINT end process 1 of a container, with the exit code that a shell reports for them. The kernel
+/// gives that process only the signals that it handles.
+pub(super) fn exit_on_signals_as_init() -> Result<(), CommandError> {
+    if process::id() != 1 {
+        return Ok(());
+    }
+    for kind in [SignalKind::terminate(), SignalKind::interrupt()] {
+        let mut signal = listen(kind)?;
+        tokio::spawn(async move {
+            if signal.recv().await.is_some() {
+                process::exit(128 + kind.as_raw_value());
+            }
+        });
+    }
+    Ok(())
 }

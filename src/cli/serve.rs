@@ -163,7 +163,7 @@ pub(super) fn survive_hangups() {
     drop(listen(SignalKind::hangup()));
 }
 
-fn listen(kind: SignalKind) -> Result<Signal, CommandError> {
+pub(super) fn listen(kind: SignalKind) -> Result<Signal, CommandError> {
     signal(kind).map_err(|error| CommandError::Other(format!("cannot listen for signals: {error}")))
 }
 

@@ -43,6 +43,11 @@ pub enum SandboxError {
          that it can enter"
     )]
     Unreachable(PathBuf, String),
+    /// The user ID is not in `/etc/passwd`, and the library that could stand in for that is missing.
+    #[error(
+        "Postgres needs a name for this user ID, or nss_wrapper; on Debian and Ubuntu: apt-get install libnss-wrapper"
+    )]
+    NamelessUser,
     /// A file or folder cannot be read or written.
     #[error("cannot use {0}")]
     Folder(PathBuf, #[source] io::Error),

@@ -12,7 +12,7 @@ use std::{
 };
 
 use parking_lot::{Condvar, Mutex};
-use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, getegid, geteuid, kill_process, waitid};
 
 use super::{
     Mode, PostgresOptions,
@@ -149,6 +149,20 @@ impl Server {
     fn create_cluster(&self, fsync: bool) -> Result<(), SandboxError> {
         self.folder.clear_unfinished(self.account.as_ref())?;
         self.check_access()?;
+        let mut created = run("initdb", self.initdb(fsync));
+        if created.as_ref().is_err_and(is_nameless_user) {
+            let mut command = self.initdb(fsync);
+            self.name_the_user(&mut command)?;
+            created = run("initdb", command);
+        }
+        match created {
+            Ok(_) => self.folder.finish(),
+            Err(error) if is_nameless_user(&error) => Err(SandboxError::NamelessUser),
+            Err(error) => Err(error),
+        }
+    }
+
+    fn initdb(&self, fsync: bool) -> Command {
         let mut command = self.program("initdb");
         command.arg("--pgdata").arg(self.folder.unfinished_data()).arg("--pwfile").arg(self.folder.password_file());
         // Use cleartext password authentication over loopback, because SCRAM takes a debug build 0.2 s per connection.
@@ -157,8 +171,19 @@ impl Server {
         if !fsync {
             command.arg("--no-sync");
         }
-        run("initdb", command)?;
-        self.folder.finish()
+        command
+    }
+
+    /// Gives the user ID a name for this command, with the library nss_wrapper. A container may run under any user ID,
+    /// and `initdb` needs a name for it even with `--username`.
+    fn name_the_user(&self, command: &mut Command) -> Result<(), SandboxError> {
+        let (uid, gid) = (geteuid().as_raw(), getegid().as_raw());
+        let file = self.folder.path.join("passwd");
+        let written = fs::write(&file, format!("postrider:x:{uid}:{gid}::/:/bin/false\n"));
+        written.map_err(|source| SandboxError::Folder(file.clone(), source))?;
+        command.env("LD_PRELOAD", "libnss_wrapper.so");
+        command.env("NSS_WRAPPER_PASSWD", file).env("NSS_WRAPPER_GROUP", "/etc/group");
+        Ok(())
     }
 
     /// Checks that the account that Postgres runs as can enter the data folder.
@@ -267,6 +292,11 @@ impl Server {
         command.arg(format!("--port={}", self.port()));
         command
     }
+}
+
+/// Whether a program failed because the user ID has no name. Its exit code does not tell, and its text is in English.
+fn is_nameless_user(error: &SandboxError) -> bool {
+    matches!(error, SandboxError::Program(_, output) if output.contains("could not look up effective user ID"))
 }
 
 impl Drop for Server {
