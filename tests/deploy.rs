@@ -195,14 +195,14 @@ fn the_program_is_built_on_the_debian_release_that_it_runs_on() {
 }
 
 #[test]
-fn images_and_packages_are_built_with_the_rust_that_runs_the_tests() {
+fn images_are_built_with_the_rust_of_the_tests_and_packages_with_the_oldest_supported() {
     let version_after = |file: &str, prefix: &str| {
         let text = read(file);
         text.split_once(prefix).expect(prefix).1.split(['-', '\n']).next().unwrap().to_owned()
     };
     let tested = version_after(".github/workflows/ci.yml", "library/rust:");
     assert_eq!(version_after("deploy/Dockerfile", "ARG RUST="), tested);
-    assert_eq!(version_after(".github/workflows/release.yml", "library/rust:"), tested);
+    assert_eq!(version_after(".github/workflows/release.yml", "library/rust:"), env!("CARGO_PKG_RUST_VERSION"));
 }
 
 /// A minimal Debian has no procps, and so no program `kill`.

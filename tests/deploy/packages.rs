@@ -66,10 +66,3 @@ async fn every_workflow_passes_actionlint() {
     let actionlint = installed("target/peers/conda/bin/actionlint");
     shell(&repository("."), &format!("{actionlint:?} .github/workflows/*")).await;
 }
-
-#[test]
-fn packages_and_image_are_built_with_the_oldest_supported_rust() {
-    let rust = env!("CARGO_PKG_RUST_VERSION");
-    assert!(read(".github/workflows/release.yml").contains(&format!("/rust:{rust}-bookworm\n")));
-    assert!(read("deploy/Dockerfile").contains(&format!("\nARG RUST={rust}\n")));
-}

@@ -1,12 +1,12 @@
-# Your part of the deployment: the image, the settings, who may call, and the host for events. Copy this folder and
-# change it.
+# Your part of the deployment: the image, the settings, who may call, and the host for events. Copy this folder
+# together with `base` beside it, and change only this one.
 #
 #   postrider key > billing.key    # the API key of a caller; put its hash into postrider.toml
 #   kubectl create namespace postrider
 #   kubectl --namespace postrider create secret generic postrider --from-literal database-url=postgres://… \
 #     --from-literal gateway-token=… --from-literal gateway-events-secret=whsec_… --from-literal relay-password=…
 #   kubectl --namespace postrider create secret tls postrider-tls --cert tls.crt --key tls.key    # or use cert-manager
-#   kubectl apply --kustomize deploy/kubernetes/production
+#   kubectl apply --kustomize .    # in this folder
 #   kubectl label namespace shop postrider/may-call=true    # each namespace that calls it
 #   kubectl label namespace ingress postrider/may-post-events=true    # the namespace of your ingress controller
 #
