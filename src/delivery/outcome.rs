@@ -119,6 +119,8 @@ pub struct Verdict {
     pub code: String,
     /// Whether the provider rejected the message's content, where the code does not say so.
     pub about_content: bool,
+    /// Whether it blames our account, quota or sender domain in words that the provider may have from a receiver.
+    pub is_unconfirmed: bool,
     /// The provider's text, cut to [`Verdict::DETAIL_LIMIT`]. It may hold addresses: it is stored in the history and
     /// returned by `GetStatus`, but never logged.
     pub detail: String,
@@ -153,7 +155,7 @@ impl Verdict {
     /// Creates a verdict. The detail is cut to the limit, and control characters become spaces.
     pub fn new(class: OutcomeClass, scope: OutcomeScope, code: impl Into<String>, detail: &str) -> Self {
         let detail = one_line(detail, Self::DETAIL_LIMIT);
-        Self { class, scope, code: code.into(), about_content: false, detail }
+        Self { class, scope, code: code.into(), about_content: false, is_unconfirmed: false, detail }
     }
 
     /// Whether an attempt with this verdict counts as a round. An error that blames our account normally does not
@@ -259,6 +261,13 @@ impl Outcome {
             signal,
             cause: None,
         }
+    }
+
+    /// Whether it would start a cooldown because of words that the provider may have from a receiver.
+    pub(crate) fn is_unconfirmed_refusal(&self) -> bool {
+        use ProviderSignal::{Cooldown, Misconfigured, MisconfiguredForSenderDomain};
+        matches!(self.signal, Cooldown { .. } | Misconfigured | MisconfiguredForSenderDomain)
+            && self.verdicts.iter().any(|(_, verdict)| verdict.is_unconfirmed)
     }
 
     /// Adds the reason why the provider is unhealthy.

@@ -20,6 +20,7 @@ mod ses;
 pub mod smtp;
 mod suppression_lists;
 mod template_tags;
+mod wording;
 
 pub use capabilities::MissingCapability;
 pub(crate) use capabilities::{AttachmentNames, Capabilities, Encoding, OtherRecipients, RepeatedHeaders};

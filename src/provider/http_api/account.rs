@@ -4,6 +4,7 @@
 //! otherwise means a problem of the message.
 
 use super::request_context::RequestContext;
+use crate::provider::wording::contains_words;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum AccountFault {
@@ -28,7 +29,9 @@ const QUOTA_PHRASES: &[&str] = &[
 /// States in which an account may not send.
 const BLOCKED_STATES: &[&str] = &[
     "activated",
+    "blocked",
     "closed",
+    "deactivated",
     "disabled",
     "frozen",
     "inactive",
@@ -44,7 +47,7 @@ const BLOCKED_STATES: &[&str] = &[
 pub(super) fn account_fault(context: &RequestContext<'_>, refusal: &str) -> Option<AccountFault> {
     // An address may contain any word.
     let words: Vec<&str> = refusal.split_whitespace().filter(|word| !word.contains('@')).collect();
-    let refusal = words.join(" ").to_lowercase();
+    let refusal = separate_words(&words.join(" ")).to_lowercase();
     // A mailbox that is over its quota or disabled is the recipient's problem, not our account's.
     if refusal.contains("mailbox") {
         return None;
@@ -59,11 +62,23 @@ pub(super) fn account_fault(context: &RequestContext<'_>, refusal: &str) -> Opti
     may_not_send.then_some(AccountFault::MayNotSend)
 }
 
+/// Puts spaces between the words of codes such as `AccountSendingPausedException`.
+fn separate_words(text: &str) -> String {
+    let mut separated = String::with_capacity(text.len());
+    for next in text.chars() {
+        if next.is_uppercase() && separated.ends_with(char::is_lowercase) {
+            separated.push(' ');
+        }
+        separated.push(next);
+    }
+    separated
+}
+
 /// Whether the text has one of the phrases. A phrase that is also in one of the email's single-line texts
 /// (`context.lines`: the subject, names, headers) does not count, since the refusal may quote it: a subject may say
 /// that an account is suspended.
 fn mentions(context: &RequestContext<'_>, text: &str, phrases: &[&str]) -> bool {
-    let mut in_text = phrases.iter().copied().filter(|phrase| text.contains(*phrase));
+    let mut in_text = phrases.iter().copied().filter(|phrase| contains_words(text, phrase));
     in_text.any(|phrase| !context.lines.iter().any(|line| line.to_lowercase().contains(phrase)))
 }
 
@@ -94,6 +109,8 @@ mod tests {
             ("Attachments of this type are disabled for your account", None),
             ("The recipient's mailbox is over quota", None),
             ("'monthly-report@example.com' is not allowed", None),
+            ("Unbalanced quotation marks", None),
+            ("no MX for accredited.example", None),
             ("bad request", None),
         ];
         for (refusal, expected) in table {

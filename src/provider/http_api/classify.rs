@@ -29,6 +29,8 @@ pub(in crate::provider) struct Classification {
     cause: Option<HealthCause>,
     retry_after: Option<Duration>,
     recipient_classes: Vec<(RecipientIndex, OutcomeClass)>,
+    /// See [`Verdict::is_unconfirmed`].
+    is_unconfirmed: bool,
 }
 
 impl Classification {
@@ -45,6 +47,7 @@ impl Classification {
             cause: None,
             retry_after: None,
             recipient_classes: Vec::new(),
+            is_unconfirmed: false,
         }
     }
 
@@ -169,7 +172,8 @@ impl Classification {
             Some(AccountFault::MayNotSend) => (OutcomeClass::Misconfigured, Some(HealthCause::ACCOUNT_BLOCKED)),
             None => return self,
         };
-        Self { class, scope: OutcomeScope::Account, cause, ..self }
+        // A 401 is about our account, whatever its text says.
+        Self { class, scope: OutcomeScope::Account, cause, is_unconfirmed: response.status != 401, ..self }
     }
 
     /// Weakens the signal of an unexplained 403 to `Refusing`. It may be about this email only: its sender, a
@@ -189,7 +193,7 @@ impl Classification {
             None => response.status.to_string(),
         };
         let detail = self.detail.clone().unwrap_or_else(|| describe(response));
-        Verdict::new(self.class, self.scope, code, &detail)
+        Verdict { is_unconfirmed: self.is_unconfirmed, ..Verdict::new(self.class, self.scope, code, &detail) }
     }
 
     /// The signal about the provider's health that the response gives.

@@ -60,7 +60,7 @@ pub(in crate::provider) fn has_control_character_in_header_text(email: &Email) -
 }
 
 /// The single-line texts of an email: addresses, names, headers, properties of attachments, the subject, tags.
-pub(super) fn lines(email: &Email) -> impl Iterator<Item = &str> {
+pub(in crate::provider) fn lines(email: &Email) -> impl Iterator<Item = &str> {
     let mailboxes = email.recipients().map(|(_, mailbox)| mailbox).chain(&email.reply_to).chain([&email.from]);
     let names = mailboxes.flat_map(|mailbox| [mailbox.address.as_str(), mailbox.name.as_deref().unwrap_or_default()]);
     let headers = email.headers.iter().flat_map(|header| [header.name.as_str(), header.value.as_str()]);

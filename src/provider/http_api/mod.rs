@@ -5,6 +5,7 @@ mod account;
 mod check;
 pub(super) mod classify;
 pub(super) mod fields;
+mod quotes;
 mod removal;
 pub(super) mod request_context;
 mod separately;
@@ -216,7 +217,7 @@ impl HttpApiProvider {
             response = self.post(&context, request).await;
         }
         let outcome = match response {
-            Ok(response) => self.api.outcome(&context, &response),
+            Ok(response) => quotes::outcome(&*self.api, &context, &response),
             Err(outcome) => return outcome,
         };
         if outcome.signal == ProviderSignal::Misconfigured {

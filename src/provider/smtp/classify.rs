@@ -12,7 +12,10 @@ use super::{
 };
 use crate::{
     delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
-    provider::ses::identity::RefusedIdentity,
+    provider::{
+        ses::identity::RefusedIdentity,
+        wording::{Blame, receiver_reply, with_address_parts, without_quotes},
+    },
 };
 
 /// The meaning of a reply or a failure.
@@ -39,7 +42,7 @@ impl ClassifiedReply {
             RefusedIdentity::UnverifiedRecipient => (AMBIGUOUS_REFUSAL, Some(HealthCause::ACCOUNT_IN_SANDBOX)),
             RefusedIdentity::Other => (DECLINED, None),
         };
-        Self { verdict: Verdict { class, scope, ..self.verdict }, signal, cause }
+        Self { verdict: Verdict { class, scope, is_unconfirmed: false, ..self.verdict }, signal, cause }
     }
 }
 
@@ -94,10 +97,47 @@ pub(super) fn classify(failure: &SmtpFailure) -> ClassifiedReply {
     }
 }
 
+/// Classifies a failure whose reply may quote the email. The recipients' `addresses` are not read at all. Parts of
+/// addresses and the email's other `lines` may be the server's own words too. If the reply blames the provider only
+/// with them, it applies to this message alone.
+pub(super) fn classify_with_quotes(
+    failure: &SmtpFailure,
+    addresses: &[&str],
+    lines: &[&str],
+    sender: &str,
+) -> ClassifiedReply {
+    let as_written = classify(failure);
+    let Cause::Reply(reply) = &failure.cause else { return as_written };
+    let read_without = |quotes: &[&str]| {
+        let lines = vec![without_quotes(&reply.text(), quotes, sender)];
+        classify_reply(failure.stage, &Reply { lines, ..*reply })
+    };
+
+    let mut classified = read_without(addresses);
+    classified.verdict.detail = as_written.verdict.detail;
+    let blame = Blame::from(classified.signal);
+    if blame > Blame::None && Blame::from(read_without(&with_address_parts(lines)).signal) < blame {
+        let verdict = Verdict { scope: OutcomeScope::MessageAtProvider, is_unconfirmed: false, ..classified.verdict };
+        return ClassifiedReply { verdict, signal: ProviderSignal::Neutral, cause: None };
+    }
+    classified
+}
+
 fn classify_reply(stage: Stage, reply: &Reply) -> ClassifiedReply {
-    let reason = RefusalReason::find(reply);
-    let classification = classify_by_reason(stage, reply, reason);
-    let general = ClassifiedReply::new(classification, &reply.code_text(), &reply.text());
+    let reason = find_reason(stage, reply);
+    let classification = if stage >= Stage::Rcpt && repeats_receiver(reply) {
+        classify_receiver_reply(stage, reply, reason)
+    } else {
+        classify_by_reason(stage, reply, reason)
+    };
+    let mut general = ClassifiedReply::new(classification, &reply.code_text(), &reply.text());
+    // A relay that asks the receiver during the session may pass its refusal on as its own.
+    let may_be_passed_on = if reply.is_temporary() {
+        stage == Stage::Rcpt && reply.code != 421
+    } else {
+        matches!(stage, Stage::Rcpt | Stage::FinalDot)
+    };
+    general.verdict.is_unconfirmed = may_be_passed_on && Blame::from(general.signal) == Blame::Certain;
     // The enhanced code x.7.1 means "delivery not authorized, message refused".
     let is_spam =
         classification == DECLINED && (reason == Some(RefusalReason::Content) || reply.enhanced == Some((7, 1)));
@@ -105,6 +145,43 @@ fn classify_reply(stage: Stage, reply: &Reply) -> ClassifiedReply {
         verdict: if is_spam { general.verdict.about_content() } else { general.verdict },
         cause: reason.map(RefusalReason::cause),
         ..general
+    }
+}
+
+/// The reason of a reply. Once the server knows a recipient, no phrase about us overrides a recipient's status code.
+fn find_reason(stage: Stage, reply: &Reply) -> Option<RefusalReason> {
+    let reason = RefusalReason::find(reply)?;
+    let has_recipient_code =
+        matches!(reply.enhanced, Some((1, 1..=6 | 10..=89) | (2, 1..=4 | 121..=122) | (7, 124 | 133..=136)));
+    let stands = match reason {
+        RefusalReason::Greylisting | RefusalReason::Size => true,
+        RefusalReason::Content => stage != Stage::Rcpt,
+        // Google's relay and Exchange Online report our quota with the codes of a mailbox.
+        RefusalReason::Quota => {
+            reply.code_text() == "450 4.2.1" || normalized_text(reply).contains("exception:submissionquota")
+        }
+        _ => false,
+    };
+    Some(if stands || stage < Stage::Rcpt || !has_recipient_code { reason } else { RefusalReason::Recipient })
+}
+
+/// Whether the relay repeats what a recipient's server has said. Postfix and Exim may also have asked the server of our
+/// sender, and then begin by saying so.
+fn repeats_receiver(reply: &Reply) -> bool {
+    let text = normalized_text(reply);
+    let opening = text.trim_start_matches([':', ' ']);
+    let is_about_sender =
+        opening.starts_with("sender address rejected") || opening.starts_with("verification failed for");
+    !is_about_sender && receiver_reply(&reply.text()).is_some()
+}
+
+/// Classifies a receiver's reply, which speaks only for its recipient, whatever it says about us.
+fn classify_receiver_reply(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> SmtpClassification {
+    match (reason, stage) {
+        _ if reply.is_temporary() => DEFERRED,
+        (Some(RefusalReason::Recipient), Stage::Rcpt | Stage::FinalDot) => RECIPIENT_REJECTED,
+        (_, Stage::Rcpt) => RECIPIENT_DECLINED,
+        _ => DECLINED,
     }
 }
 

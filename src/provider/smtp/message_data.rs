@@ -6,10 +6,14 @@ use bytes::{Buf, Bytes};
 use lettre::Address;
 use memchr::memmem;
 
-use super::{dkim::Keys, failure::LocalRefusal};
+use super::{
+    classify::{ClassifiedReply, classify_with_quotes},
+    dkim::Keys,
+    failure::{LocalRefusal, SmtpFailure},
+};
 use crate::{
     message::{EmailAddress, Message, RecipientIndex, Repairs, Requirement},
-    provider::{SendRequest, ses::identity::RefusedIdentity},
+    provider::{SendRequest, http_api::fields, ses::identity::RefusedIdentity, wording::without_quotes},
 };
 
 /// The characters that end an address in MAIL or RCPT, unless they are quoted.
@@ -76,8 +80,31 @@ impl MessageData {
     /// Whose identity Amazon SES refuses, if the refusal names one.
     pub(super) fn refused_identity(&self, refusal: &str) -> Option<RefusedIdentity> {
         let email = &self.message.email;
-        let recipients = email.recipients().map(|(_, mailbox)| mailbox.address.as_str());
-        RefusedIdentity::find(refusal, &[email.from.address.as_str(), self.from.as_ref()], recipients)
+        let recipients: Vec<&str> = email.recipients().map(|(_, mailbox)| mailbox.address.as_str()).collect();
+        let senders = [email.from.address.as_str(), self.from.as_ref()];
+        let find = |refusal: &str| RefusedIdentity::find(refusal, &senders, recipients.iter().copied());
+        match find(refusal)? {
+            // A recipient's address may have our domain as one of its words.
+            RefusedIdentity::Sender => {
+                Some(find(&without_quotes(refusal, &recipients, senders[0])).unwrap_or(RefusedIdentity::Other))
+            }
+            identity => Some(identity),
+        }
+    }
+
+    /// Classifies a failure at RCPT or later, which may quote any recipient or header.
+    pub(super) fn classify(&self, failure: &SmtpFailure) -> ClassifiedReply {
+        let email = &self.message.email;
+        let addresses: Vec<&str> = email.recipients().map(|(_, mailbox)| mailbox.address.as_str()).collect();
+        let lines: Vec<&str> = fields::lines(email).collect();
+        classify_with_quotes(failure, &addresses, &lines, email.from.address.as_str())
+    }
+
+    /// Classifies the refusal of one RCPT, which may quote that recipient.
+    pub(super) fn classify_rcpt(&self, failure: &SmtpFailure, index: RecipientIndex) -> ClassifiedReply {
+        let email = &self.message.email;
+        let address = email.recipient(index).map(|mailbox| mailbox.address.as_str());
+        classify_with_quotes(failure, address.as_slice(), address.as_slice(), email.from.address.as_str())
     }
 
     /// Whether any of the recipients has a non-ASCII address.

@@ -74,13 +74,15 @@ impl Envelope {
     }
 
     /// Records the reply to the next RCPT command. An error means that the server refused the recipient.
-    pub(super) fn record_reply(&mut self, reply: Result<Reply, SmtpFailure>) {
-        let next = self.0.iter_mut().map(|(_, state)| state).find(|state| matches!(state, State::Offered(_)));
-        let Some(state) = next else { return };
+    pub(super) fn record_reply(&mut self, message: &MessageData, reply: Result<Reply, SmtpFailure>) {
+        let next = self.0.iter_mut().find(|(_, state)| matches!(state, State::Offered(_)));
+        let Some((recipient, state)) = next else { return };
         *state = match reply {
             Ok(_) => State::Accepted,
-            Err(failure) if reports_full_envelope(&failure) => State::EnvelopeFull(classify(&failure)),
-            Err(failure) => State::Refused(classify(&failure)),
+            Err(failure) if reports_full_envelope(&failure) => {
+                State::EnvelopeFull(message.classify_rcpt(&failure, *recipient))
+            }
+            Err(failure) => State::Refused(message.classify_rcpt(&failure, *recipient)),
         };
     }
 
@@ -119,17 +121,17 @@ impl Envelope {
     }
 
     /// The session failed before the content: all recipients that were not refused get the same verdict.
-    pub(super) fn finish_failed(self, failure: &SmtpFailure) -> TransactionResult {
+    pub(super) fn finish_failed(self, failure: &ClassifiedReply) -> TransactionResult {
         self.finish_except(|state| matches!(state, State::Refused(_) | State::RefusedLocally(_)), failure)
     }
 
     /// The replies do not match our commands, so it is unknown which recipients they were about. All recipients that we
     /// did not refuse ourselves get the verdict of the failure. The content was not sent.
     pub(super) fn finish_mismatched(self, failure: &SmtpFailure) -> TransactionResult {
-        self.finish_except(|state| matches!(state, State::RefusedLocally(_)), failure)
+        self.finish_except(|state| matches!(state, State::RefusedLocally(_)), &classify(failure))
     }
 
-    fn finish_except(mut self, keeps_verdict: fn(&State) -> bool, failure: &SmtpFailure) -> TransactionResult {
+    fn finish_except(mut self, keeps_verdict: fn(&State) -> bool, failure: &ClassifiedReply) -> TransactionResult {
         // `finish` gives the verdict that it is passed to all recipients in the state `Accepted`. So those that should
         // get the verdict of the failure are put into that state, although nothing was sent.
         for (_, state) in &mut self.0 {
@@ -137,7 +139,7 @@ impl Envelope {
                 *state = State::Accepted;
             }
         }
-        self.finish(Some(&classify(failure)))
+        self.finish(Some(failure))
     }
 
     /// Builds the result. Recipients in the state `Accepted` get the verdict of `classified`. Pass `None` only if there

@@ -6,9 +6,9 @@
 
 mod rules;
 
-use self::rules::{ACCOUNT_MAY_NOT_SEND, POSTFIX_PREFIXES, RULES, Rule};
+use self::rules::{ACCOUNT_MAY_NOT_SEND, KNOWN_NAMES, POSTFIX_PREFIXES, RULES, Rule};
 use super::reply::{Reply, SYSTEM_SUBJECT};
-use crate::delivery::HealthCause;
+use crate::{delivery::HealthCause, provider::wording::contains_words};
 
 /// The reason of a refusal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -117,11 +117,12 @@ impl Rule {
         {
             return true;
         }
-        self.phrases.iter().any(|phrase| contains_phrase(text, phrase))
+        self.phrases.iter().any(|phrase| contains_words(text, phrase))
     }
 }
 
-/// Whether the text contains the phrase. In a phrase, `*` matches any text, and `_` one optional word.
+/// Whether the text contains the phrase, also inside a word. In a phrase, `*` matches any text, and `_` one
+/// optional word. The rules for replies use [`contains_words`] instead.
 pub(in crate::provider) fn contains_phrase(text: &str, phrase: &str) -> bool {
     if let Some((before, after)) = phrase.split_once(" _ ") {
         return text.match_indices(before).any(|(at, _)| {
@@ -141,20 +142,22 @@ pub(in crate::provider) fn contains_phrase(text: &str, phrase: &str) -> bool {
 /// The text that RFC 5321 (section 4.2.3) gives for 550. Some servers write it before the reason of every refusal.
 const TEXT_OF_550: &str = "requested action not taken: mailbox unavailable";
 
-/// Returns the reply's text in lowercase, for matching phrases. Removes addresses and links, since they may contain any
-/// words. Also removes [`TEXT_OF_550`] if a more specific reason follows it.
+/// Returns the reply's text in lowercase, for matching phrases. Removes addresses, links and host names, since they may
+/// contain any words. Also removes [`TEXT_OF_550`] if a more specific reason follows it.
 pub(in crate::provider) fn normalized_text(reply: &Reply) -> String {
     let text = reply.text().to_ascii_lowercase();
     let mut plain = String::with_capacity(text.len());
     let mut rest = text.as_str();
-    while let Some((before, after)) = rest.split_once('<') {
+    while let Some((before, inside)) = rest.split_once('<')
+        && let Some((_, after)) = inside.split_once('>')
+    {
         plain.push_str(before);
-        rest = after.split_once('>').map_or("", |(_, after)| after);
+        rest = after;
     }
     plain.push_str(rest);
 
     let words: Vec<&str> =
-        plain.split_whitespace().filter(|word| !word.contains('@') && !word.contains("://")).collect();
+        plain.split_whitespace().filter(|word| !word.contains('@') && !word.contains("://")).map(hide_host).collect();
     let plain = words.join(" ");
 
     // Up to three more words, such as "(state 14)" or "for explanation visit", do not count as a reason.
@@ -162,4 +165,18 @@ pub(in crate::provider) fn normalized_text(reply: &Reply) -> String {
         Some(reason) if reason.split_whitespace().count() > 3 => reason.trim_start().to_owned(),
         _ => plain,
     }
+}
+
+/// Replaces a word with a host name by a dash, or by the known name that it ends in. The exceptions of Exchange have
+/// dots too, and stay.
+fn hide_host(word: &str) -> &str {
+    let is_host = word
+        .as_bytes()
+        .windows(4)
+        .any(|bytes| matches!(bytes, [b'a'..=b'z' | b'0'..=b'9', b'.', b'a'..=b'z', b'a'..=b'z']));
+    if !is_host || word.contains(".exception:") {
+        return word;
+    }
+    let host = word.split('/').next().unwrap_or_default().trim_end_matches(|c: char| !c.is_alphanumeric());
+    KNOWN_NAMES.into_iter().find(|name| host.ends_with(name)).unwrap_or("-")
 }

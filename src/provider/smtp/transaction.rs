@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use super::{
-    classify::{ClassifiedReply, classify, classify_acceptance},
+    classify::{ClassifiedReply, classify_acceptance},
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     message_data::MessageData,
     recipients::{Envelope, TransactionResult},
@@ -69,11 +69,11 @@ impl ClientSession {
         }
         self.transaction_open = true;
 
-        if let Err(failure) = self.offer_recipients(&mut envelope, timeouts).await {
+        if let Err(failure) = self.offer_recipients(message, &mut envelope, timeouts).await {
             if self.may_have_mismatched_replies(&failure) {
                 return Ok(envelope.finish_mismatched(&failure));
             }
-            return Ok(envelope.finish_failed(&failure));
+            return Ok(envelope.finish_failed(&message.classify(&failure)));
         }
         if !envelope.has_accepted() {
             return Ok(match self.end_without_recipient(timeouts).await {
@@ -89,7 +89,7 @@ impl ClientSession {
             }
             Err(failure) if self.may_have_mismatched_replies(&failure) => envelope.finish_mismatched(&failure),
             Err(failure) => match self.reset(timeouts).await {
-                Ok(()) => envelope.finish_sent(classify(&failure), None),
+                Ok(()) => envelope.finish_sent(message.classify(&failure), None),
                 Err(mismatch) => envelope.finish_mismatched(&mismatch),
             },
         })
@@ -127,14 +127,19 @@ impl ClientSession {
     }
 
     /// Offers each recipient. An error means that the session has failed, not that a recipient was refused.
-    async fn offer_recipients(&mut self, envelope: &mut Envelope, timeouts: &StageTimeouts) -> Result<(), SmtpFailure> {
+    async fn offer_recipients(
+        &mut self,
+        message: &MessageData,
+        envelope: &mut Envelope,
+        timeouts: &StageTimeouts,
+    ) -> Result<(), SmtpFailure> {
         while let Some(command) = envelope.next_command() {
             let reply = self.reply_to(Stage::Rcpt, &command, timeouts).await?;
             let reply = self.require_success(Stage::Rcpt, reply);
             if self.is_unusable && reply.is_err() {
                 return reply.map(drop);
             }
-            envelope.record_reply(reply);
+            envelope.record_reply(message, reply);
             // The server takes no more recipients in this envelope, so do not offer the rest. With pipelining they were
             // already offered, and their replies must still be read.
             if envelope.is_full() && !self.extensions.pipelining {
@@ -267,7 +272,7 @@ impl ClientSession {
 /// Classifies a failure during or after the content. Only at this stage does Amazon SES report that it refuses an
 /// identity, which is its term for an address or a domain that an account must have verified.
 fn classify_content(message: &MessageData, failure: &SmtpFailure) -> ClassifiedReply {
-    let classified = classify(failure);
+    let classified = message.classify(failure);
     match message.refused_identity(&classified.verdict.detail) {
         Some(identity) => classified.for_identity(identity),
         None => classified,

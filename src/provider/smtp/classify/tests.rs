@@ -512,14 +512,31 @@ fn a_refusal_that_may_be_about_us_or_about_the_message_is_unclear() {
             "550-Requested action not taken: mailbox unavailable\r\n550 Failure sending mail. Try again later",
             AMBIGUOUS_REFUSAL,
         ),
-        (
-            Rcpt,
-            "550-Callout verification failed:\r\n550 550 Blocked - sender IP has poor reputation",
-            AMBIGUOUS_REFUSAL,
-        ),
         (Rcpt, "550 5.7.1 Free accounts are for test purposes only", AMBIGUOUS_REFUSAL),
         (FinalDot, "554 Transaction failed. Try again later.", AMBIGUOUS_REFUSAL),
         (Mail, "554 5.7.1 you send spam", AMBIGUOUS_REFUSAL),
+    ]);
+}
+
+#[test]
+fn a_receiver_speaks_only_for_its_recipient() {
+    check(&[
+        (
+            Rcpt,
+            "550-Callout verification failed:\r\n550 550 Blocked - sender IP has poor reputation",
+            RECIPIENT_DECLINED,
+        ),
+        (Rcpt, "550 5.1.1 <a@b.example>: Recipient address rejected: Daily quota exceeded", RECIPIENT_REJECTED),
+        (FinalDot, "554 host mx.b.example said: 550 5.7.26 DMARC", DECLINED),
+        (Rcpt, "554 5.7.1 unknown at spfarms", RECIPIENT_DECLINED),
+        // The server that was asked is that of our sender.
+        (
+            Rcpt,
+            "550 5.1.0 <shop@b.example>: Sender address rejected: undeliverable address: host b.example said: 550 no",
+            SENDER_DOMAIN_MISCONFIGURED,
+        ),
+        (FinalDot, "554 5.2.2 STOREDRV.Submission.Exception:SubmissionQuotaExceededException", QUOTA_USED_UP),
+        (Rcpt, "550 192.0.2.1 is listed at zen.spamhaus.org.", AMBIGUOUS_REFUSAL),
     ]);
 }
 

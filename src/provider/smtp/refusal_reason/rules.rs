@@ -14,7 +14,8 @@ pub(super) struct Rule {
     /// Enhanced status codes (`class.subject.detail`, RFC 3463) without their class: the subject and a range of
     /// details. For example, `(1, 7..=8)` matches 5.1.7 and 4.1.8.
     pub(super) codes: &'static [(u16, RangeInclusive<u16>)],
-    /// Lowercase phrases. `*` matches any text between two parts, `_` one optional word.
+    /// Lowercase phrases, which match whole words. `*` matches any text between two parts, `_` one optional word, and
+    /// `~` any ending of a word.
     pub(super) phrases: &'static [&'static str],
 }
 
@@ -29,7 +30,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         reason: RefusalReason::Quota,
         codes: &[(1, 90..=90), (7, 232..=233)],
-        phrases: &["submissionquota", "smtp relay limit", "smtp relay sending limit"],
+        phrases: &["submissionquota~", "smtp relay limit", "smtp relay sending limit"],
     },
     Rule { reason: RefusalReason::Sender, codes: &[(1, 7..=8), (2, 252..=252)], phrases: &[] },
     // These replies mention spam or accounts, but are about a recipient.
@@ -89,7 +90,7 @@ pub(super) const RULES: &[Rule] = &[
             "sender account",
             "sender's account",
             "invalid license",
-            "outgoing*suspen",
+            "outgoing*suspen~",
             "outgoing*disabled",
             "outgoing*blocked",
         ],
@@ -171,7 +172,7 @@ pub(super) const RULES: &[Rule] = &[
         reason: RefusalReason::Rate,
         codes: &[],
         phrases: &[
-            "throttl",
+            "throttl~",
             "sending rate",
             "rate limit",
             "rate-limit",
@@ -230,7 +231,7 @@ pub(super) const RULES: &[Rule] = &[
             "return path",
             "domain of sender",
             "send as",
-            "sendas",
+            "sendas~",
             "address is not verified",
             "address not verified",
             "domain is not verified",
@@ -254,7 +255,7 @@ pub(super) const RULES: &[Rule] = &[
             "relay*not allowed",
             "relay*prohibited",
             "relay*disallowed",
-            "relay*reject",
+            "relay*reject~",
             "denied*relay",
             "not permitted*relay",
             "not allowed*relay",
@@ -273,7 +274,7 @@ pub(super) const RULES: &[Rule] = &[
             "not authenticated",
             "must authenticate",
             "please authenticate",
-            "smtp auth",
+            "smtp auth~",
             "log in first",
             "invalid credentials",
         ],
@@ -284,6 +285,8 @@ pub(super) const RULES: &[Rule] = &[
         phrases: &[
             "your _ account",
             "activate*account",
+            "deactivate*account",
+            "reactivate*account",
             "sending paused",
             "sending suspended",
             "sending privileges",
@@ -302,6 +305,8 @@ pub(super) const RULES: &[Rule] = &[
             "account*suspended",
             "account*disabled",
             "account*locked",
+            "account*blocked",
+            "account*deactivated",
             "account*not active",
             "account*inactive",
             "account*activated",
@@ -323,8 +328,8 @@ pub(super) const RULES: &[Rule] = &[
         codes: &[(7, 25..=25), (7, 511..=511), (7, 513..=513), (7, 606..=649), (7, 708..=708)],
         phrases: &[
             "client host",
-            "your ip",
-            "sending ip",
+            "your ip~",
+            "sending ip~",
             "this ip",
             "from ip",
             "ip address",
@@ -340,7 +345,7 @@ pub(super) const RULES: &[Rule] = &[
             "blocked - see",
             "spamhaus",
             "spamcop",
-            "barracuda",
+            "barracuda~",
             "dnsbl",
             "blacklist",
             "blocklist",
@@ -353,7 +358,9 @@ pub(super) const RULES: &[Rule] = &[
         reason: RefusalReason::Content,
         codes: &[],
         phrases: &[
-            "spam",
+            "spam~",
+            "antispam",
+            "antivirus",
             "unsolicited",
             "virus",
             "malware",
@@ -361,8 +368,8 @@ pub(super) const RULES: &[Rule] = &[
             "suspicious",
             "its content",
             "message content",
-            "security polic",
-            "junk",
+            "security polic~",
+            "junk~",
             "abuse",
         ],
     },
@@ -387,8 +394,9 @@ pub(super) const RULES: &[Rule] = &[
             "inactive recipient",
             "marked as inactive",
             "no such",
-            "not exist",
-            "n't exist",
+            "not exist~",
+            "doesn't exist",
+            "don't exist",
             "nonexistent",
             "non-existent",
             "user not found",
@@ -451,6 +459,10 @@ pub(super) const POSTFIX_PREFIXES: [(&str, RefusalReason); 4] = [
     ("client host rejected", RefusalReason::OurIpAddress),
     ("helo command rejected", HELLO_NAME_REFUSED),
 ];
+
+/// The names with dots that a phrase may match: those of block lists, and a step of Exchange.
+pub(super) const KNOWN_NAMES: [&str; 5] =
+    ["spamhaus.org", "spamcop.net", "barracudacentral.org", "dnsbl.sorbs.net", "storedrv.deliver"];
 
 pub(super) const ACCOUNT_MAY_NOT_SEND: &str = "account may not send";
 const RELAYING_DENIED: RefusalReason = RefusalReason::Access("relaying denied");
