@@ -73,7 +73,7 @@ info:
     | 401, 403, 407, 511 | MISCONFIGURED | the next provider is tried immediately; you get no traffic for some time, and the log has an error |
     | 404, 405, 406, 410, 411, 415, 421, 426, 501, 505 | MISCONFIGURED | the same: the URL is wrong |
     | 402 | QUOTA_USED_UP | the next provider is tried immediately; you get no traffic for as long as Retry-After says, or a default |
-    | 429 | THROTTLED | the same |
+    | 429 | THROTTLED | the same; but with a Retry-After of 1 or 2 seconds, the email usually waits and is posted again |
     | 408, 500 | UNAVAILABLE; OUTCOME_UNKNOWN if the sender wants no duplicates | the next provider is tried immediately; counts as a failure for your circuit breaker |
     | 409 | OUTCOME_UNKNOWN | you get the request again after a delay |
     | 413; other 4xx without Retry-After | UNFIT_HERE | the next provider is tried immediately |

@@ -34,6 +34,9 @@ use crate::{
 /// not down in that case: it still takes messages over the connections that are open.
 const MAX_ATTEMPTS_AT_CONNECTION_LIMIT: usize = 3;
 
+/// How many attempts a round makes at a provider that throttles briefly, before the message goes to the next one.
+const MAX_ATTEMPTS_WHILE_THROTTLED: usize = 10;
+
 impl Service<Offer> for Chain {
     type Response = Round;
     type Error = Infallible;
@@ -73,7 +76,8 @@ pub(super) struct FailoverRound {
 
 /// How the round goes on after a provider.
 pub(super) enum NextStep {
-    /// Tries the same provider again, for the recipients that it refused only because of another recipient.
+    /// Tries the same provider again, for the recipients that it refused only because of another recipient, or
+    /// after a brief throttle.
     SameProvider,
     NextProvider,
     EndRound,
@@ -114,6 +118,7 @@ impl FailoverRound {
         {
             self.wait_for_busy_providers(self.offer.deadline).await;
         }
+        self.judge_refusals();
         self.record_withheld();
 
         telemetry::end_round(&self.round);
@@ -254,7 +259,29 @@ impl FailoverRound {
         if is_at_connection_limit && self.attempts_by(provider.name()) < MAX_ATTEMPTS_AT_CONNECTION_LIMIT {
             self.busy.push(provider.clone());
         }
-        self.add_attempt(attempt)
+        let waits_for_throttle = provider.health.throttle().brief_delay(&attempt.outcome).is_some()
+            && self.attempts_by(provider.name()) + 1 < MAX_ATTEMPTS_WHILE_THROTTLED;
+        match self.add_attempt(attempt) {
+            NextStep::NextProvider if waits_for_throttle => NextStep::SameProvider,
+            next_step => next_step,
+        }
+    }
+
+    /// Decides about the round's unconfirmed refusals. That has to wait until the round ends, because a refusal that
+    /// follows the message from provider to provider is about the message.
+    fn judge_refusals(&mut self) {
+        let mut refusals = Vec::new();
+        for provider in &self.provider_order {
+            let is_refusal =
+                |attempt: &Attempt| attempt.used_provider(provider.name()) && attempt.outcome.is_unconfirmed_refusal();
+            refusals.extend(self.round.attempts.iter().rposition(is_refusal).map(|index| (provider, index)));
+        }
+        for &(provider, index) in &refusals {
+            let attempt = &mut self.round.attempts[index];
+            attempt.outcome =
+                provider.health.judge_refusal(&self.offer.message, attempt.outcome.clone(), refusals.len());
+            self.offer.attempt_log.after_judgment(attempt);
+        }
     }
 
     fn attempts_by(&self, provider: &ProviderName) -> usize {

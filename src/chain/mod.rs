@@ -206,6 +206,9 @@ pub trait AttemptLog: Send + Sync {
     /// Called after each attempt, with all finished attempts of this round.
     fn after_attempt(&self, finished: &[Attempt]);
 
+    /// Called at the end of the round for each attempt that was an unconfirmed refusal, with its final outcome.
+    fn after_judgment(&self, _attempt: &Attempt) {}
+
     /// Records the message as the trial of a demoted provider. `scope` identifies the demotion by the emails that it
     /// applies to. Returns false if it may not be that trial.
     fn claim_trial<'a>(&'a self, provider: &'a ProviderName, scope: &'a DemotionScope) -> BoxFuture<'a, bool>;

@@ -151,6 +151,10 @@ impl AttemptLog for LeasedAttemptLog {
         steps.in_flight = None;
     }
 
+    fn after_judgment(&self, attempt: &Attempt) {
+        self.statistics.record_judged_refusal(self.lease.lease.id, attempt);
+    }
+
     fn claim_trial<'a>(&'a self, provider: &'a ProviderName, scope: &'a DemotionScope) -> BoxFuture<'a, bool> {
         Box::pin(self.trials.claim(provider, scope, self.lease.lease.id))
     }

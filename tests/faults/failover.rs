@@ -60,7 +60,7 @@ async fn a_provider_that_throttles_is_skipped_for_as_long_as_it_asked() {
     let (first, second) = (gateway("first").await, relay("second").await);
     let setup = Setup::new().http("first", &first.url()).smtp("second", second.address());
     let app = TestApp::start(&setup).await;
-    first.set_fault(http::Fault::Status { code: 429, retry_after: Some(1) }).unwrap();
+    first.set_fault(http::Fault::Status { code: 429, retry_after: Some(3) }).unwrap();
     let throttled = app.send(email_to("ada@example.net")).await;
     let throttled = app.wait_for(&throttled, Status::SuccessSent).await;
     assert_eq!(history(&throttled), ["1 ATTEMPT first THROTTLED", "1 ATTEMPT second ACCEPTED"]);
@@ -70,14 +70,14 @@ async fn a_provider_that_throttles_is_skipped_for_as_long_as_it_asked() {
     let ids = app.send_all(emails("meanwhile", 5)).await;
     for status in app.wait_for_all(&ids, Status::SuccessSent).await {
         let waited = at(status.events[0].started_at) - at(throttled.events[0].started_at);
-        assert!(history(&status) == ["1 ATTEMPT second ACCEPTED"] || waited >= Duration::from_secs(1), "{waited}");
+        assert!(history(&status) == ["1 ATTEMPT second ACCEPTED"] || waited >= Duration::from_secs(3), "{waited}");
     }
     for index in 0.. {
         let id = app.send(email_to(&format!("later-{index}@example.net"))).await;
         let status = app.wait_for(&id, Status::SuccessSent).await;
         if first.inbox().count() > 0 {
             let waited = at(status.events[0].started_at) - at(throttled.events[0].started_at);
-            assert!(waited >= Duration::from_secs(1), "asked again after {waited}");
+            assert!(waited >= Duration::from_secs(3), "asked again after {waited}");
             break;
         }
         assert!(index < 10_000, "it is never asked again");

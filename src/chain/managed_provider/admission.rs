@@ -4,7 +4,7 @@
 //!
 //! If the provider is unavailable, the message goes to the next provider without waiting. At our own concurrency and
 //! rate limits, the message waits until a deadline, because these limits do not mean that the provider is unhealthy,
-//! and operators do not expect them to cause failover.
+//! and operators do not expect them to cause failover. A brief throttle by the provider counts as such a limit.
 
 use std::{collections::HashMap, pin::pin, sync::Arc, time::Duration};
 
@@ -111,7 +111,8 @@ impl Admission {
     /// allows in [`CLAIM_AHEAD`].
     pub(in crate::chain) fn capacity(&self) -> usize {
         let wanted = self.concurrency.local_slots() * 2 + self.prefetch();
-        match self.rate.calls_within(CLAIM_AHEAD) {
+        let paced = self.health.throttle().calls_within(CLAIM_AHEAD);
+        match self.rate.calls_within(CLAIM_AHEAD).into_iter().chain(paced).min() {
             Some(calls) => wanted.min(calls.max(1)),
             None => wanted,
         }
@@ -163,6 +164,7 @@ impl Admission {
         let slot = self.acquire_slot(call);
         let concurrency = self.wait_for(slot, UnavailableReason::ConcurrencyLimit, call, deadline).await?;
         drop(waiting);
+        self.wait_for(self.health.throttle().acquire(), UnavailableReason::RateLimit, call, deadline).await?;
         self.wait_for(self.rate.acquire(), UnavailableReason::RateLimit, call, deadline).await?;
         // Pass the number of claimed messages of lower priority: if the provider is being probed, they go first as
         // probes.

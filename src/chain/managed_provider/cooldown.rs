@@ -245,6 +245,11 @@ impl Cooldowns {
         call
     }
 
+    /// Stands for a call that has ended already, and whose result is reported only now.
+    pub(super) fn past_call(&self) -> CooldownCall {
+        CooldownCall { generation: self.generation, ..CooldownCall::default() }
+    }
+
     /// Records the result of a call. Returns whether the domain was found misconfigured for the first time.
     pub(super) fn finish_call(&mut self, call: CooldownCall, domain: &str, report: CallReport, now: Instant) -> bool {
         self.finish_probes(call, domain, &report);

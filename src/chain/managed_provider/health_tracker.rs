@@ -19,7 +19,7 @@ use tokio::{
 
 pub(super) use self::permit::HealthPermit;
 use self::state::TrackerState;
-use super::{cooldown::Unavailable, health_log::log_changes};
+use super::{cooldown::Unavailable, health_log::log_changes, throttle::Throttle};
 use crate::{
     chain::clock_pair::ClockPair,
     config,
@@ -87,6 +87,7 @@ struct TrackerInner {
     context: TrackerContext,
     changes: watch::Sender<()>,
     state: Mutex<TrackerState>,
+    throttle: Throttle,
 }
 
 impl HealthTracker {
@@ -94,8 +95,15 @@ impl HealthTracker {
     pub(super) fn new(provider: ProviderName, settings: config::Provider, context: TrackerContext) -> Self {
         let state = TrackerState::new(&settings, Instant::now());
         context.registry.set(&provider, ProviderState::default());
-        let inner =
-            TrackerInner { provider, settings, context, changes: watch::Sender::new(()), state: Mutex::new(state) };
+        let throttle = Throttle::new(settings.when_busy);
+        let inner = TrackerInner {
+            provider,
+            settings,
+            context,
+            changes: watch::Sender::new(()),
+            state: Mutex::new(state),
+            throttle,
+        };
         Self { shared: Arc::new(inner) }
     }
 
@@ -139,6 +147,10 @@ impl HealthTracker {
         next.shared.publish_if_changed(state, now);
         context.changed.notify_one();
         next
+    }
+
+    pub(in crate::chain) fn throttle(&self) -> &Throttle {
+        &self.shared.throttle
     }
 
     /// Whether a call would be admitted now.
@@ -286,6 +298,7 @@ impl HealthTracker {
             state.unshared = HealthChange::default();
             state.cooldowns.reenable();
             state.unclear_refusals.reset();
+            state.unconfirmed_refusals.clear();
         }
 
         // The shared health lacks our unshared changes, so apply them on top of it.

@@ -26,8 +26,9 @@ use crate::{
     telemetry,
 };
 
-/// The cooldown of a provider if other users of the account hold all the connections that the provider allows.
-const NO_SLOT_DELAY: Duration = Duration::from_secs(2);
+/// The cooldown of a provider if other users of the account hold all the connections that the provider allows. It
+/// is longer than a brief throttle, so messages go to the next provider.
+const NO_SLOT_DELAY: Duration = Duration::from_secs(3);
 
 pub(super) struct Call {
     pub(super) permits: Permits,

@@ -12,6 +12,7 @@ mod prefetch;
 mod rate_limit;
 mod refusal_log;
 mod slow_start;
+mod throttle;
 mod unclear_refusals;
 
 use std::{

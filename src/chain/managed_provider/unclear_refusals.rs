@@ -27,6 +27,8 @@ pub(super) struct UnclearRefusals {
     /// Messages that the provider refused, after which it accepted others. The cause therefore lies in the refused
     /// messages.
     message_specific: VecDeque<MessageId>,
+    /// The messages whose last unconfirmed refusal was believed.
+    believed: VecDeque<MessageId>,
 }
 
 #[derive(Debug)]
@@ -41,12 +43,7 @@ impl UnclearRefusals {
     /// counts as misconfigured. If the provider has accepted other messages meanwhile, the refusal is about this
     /// message only.
     pub(super) fn classify(&mut self, message: &Message, outcome: Outcome) -> Outcome {
-        if outcome.verdicts.iter().any(|(_, verdict)| verdict.class == OutcomeClass::Accepted) {
-            self.streak.clear();
-            self.message_specific.append(&mut self.undecided);
-            let surplus = self.message_specific.len().saturating_sub(MAX_REMEMBERED);
-            self.message_specific.drain(..surplus);
-        }
+        self.record_acceptance(&outcome);
         // `Refusing` is the signal that marks an ambiguous refusal.
         if outcome.signal != ProviderSignal::Refusing {
             return outcome;
@@ -69,6 +66,42 @@ impl UnclearRefusals {
             return Outcome { signal: ProviderSignal::Misconfigured, ..outcome };
         }
         outcome
+    }
+
+    /// If the provider has accepted an email, the earlier refusals were about their messages.
+    pub(super) fn record_acceptance(&mut self, outcome: &Outcome) {
+        if outcome.verdicts.iter().any(|(_, verdict)| verdict.class == OutcomeClass::Accepted) {
+            self.streak.clear();
+            self.message_specific.append(&mut self.undecided);
+            let surplus = self.message_specific.len().saturating_sub(MAX_REMEMBERED);
+            self.message_specific.drain(..surplus);
+        }
+    }
+
+    /// Decides about a refusal that blames us in words that may be a receiver's. If it has followed the message to
+    /// several `providers`, it is ambiguous: it keeps its signal only after enough refusals of different emails.
+    pub(super) fn judge(&mut self, message: &Message, mut outcome: Outcome, providers: usize) -> Outcome {
+        for (_, verdict) in &mut outcome.verdicts {
+            verdict.is_unconfirmed = false;
+        }
+        if providers == 1 && self.believes(message.id) {
+            return outcome;
+        }
+        let signal = outcome.signal;
+        let outcome = self.classify(message, Outcome { signal: ProviderSignal::Refusing, ..outcome });
+        if outcome.signal == ProviderSignal::Refusing { outcome } else { Outcome { signal, ..outcome } }
+    }
+
+    /// Whether to believe a refusal that only this provider gave. The same message is not believed twice in a row, so
+    /// that other messages are tried before it causes the next cooldown.
+    fn believes(&mut self, message: MessageId) -> bool {
+        if self.message_specific.contains(&message) || self.believed.contains(&message) {
+            self.believed.retain(|believed| *believed != message);
+            return false;
+        }
+        self.believed.push_front(message);
+        self.believed.truncate(MAX_REMEMBERED);
+        true
     }
 
     /// Forgets the current streak of refusals, because an operator has re-enabled the provider.
@@ -113,7 +146,7 @@ impl UnclearRefusals {
 fn similarity_hash(email: &Email, outcome: &Outcome) -> u64 {
     let mut recipients: Vec<String> = email.recipients().map(|(_, mailbox)| mailbox.address.key()).collect();
     recipients.sort_unstable();
-    let refusal = outcome.verdicts.iter().find(|(_, verdict)| verdict.class == OutcomeClass::Misconfigured);
+    let refusal = outcome.verdicts.iter().find(|(_, verdict)| !verdict.class.counts_as_round());
     let refusal = refusal.map(|(_, verdict)| verdict.detail.to_lowercase()).unwrap_or_default();
     let named_recipients: Vec<&String> =
         recipients.iter().filter(|recipient| refusal.contains(recipient.as_str())).collect();
@@ -126,10 +159,10 @@ fn similarity_hash(email: &Email, outcome: &Outcome) -> u64 {
     hasher.finish()
 }
 
-/// Marks the `Misconfigured` verdicts as being about this message at this provider, not about the account.
+/// Marks the verdicts that blame us as being about this message at this provider, not about the account.
 fn scope_to_message(mut outcome: Outcome) -> Outcome {
     for (_, verdict) in &mut outcome.verdicts {
-        if verdict.class == OutcomeClass::Misconfigured {
+        if !verdict.class.counts_as_round() {
             verdict.scope = OutcomeScope::MessageAtProvider;
         }
     }
@@ -212,6 +245,25 @@ mod tests {
             );
             assert_eq!(round.block_reason, None);
             assert_eq!(summary(&test.send(distinct_offer()).await), "a:ACCEPTED");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn words_that_may_be_a_receivers_do_not_stop_the_only_provider_again_and_again() {
+        let test = TestChain::with_names(["a"]);
+        let verdict = Verdict::new(OutcomeClass::QuotaUsedUp, OutcomeScope::Account, "550", "");
+        let verdict = Verdict { is_unconfirmed: true, ..verdict };
+        let outcome = Outcome::uniform(&[RecipientIndex(0)], &verdict, ProviderSignal::Cooldown { retry_after: None });
+        let bad = distinct_offer();
+        for (is_believed, counts) in [(true, false), (false, false), (false, true), (false, true)] {
+            test.mock("a").will([MockAnswer::Exactly(outcome.clone())]);
+            let round = test.send(bad.clone()).await;
+            assert_eq!((round.block_reason.is_some(), round.counts()), (is_believed, counts));
+            if is_believed {
+                advance(Duration::from_secs(300)).await;
+            } else {
+                assert_eq!(summary(&test.send(distinct_offer()).await), "a:ACCEPTED");
+            }
         }
     }
 

@@ -81,7 +81,8 @@ async fn the_strongest_demotion_of_each_provider_orders_the_chain() {
 #[tokio::test(start_paused = true)]
 async fn what_the_better_provider_answers_decides_whether_a_blocked_one_is_tried() {
     for (better, expected) in [
-        (throttled(1), "b"),
+        (throttled(1), "bb"),
+        (throttled(3), "b"),
         (down(), "b"),
         (throttled(3_600), "ba"),
         (answer(OutcomeClass::Declined, ProviderSignal::Healthy), "ba"),
@@ -91,7 +92,7 @@ async fn what_the_better_provider_answers_decides_whether_a_blocked_one_is_tried
         test.mock("b").will([better.clone()]);
         let round = test.send(offer(1)).await;
         assert_eq!(tried(&round), expected, "{better:?}");
-        assert!(expected == "ba" || !round.counts(), "waiting uses up no round: {better:?}");
+        assert!(expected != "b" || !round.counts(), "waiting uses up no round: {better:?}");
     }
 }
 
@@ -114,11 +115,11 @@ async fn a_waiting_message_is_due_at_the_end_of_its_wait_and_then_goes_to_the_de
 async fn a_wait_ends_when_the_better_provider_is_back_or_off_or_the_demotion_ends() {
     for event in ["back", "off", "ended"] {
         let test = with_backup(Blocked, settings());
-        test.mock("b").will([throttled(1)]);
+        test.mock("b").will([throttled(3)]);
         let round = test.send(offer(1)).await;
         assert_eq!(check(&test, &round), BlockState::Blocked);
         match event {
-            "back" => advance(Duration::from_secs(1)).await,
+            "back" => advance(Duration::from_secs(3)).await,
             "off" => test.set_mode("b", ProviderMode::Off, 1),
             _ => set_demotions(&test, "a", Vec::new(), 2),
         }

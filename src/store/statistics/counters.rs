@@ -71,6 +71,14 @@ impl StatisticsStore {
         });
     }
 
+    /// Records the final outcome of an attempt that was counted while its refusal was unconfirmed.
+    pub(crate) fn record_judged_refusal(&self, message: MessageId, attempt: &Attempt) {
+        let Some(provider) = &attempt.provider else { return };
+        self.counters.update(minute_of(self.database.clock.now()), |minute| {
+            minute.providers.entry(provider.clone()).or_default().traffic.record(message, attempt);
+        });
+    }
+
     /// Records that a provider has just reported events of this kind. `with_message` is how many of them belong to a
     /// stored message. Only those are counted.
     pub(in crate::store) fn count_events(&self, provider: ProviderName, kind: DeliveryEventKind, with_message: u64) {

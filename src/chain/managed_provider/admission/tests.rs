@@ -271,8 +271,23 @@ async fn a_provider_whose_connections_are_all_taken_by_others_gets_a_short_coold
     test.mock("a").will([at_connection_limit()]);
     assert_eq!(summary(&test.send(offer(1)).await), "a:THROTTLED b:ACCEPTED");
     assert_eq!(summary(&test.send(offer(1)).await), "b:ACCEPTED a(resting after throttling)");
-    advance(Duration::from_secs(2)).await;
+    advance(Duration::from_secs(3)).await;
     assert_eq!(summary(&test.send(offer(1)).await), "a:ACCEPTED");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_brief_throttle_is_waited_for_unless_it_lasts_or_the_settings_say_next() {
+    for (when_busy, seconds, throttles, expected) in [
+        (WhenBusy::Wait, 2, 1, "a:THROTTLED a:ACCEPTED"),
+        (WhenBusy::Wait, 2, 9, "a:THROTTLED a:THROTTLED a:THROTTLED a:THROTTLED b:ACCEPTED"),
+        (WhenBusy::Wait, 3, 1, "a:THROTTLED b:ACCEPTED"),
+        (WhenBusy::Next, 1, 1, "a:THROTTLED b:ACCEPTED"),
+    ] {
+        let test = test_chain(|a| a.when_busy = when_busy);
+        let signal = ProviderSignal::Cooldown { retry_after: Some(Duration::from_secs(seconds)) };
+        test.mock("a").will(vec![answer(OutcomeClass::Throttled, signal); throttles]);
+        assert_eq!(summary(&test.send(offer(1)).await), expected);
+    }
 }
 
 #[tokio::test(start_paused = true)]

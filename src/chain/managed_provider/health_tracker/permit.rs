@@ -18,6 +18,9 @@ use crate::{
 /// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::chain::managed_provider::health_tracker";
 
+/// For how many sender domains unconfirmed refusals are remembered.
+const MAX_SENDER_DOMAINS: usize = 1000;
+
 /// The right to make one call. Its result is reported once. Dropping it without an outcome, because the call was
 /// canceled, does not affect the provider's health.
 pub(in crate::chain::managed_provider) struct HealthPermit {
@@ -42,14 +45,24 @@ impl HealthPermit {
     /// Decides whether an ambiguous refusal is about our account or only about this message. Returns the outcome,
     /// adjusted to that decision.
     pub(in crate::chain::managed_provider) fn classify_refusal(&self, message: &Message, outcome: Outcome) -> Outcome {
-        self.health.shared.state.lock().unclear_refusals.classify(message, outcome)
+        let mut state = self.health.shared.state.lock();
+        if let Some(refusals) = state.unconfirmed_refusals.get_mut(&self.domain) {
+            refusals.record_acceptance(&outcome);
+        }
+        state.unclear_refusals.classify(message, outcome)
     }
 
     /// Reports what the outcome says about the provider. Returns whether the provider is deferring every message, not
     /// just this one.
     pub(in crate::chain::managed_provider) fn finish(mut self, message: MessageId, outcome: &Outcome) -> bool {
-        let TrackerInner { settings, context, .. } = &*self.health.shared;
-        let report = CallReport::from_outcome(outcome, settings, context.random);
+        let TrackerInner { settings, context, throttle, .. } = &*self.health.shared;
+        let is_brief_throttle = throttle.record(outcome);
+        // An unconfirmed refusal is reported at the end of the round, by `judge_refusal`.
+        let report = if is_brief_throttle || outcome.is_unconfirmed_refusal() {
+            CallReport::Nothing
+        } else {
+            CallReport::from_outcome(outcome, settings, context.random)
+        };
         let threshold = settings.breaker.consecutive_failures;
         let defers_all = self.health.shared.state.lock().deferrals.record(message, outcome.signal, threshold);
         let result = if defers_all { CallResult::Outage } else { CallResult::from_signal(outcome.signal) };
@@ -92,6 +105,28 @@ impl HealthPermit {
                 provider, domain, cause, "provider left out for a sender domain: misconfigured"
             );
         }
+    }
+}
+
+impl HealthTracker {
+    /// Decides whether an unconfirmed refusal is about us, and starts its cooldown if it is. `providers` is the number
+    /// of providers that have refused the message like this in the round. Returns the outcome, adjusted to the
+    /// decision.
+    pub(in crate::chain) fn judge_refusal(&self, message: &Message, outcome: Outcome, providers: usize) -> Outcome {
+        let domain = message.email.from.address.domain().to_owned();
+        let mut state = self.shared.state.lock();
+        if state.unconfirmed_refusals.len() > MAX_SENDER_DOMAINS {
+            state.unconfirmed_refusals.clear();
+        }
+        let refusals = state.unconfirmed_refusals.entry(domain.clone()).or_default();
+        let outcome = refusals.judge(message, outcome, providers);
+        let call = state.cooldowns.past_call();
+        drop(state);
+
+        let report = CallReport::from_outcome(&outcome, &self.shared.settings, self.shared.context.random);
+        let mut permit = HealthPermit { health: self.clone(), domain, breaker: None, cooldowns: Some(call) };
+        permit.report(CallResult::Neutral, Some(report), outcome.health_cause());
+        outcome
     }
 }
 

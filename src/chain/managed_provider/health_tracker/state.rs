@@ -35,6 +35,9 @@ pub(super) struct TrackerState {
     pub(super) deferrals: Deferrals,
     /// The refusals that may be about our account or about the message.
     pub(super) unclear_refusals: UnclearRefusals,
+    /// The refusals in words that may be a receiver's. They are kept by sender domain, since an accepted email says
+    /// nothing about another domain.
+    pub(super) unconfirmed_refusals: BTreeMap<String, UnclearRefusals>,
     pub(super) mode: ProviderMode,
     pub(super) demotions: Vec<Demotion>,
     pub(super) trial_pacing: BTreeMap<DemotionScope, TrialPacing>,
@@ -70,6 +73,7 @@ impl TrackerState {
             cooldowns,
             deferrals: Deferrals::default(),
             unclear_refusals: UnclearRefusals::default(),
+            unconfirmed_refusals: BTreeMap::new(),
             mode: ProviderMode::On,
             demotions: Vec::new(),
             trial_pacing: BTreeMap::new(),
