@@ -122,7 +122,7 @@ pub struct Evidence {
     /// When a first check last passed. A first check is the one that a process runs after it starts, or after the
     /// provider's settings change.
     pub first_passed_at: Option<OffsetDateTime>,
-    /// When it last accepted an email or a test email.
+    /// When the last email or test email that it accepted began.
     pub accepted_at: Option<OffsetDateTime>,
     /// The last email that failed through the provider's fault. The reply is in the history of the message.
     pub failed_email: Option<(FailureKind, Failure)>,
@@ -236,6 +236,8 @@ impl Evidence {
             Some((reason @ (UnavailableReason::CircuitOpen | UnavailableReason::Misconfigured), _)) => {
                 with_cause(&reason, health.causes.get(&reason))
             }
+            // The emails that it has just accepted are those that used up the quota.
+            Some((UnavailableReason::QuotaUsedUp, _)) => failure?.cause.clone(),
             _ if self.accepted_since(now - RECENT_SUCCESS_WINDOW) => return None,
             _ => failure?.cause.clone(),
         };

@@ -28,10 +28,13 @@ impl LatestActivity {
     pub(super) fn record(&mut self, message: MessageId, attempt: &Attempt) {
         let ended_at = attempt.started_at + attempt.duration;
         if attempt.has_class(OutcomeClass::Accepted) {
-            self.accepted_at = Some(ended_at);
+            // The start counts, so that an email that began before a failure does not end it.
+            self.accepted_at = self.accepted_at.max(Some(attempt.started_at));
             return;
         }
-        if let Some(kind) = FailureKind::from_outcome(&attempt.outcome) {
+        if let Some(kind) = FailureKind::from_outcome(&attempt.outcome)
+            && !attempt.outcome.is_unconfirmed_refusal()
+        {
             self.failure = Some((ended_at, kind, attempt.outcome.health_cause()));
         }
         // Skip attempts that failed only for wrong addresses. They are common, and would push the provider's own
