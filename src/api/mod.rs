@@ -14,6 +14,7 @@ mod health;
 mod idempotency_header;
 mod layers;
 mod operator_service;
+mod request_body;
 mod server;
 mod stream_events;
 mod watch_status;

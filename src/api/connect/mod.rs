@@ -26,13 +26,11 @@ use prost_reflect::MethodDescriptor;
 use tonic::{Status, body::Body};
 use tower::Service;
 
-use self::{
-    body::{Limits, Upload},
-    body_drainer::BodyDrainer,
-};
+use self::{body::Upload, body_drainer::BodyDrainer};
 use super::{
     errors,
     layers::access::{MAX_ANONYMOUS_REQUEST_BYTES, RequiredAccess},
+    request_body::{Limits, MAX_INLINE_BYTES, PREFIX_BYTES},
 };
 use crate::{blocking, clients::ClientDirectory, config::Reloadable, net::MemoryBudget};
 
@@ -42,12 +40,6 @@ const PROTOCOL_VERSION_HEADER: &str = "connect-protocol-version";
 /// The largest number that the header `grpc-timeout` allows. As milliseconds, it is longer than any valid
 /// `server.call_timeout`.
 const MAX_TIMEOUT_MS: u64 = 99_999_999;
-
-/// The size of the prefix of a gRPC message: a compression flag and the length.
-const PREFIX_BYTES: usize = 5;
-
-/// Larger messages are converted on a blocking thread, so that they do not delay other calls.
-const MAX_INLINE_BYTES: usize = 64 * 1024;
 
 /// Passes gRPC calls on as they are, and translates all other requests.
 #[derive(Clone)]
@@ -162,7 +154,10 @@ impl Translator {
         let (mut parts, body) = request.into_parts();
         let limits = match RequiredAccess::for_path(parts.uri.path()) {
             RequiredAccess::Nothing => Limits { max_bytes: MAX_ANONYMOUS_REQUEST_BYTES, memory: None },
-            _ => Limits { max_bytes: self.max_request_bytes, memory: self.memory.as_ref().map(MemoryBudget::reserve) },
+            _ => Limits {
+                max_bytes: self.max_request_bytes,
+                memory: self.memory.as_ref().map(|budget| Arc::new(budget.reserve())),
+            },
         };
         let length = parts.headers.remove(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
         for name in ["grpc-encoding", "grpc-accept-encoding", "grpc-timeout"] {
@@ -252,12 +247,6 @@ async fn convert<T: Send + 'static>(
     conversion: impl FnOnce() -> Result<T, Status> + Send + 'static,
 ) -> Result<T, Status> {
     blocking::run_if(bytes > MAX_INLINE_BYTES, conversion).await.unwrap_or_else(|_| Err(errors::panicked()))
-}
-
-async fn on_blocking_thread<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, Status> + Send + 'static,
-) -> Result<T, Status> {
-    tokio::task::spawn_blocking(work).await.unwrap_or_else(|_| Err(errors::panicked()))
 }
 
 #[cfg(test)]

@@ -6,7 +6,6 @@
 //! clients, who must not be able to exhaust the budget.
 
 use std::{
-    collections::VecDeque,
     pin::Pin,
     sync::Arc,
     task::{Context, Poll, ready},
@@ -14,14 +13,17 @@ use std::{
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use http::{Request, Response};
+use http::{HeaderValue, Request, Response};
 use http_body::Frame;
 use tonic::{Status, body::Body, server::NamedService};
 use tower::Service;
 
 use super::wire_check::{self, MessageSchema, RequestSchemas};
 use crate::{
-    api::{context, errors},
+    api::{
+        context, errors,
+        request_body::{Coding, Limits, one_frame, uncompressed_message},
+    },
     config::Reloadable,
     intake::IntakeRules,
     net::{MemoryBudget, ReservedMemory},
@@ -44,8 +46,8 @@ pub(in crate::api) struct MemoryLimit {
 }
 
 impl MemoryLimit {
-    /// `budget` applies to all requests together, `max_request_bytes` to each compressed request before it is
-    /// decompressed.
+    /// `budget` applies to all requests together, `max_request_bytes` to each compressed request, before and
+    /// after it is decompressed.
     pub(in crate::api) fn new(
         budget: MemoryBudget,
         max_request_bytes: usize,
@@ -98,11 +100,19 @@ where
             schema: schemas.for_call(request.uri().path()),
             limits: policy.list_limits(),
         };
-        let is_compressed = request.headers().contains_key("grpc-encoding");
-        let mut request = request.map(|body| Body::new(CountedBody { body, reservation }));
-        if is_compressed {
-            request = request.map(|body| Body::new(BufferedBody::new(body, *max_request_bytes)));
-        }
+        // tonic refuses other codings before it reads the body.
+        let coding = match request.headers().get("grpc-encoding").map(HeaderValue::as_bytes) {
+            Some(b"gzip") => Some(Coding::Gzip),
+            Some(b"zstd") => Some(Coding::Zstd),
+            _ => None,
+        };
+        let request = request.map(|body| match coding {
+            Some(coding) => {
+                let limits = Limits { max_bytes: *max_request_bytes, memory: Some(reservation) };
+                one_frame(uncompressed_message(body, coding, limits))
+            }
+            None => Body::new(CountedBody { body, reservation }),
+        });
         Box::pin(CALL.scope(call, self.inner.call(request)))
     }
 }
@@ -131,8 +141,8 @@ impl Call {
     }
 }
 
-/// Reserves the memory that the current call's request will take once it is decoded. Before this, only the bytes on the
-/// wire were reserved, and they may have been compressed.
+/// Reserves the memory that the current call's request will take once it is decoded. Before this, only its encoded
+/// size was reserved.
 pub(in crate::api) fn reserve_for_request(request: &[u8]) -> Result<(), Status> {
     // Without a current call, the codec is decoding a response in a client, and nothing is reserved.
     CALL.try_with(|call| call.reserve(request)).unwrap_or(Ok(()))
@@ -156,45 +166,5 @@ impl http_body::Body for CountedBody {
             self.reservation.grow_by(data.len()).map_err(|_| errors::memory_full())?;
         }
         Poll::Ready(frame)
-    }
-}
-
-/// Passes a compressed request on only when it is complete.
-///
-/// tonic decompresses a message as soon as its last byte has arrived, and then waits for the end of the body. The
-/// decompressed message can be a thousand times larger. A client that never ends the body could make the server hold
-/// that message until the deadline. It could do so with every call of a connection.
-pub(in crate::api) struct BufferedBody {
-    body: Body,
-    frames: VecDeque<Frame<Bytes>>,
-    has_ended: bool,
-    bytes_left: usize,
-    limit: usize,
-}
-
-impl BufferedBody {
-    /// Accepts at most `limit` bytes.
-    pub(in crate::api) fn new(body: Body, limit: usize) -> Self {
-        Self { body, frames: VecDeque::new(), has_ended: false, bytes_left: limit, limit }
-    }
-}
-
-impl http_body::Body for BufferedBody {
-    type Data = Bytes;
-    type Error = Status;
-
-    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
-        let this = &mut *self;
-        while !this.has_ended {
-            let Some(frame) = ready!(Pin::new(&mut this.body).poll_frame(context)).transpose()? else {
-                this.has_ended = true;
-                break;
-            };
-            let bytes = frame.data_ref().map_or(0, Bytes::len);
-            this.bytes_left =
-                this.bytes_left.checked_sub(bytes).ok_or_else(|| errors::request_too_large(this.limit))?;
-            this.frames.push_back(frame);
-        }
-        Poll::Ready(this.frames.pop_front().map(Ok))
     }
 }
