@@ -21,6 +21,10 @@ fn commit() -> &'static str {
 }
 
 fn main() -> ExitCode {
+    // mimalloc asks for transparent huge pages. With them, a page of 2 MiB is resident as long as any part of it is in
+    // use, and the process takes far more memory than its requests do. A kernel that refuses this changes nothing else.
+    #[cfg(target_os = "linux")]
+    rustix::thread::disable_transparent_huge_pages(true).ok();
     // All TLS uses this implementation. Installing it fails only if another is installed already, which nothing here
     // does.
     if rustls::crypto::ring::default_provider().install_default().is_err() {
