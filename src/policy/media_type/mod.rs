@@ -231,6 +231,16 @@ const TEXT_EXTENSIONS: [(&str, &str); 6] = [
     ("eml", "message/rfc822"),
 ];
 
+/// Types of data that no program runs when the file is opened, separated by spaces. A file of plain text with such a
+/// type is allowed wherever `text/plain` is.
+const TEXT_DATA_TYPES: &str = "application/sql application/x-sql text/sql text/x-sql \
+    application/pem-certificate-chain application/pkcs10 application/pkix-cert application/pkix-crl \
+    application/x-pem-file application/x-x509-ca-cert application/x-x509-user-cert \
+    application/edi application/edi-consent application/edi-x12 application/edifact application/x-edi text/x-edi \
+    application/vnd.zebra.zpl application/x-zpl application/zpl text/x-zpl x-application/zpl \
+    application/jsonl application/toml application/x-ofx application/x-qif application/x-subrip \
+    text/vtt text/x-bibtex text/x-rst";
+
 /// Extensions of binary files whose type cannot be detected from the content.
 const BINARY_EXTENSIONS: [(&str, &str); 6] = [
     ("key", "application/vnd.apple.keynote"),
@@ -341,6 +351,9 @@ pub(super) fn check<'a>(
     let names_program = declared.is_some_and(|media| has_program_name(media, content, allowed));
     let declared =
         declared_type.map(|essence| if opens_in_same_program(essence, detected) { detected } else { essence });
+    let is_text_data = sniffed == Detected::Text
+        && allowed.covers(PLAIN_TEXT)
+        && TEXT_DATA_TYPES.split(' ').any(|essence| declared == Some(essence));
     MediaTypeCheck {
         detected,
         content_allowed: allowed.covers(detected),
@@ -352,8 +365,9 @@ pub(super) fn check<'a>(
         },
         declared,
         // A file can only be declared as an email if it is one.
-        declared_allowed: declared
-            .is_none_or(|essence| allowed.covers(essence) && (essence != EMAIL_TYPE || detected == EMAIL_TYPE)),
+        declared_allowed: is_text_data
+            || declared
+                .is_none_or(|essence| allowed.covers(essence) && (essence != EMAIL_TYPE || detected == EMAIL_TYPE)),
         names_program,
         refused_extension: refused_extension(filename, content, allowed),
     }
