@@ -13,7 +13,9 @@ static DOT_AFTER_LF: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(b"
 
 /// Decodes the data of one email, however it is split into pieces.
 pub(super) struct DataDecoder {
-    syntax: Syntax,
+    /// Whether the client may double a dot after a bare LF. Only `Syntax::Lenient` assumes that, and only until the
+    /// client leaves such a dot single: two dots are then content, as in a binary file.
+    may_double_after_bare_lf: bool,
     state: State,
     /// The previous two bytes, for detecting a line end. Only CR and LF matter here, so other bytes may be
     /// placeholders.
@@ -28,14 +30,13 @@ enum State {
     /// After a dot at the beginning of a line and a CR. The CR has not been passed to the sink yet.
     DotCr,
     /// After a bare LF and a dot, both already passed to the sink. Some clients double a dot there and others do not,
-    /// so a second dot is removed. This state is used only with `Syntax::Lenient`, which tolerates the mistakes of real
-    /// clients.
+    /// so a second dot is removed.
     DotAfterBareLf,
 }
 
 impl DataDecoder {
     pub(super) fn new(syntax: Syntax) -> Self {
-        Self { syntax, state: State::Text, last: *b"\r\n" }
+        Self { may_double_after_bare_lf: syntax == Syntax::Lenient, state: State::Text, last: *b"\r\n" }
     }
 
     /// Passes the content of `input` to `sink`. If `input` contains the end of the data, returns the bytes after that
@@ -51,7 +52,11 @@ impl DataDecoder {
                     (State::Text, input)
                 }
                 (State::DotAfterBareLf, b'.') => (State::Text, rest),
-                (State::Dot | State::DotAfterBareLf, _) => (State::Text, input),
+                (State::DotAfterBareLf, _) => {
+                    self.may_double_after_bare_lf = false;
+                    (State::Text, input)
+                }
+                (State::Dot, _) => (State::Text, input),
             };
         }
         None
@@ -76,7 +81,7 @@ impl DataDecoder {
             return (State::Dot, rest);
         }
         sink(b".");
-        let state = if self.syntax == Syntax::Lenient { State::DotAfterBareLf } else { State::Text };
+        let state = if self.may_double_after_bare_lf { State::DotAfterBareLf } else { State::Text };
         (state, rest)
     }
 }

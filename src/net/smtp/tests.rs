@@ -88,8 +88,12 @@ fn transcript(mut stream: SmtpStream, syntax: Syntax) -> Vec<String> {
 fn model(sent: &[u8], syntax: Syntax) -> Option<(Vec<u8>, &[u8])> {
     let all = [b"\r\n", sent].concat();
     let end = all.windows(5).position(|bytes| bytes == b"\r\n.\r\n")?;
+    let is_single_dot =
+        |at: &usize| all[*at - 2] != b'\r' && all[*at - 1..].starts_with(b"\n.") && all[*at + 1] != b'.';
+    let first_single_dot = (2..end + 2).find(is_single_dot).unwrap_or(usize::MAX);
     let is_stuffed_dot = |at: usize| {
-        let is_doubled = syntax == Syntax::Lenient && all[..at].ends_with(b"\n") && all[at + 1] == b'.';
+        let is_doubled =
+            syntax == Syntax::Lenient && at < first_single_dot && all[..at].ends_with(b"\n") && all[at + 1] == b'.';
         all[at] == b'.' && (all[..at].ends_with(b"\r\n") || is_doubled)
     };
     Some(((2..end + 2).filter(|at| !is_stuffed_dot(*at)).map(|at| all[at]).collect(), &sent[end + 3..]))
