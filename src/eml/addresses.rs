@@ -6,14 +6,18 @@
 
 use std::iter;
 
-use super::{headers::Decoder, on_one_line};
+use super::{fields::HeaderSection, headers::Decoder, on_one_line};
 use crate::{
-    message::{AddressError, EmailAddress},
+    message::{AddressError, EmailAddress, Mailbox, mime},
     policy::{MAX_DISPLAY_NAME_CHARS, non_empty},
 };
 
 /// The maximum number of bytes of a display name that are decoded.
 const MAX_NAME_BYTES: usize = 4 * 1024;
+
+/// The headers that list mailboxes (RFC 5322, section 3.6).
+pub(super) const ADDRESS_LIST_HEADERS: [&str; 9] =
+    ["From", "Sender", "Reply-To", "To", "Cc", "Resent-From", "Resent-Sender", "Resent-To", "Resent-Cc"];
 
 /// One entry of an address list: the text between two commas.
 #[derive(Default)]
@@ -36,6 +40,48 @@ pub(super) struct Entry {
 pub(super) fn entries(mut list: &[u8]) -> impl Iterator<Item = Entry> {
     let all = iter::from_fn(move || if list.is_empty() { None } else { Some(Entry::read(&mut list, b"")) });
     all.filter(|entry| !entry.is_empty())
+}
+
+/// Rewrites the address headers in which an address is inside an encoded word, or a name has a comma and no quotes.
+/// Returns all headers, or `None` if none is changed.
+pub(super) fn repair_lists(section: &HeaderSection<'_>, decoder: &Decoder<'_>) -> Option<Vec<u8>> {
+    let (mut headers, mut is_changed) = (Vec::new(), false);
+    for field in &section.fields {
+        let name = ADDRESS_LIST_HEADERS.into_iter().find(|name| field.is(name));
+        let repaired = name.and_then(|name| repair_list(name, field.value, decoder));
+        is_changed |= repaired.is_some();
+        headers.extend_from_slice(repaired.as_ref().map_or(field.bytes, String::as_bytes));
+    }
+    is_changed.then_some(headers)
+}
+
+fn repair_list(name: &str, list: &[u8], decoder: &Decoder<'_>) -> Option<String> {
+    let mut are_addresses = entries(list).map(|entry| entry.address().is_some());
+    // A From with an address has stricter rules, since it must name one sender.
+    let is_left = if name == "From" { are_addresses.any(|it| it) } else { are_addresses.all(|it| it) };
+    if is_left {
+        return None;
+    }
+    let mailboxes = mailboxes(list, decoder).or_else(|| mailboxes(decoder.text(list).as_bytes(), decoder))?;
+    mime::address_header(name, &mailboxes).ok()
+}
+
+/// Reads a list whose names may have commas. Returns `None` if it is empty, or has text that is in no mailbox.
+fn mailboxes(list: &[u8], decoder: &Decoder<'_>) -> Option<Vec<Mailbox>> {
+    let (mut mailboxes, mut name_start) = (Vec::new(), Vec::new());
+    for mut entry in entries(list) {
+        if !entry.has_at && !entry.is_bracketed() && !entry.is_malformed {
+            name_start.extend([&entry.phrase[..], b","].concat());
+            continue;
+        }
+        let has_name = entry.is_bracketed() && !entry.phrase.trim_ascii().is_empty();
+        if !name_start.is_empty() && !has_name {
+            return None;
+        }
+        entry.phrase.splice(..0, name_start.drain(..));
+        mailboxes.push(Mailbox { address: entry.address()?, name: entry.name(decoder) });
+    }
+    (name_start.is_empty() && !mailboxes.is_empty()).then_some(mailboxes)
 }
 
 impl Entry {

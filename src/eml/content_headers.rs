@@ -12,7 +12,7 @@ use super::{
 use crate::message::{EMAIL_TYPE, MediaType};
 
 /// The maximum size of a `Content-` header's value, in bytes.
-const MAX_VALUE_BYTES: usize = 4 * 1024;
+pub(super) const MAX_VALUE_BYTES: usize = 4 * 1024;
 
 /// The maximum number of file names in one header.
 const MAX_FILENAMES: usize = 4;
@@ -81,6 +81,11 @@ impl ContentHeaders {
             parsed: parsed_headers(section, content_type, content_disposition, decoder),
             essence,
         })
+    }
+
+    /// What begins the lines that separate the parts of a multipart.
+    pub(super) fn delimiter(&self) -> Option<String> {
+        self.boundary.as_ref().map(|boundary| format!("--{boundary}"))
     }
 }
 
@@ -164,6 +169,17 @@ fn boundary(declared: &[u8]) -> Result<String, String> {
         Some(boundary) if is_unambiguous_boundary(boundary) => Ok(boundary.to_owned()),
         _ => Err(NO_BOUNDARY.to_owned()),
     }
+}
+
+/// The type and the boundary of a multipart as a lenient mail client reads them. The boundary may be folded, encoded or
+/// split into sections (RFC 2231).
+pub(super) fn lenient_multipart(declared: &[u8], decoder: &Decoder<'_>) -> Option<(String, String)> {
+    let essence = essence(declared).ok().filter(|essence| essence.starts_with("multipart/"))?;
+    // The semicolon after the type may be missing.
+    let parameters = declared.get(essence.len()..)?.iter().filter(|byte| !b"\r\n".contains(byte));
+    let unfolded: Vec<u8> = b"multipart/mixed;".iter().chain(parameters).copied().collect();
+    let boundary = parse(&unfolded, decoder).attribute("boundary")?.trim_end().to_owned();
+    is_unambiguous_boundary(&boundary).then_some((essence, boundary))
 }
 
 /// The value of the boundary parameter without its quotes, if no other parameter contains the word "boundary".

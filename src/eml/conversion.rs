@@ -5,6 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use mail_parser::{DateTime, MimeHeaders as _};
 
 use super::{
+    addresses::entries,
     content::{self, DecodedContent},
     fields::{Field, HeaderSection, NonHeaderLine},
     headers::Decoder,
@@ -76,11 +77,12 @@ fn as_fields(email: &Email, original: &Original, parts: &[Part], decoder: &Decod
     let names = mailboxes.filter_map(|mailbox| mailbox.name.as_ref());
     let texts = names.chain([&email.subject]).chain(headers.iter().map(|header| &header.value));
     let has_replacement = texts.flat_map(|text| text.chars()).any(|c| c == char::REPLACEMENT_CHARACTER);
+    let has_invalid_reply_to = section.all("Reply-To").flat_map(entries).any(|entry| entry.address().is_none());
 
     let candidates = [
         (Repair::Charset, has_replacement),
         (Repair::SubjectCut, is_subject_cut),
-        (Repair::ReplyTo, reply_to(&section, decoder).nth(email.reply_to.len()).is_some()),
+        (Repair::ReplyTo, has_invalid_reply_to || reply_to(&section, decoder).nth(email.reply_to.len()).is_some()),
         (Repair::RepeatedHeader, ["Subject", "Content-Type"].iter().any(|name| section.all(name).count() > 1)),
         (Repair::Report, parts.iter().any(|part| part.headers.essence == "multipart/report")),
     ];

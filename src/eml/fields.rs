@@ -1,6 +1,8 @@
 //! Splits the headers of a MIME email, or of one of its parts, into fields, without changing a byte.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, iter, ops::Range};
+
+use bytes::Bytes;
 
 use crate::message::header_section;
 
@@ -87,19 +89,56 @@ pub(super) fn name(text: &[u8]) -> Option<(&str, usize)> {
     (length > 0 && text[colon] == b':').then_some((name, colon))
 }
 
-/// Replaces each bare LF or CR by CRLF. The text is not copied if there is nothing to replace.
+/// Replaces each line end by CRLF. The text is not copied if there is nothing to replace.
 pub(super) fn with_crlf(text: &[u8]) -> Cow<'_, [u8]> {
     let cr_count = memchr::memchr_iter(b'\r', text).count();
     let lf_count = memchr::memchr_iter(b'\n', text).count();
     if cr_count == lf_count && memchr::memchr_iter(b'\n', text).all(|at| text[..at].ends_with(b"\r")) {
         return Cow::Borrowed(text);
     }
-    let (mut repaired, mut rest) = (Vec::with_capacity(text.len() + text.len() / 32), text);
-    while let Some(end) = memchr::memchr2(b'\r', b'\n', rest) {
-        repaired.extend_from_slice(&rest[..end]);
+    let (mut repaired, mut copied) = (Vec::with_capacity(text.len() + text.len() / 32), 0);
+    for line_end in line_ends(text) {
+        repaired.extend_from_slice(&text[copied..line_end.start]);
         repaired.extend_from_slice(b"\r\n");
-        rest = rest[end..].strip_prefix(b"\r\n").unwrap_or(&rest[end + 1..]);
+        copied = line_end.end;
     }
-    repaired.extend_from_slice(rest);
+    repaired.extend_from_slice(&text[copied..]);
     Cow::Owned(repaired)
+}
+
+/// Finds the line ends: an LF with any number of CRs before it, or a CR that no LF follows. A program that converts
+/// line ends twice writes CR CR LF.
+pub(super) fn line_ends(text: &[u8]) -> impl Iterator<Item = Range<usize>> {
+    let (mut end, mut after_crs) = (0, 0);
+    iter::from_fn(move || {
+        let start = end + memchr::memchr2(b'\r', b'\n', &text[end..])?;
+        if after_crs <= start {
+            after_crs = start + text[start..].iter().take_while(|byte| **byte == b'\r').count();
+        }
+        end = if text.get(after_crs) == Some(&b'\n') { after_crs + 1 } else { start + 1 };
+        Some(start..end)
+    })
+}
+
+/// The byte range of `slice` within `text`. `slice` must be a subslice of `text`.
+pub(super) fn range_in(text: &[u8], slice: &[u8]) -> Range<usize> {
+    let start = slice.as_ptr().addr() - text.as_ptr().addr();
+    start..start + slice.len()
+}
+
+/// Replaces byte ranges of the text. The ranges must be in order, and must not overlap.
+pub(super) fn replace_ranges(text: &[u8], replacements: Vec<(Range<usize>, Vec<u8>)>) -> Bytes {
+    let added_bytes: usize = replacements.iter().map(|(_, replacement)| replacement.len()).sum();
+    let removed_bytes: usize = replacements.iter().map(|(range, _)| range.len()).sum();
+    let (mut replaced, mut copied) = (Vec::with_capacity(text.len() + added_bytes - removed_bytes + 2), 0);
+    for (range, replacement) in replacements {
+        replaced.extend_from_slice(&text[copied..range.start]);
+        replaced.extend(replacement);
+        copied = range.end;
+    }
+    replaced.extend_from_slice(&text[copied..]);
+    if !replaced.ends_with(b"\r\n") {
+        replaced.extend_from_slice(b"\r\n");
+    }
+    replaced.into()
 }

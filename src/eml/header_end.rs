@@ -35,6 +35,19 @@ fn read_section(text: &[u8]) -> Result<HeaderSection<'_>, Violation> {
         .ok_or_else(|| Violation { field: "email".to_owned(), description: fields::TOO_MANY.to_owned() })
 }
 
+/// Removes every second line of an email in which each line end was doubled, as by a program that converts both the CR
+/// and the LF. Returns `None` unless the result begins with several headers, From among them, and an empty line.
+pub(super) fn without_double_spacing(data: &[u8]) -> Option<Vec<u8>> {
+    let lines = || data.split_inclusive(|byte| *byte == b'\n');
+    if !lines().skip(1).step_by(2).all(|line| line == b"\r\n") {
+        return None;
+    }
+    let email: Vec<u8> = lines().step_by(2).flatten().copied().collect();
+    let section = read_header_section(&email).ok()?;
+    let has_headers = section.fields.len() > 1 && section.first("From").is_some() && section.rest.starts_with(b"\r\n");
+    has_headers.then_some(email)
+}
+
 /// Repairs an email whose header section ends early. Returns `None` if it needs no repair.
 pub(super) fn repair(section: &HeaderSection<'_>) -> Option<(Vec<u8>, Repair)> {
     match rejoin_broken_header(section) {
@@ -44,18 +57,24 @@ pub(super) fn repair(section: &HeaderSection<'_>) -> Option<(Vec<u8>, Repair)> {
 }
 
 /// Repairs a header that a stray line break has split: each line among the headers that is not a header becomes a
-/// continuation of the header before it. Returns `None` unless the cut-off lines include a header that is rare in
-/// ordinary text, such as Bcc or MIME-Version.
+/// continuation of the header before it. Returns `None` if those lines may be the first paragraph of the text.
 fn rejoin_broken_header(section: &HeaderSection<'_>) -> Option<Vec<u8>> {
     // If the lines include a MIME delimiter, their `Content-` headers may belong to a part, not to the email.
     let has_delimiter = cut_off_lines(section).any(|line| line.starts_with(b"--"));
+    let expects_content_headers = section.first("MIME-Version").is_some() || has_broken_subject(section);
     let mut missing = vec!["Content-Type", "Content-Transfer-Encoding"];
-    missing.retain(|name| !has_delimiter && section.first(name).is_none());
+    missing.retain(|name| expects_content_headers && !has_delimiter && section.first(name).is_none());
 
-    let mut last_header = None;
+    // A header shows that the lines before it are cut off if it is rare in text, and only headers follow it. A header
+    // for Postrider always does, since it must not be overlooked, and so does a Bcc after it.
+    let (mut last_header, mut last_certain) = (None, None);
     for (index, line) in cut_off_lines(section).enumerate() {
-        if is_rare_in_text(line) || missing.iter().any(|name| is_header(line, name)) {
+        if starts_with_ignore_case(line, own_headers::PREFIX) || (last_certain.is_some() && is_bcc(line)) {
+            (last_header, last_certain) = (Some(index), Some(index));
+        } else if is_bcc(line) || is_header(line, "MIME-Version") || missing.iter().any(|name| is_header(line, name)) {
             last_header = Some(index);
+        } else if fields::name(line).is_none() && !is_continuation(line) {
+            last_header = last_certain;
         }
     }
     let last_header = last_header?;
@@ -74,27 +93,38 @@ fn rejoin_broken_header(section: &HeaderSection<'_>) -> Option<Vec<u8>> {
     Some(email)
 }
 
-fn is_rare_in_text(line: &[u8]) -> bool {
-    is_bcc(line) || starts_with_ignore_case(line, "MIME-Version:") || starts_with_ignore_case(line, own_headers::PREFIX)
+/// Whether the cut-off lines are the second line of the subject, and then the Content-Type of a body.
+fn has_broken_subject(section: &HeaderSection<'_>) -> bool {
+    let mut lines = cut_off_lines(section);
+    let is_sentence = lines.next().is_some_and(|line| matches!(line.trim_ascii_end().last(), Some(b':' | b'.' | b',')));
+    let mut headers = lines.take_while(|line| fields::name(line).is_some() || is_continuation(line));
+    let types = ["Content-Type: text/", "Content-Type: multipart/"];
+    let has_type = headers.any(|line| types.iter().any(|start| starts_with_ignore_case(line, start)));
+    has_type && !is_sentence && section.fields.last().is_some_and(|field| field.is("Subject"))
+}
+
+fn is_continuation(line: &[u8]) -> bool {
+    matches!(line.first(), Some(b' ' | b'\t'))
 }
 
 fn is_bcc(line: &[u8]) -> bool {
-    is_header(line, "Bcc")
+    is_header(line, "Bcc") || is_header(line, "Resent-Bcc")
 }
 
 fn is_header(line: &[u8], wanted: &str) -> bool {
     fields::name(line).is_some_and(|(name, _)| name.eq_ignore_ascii_case(wanted))
 }
 
-/// Removes Bcc from the first lines of an email without headers. Those lines are sent as the body, so recipients would
-/// see the Bcc addresses. Returns `None` if there is no Bcc.
+/// Removes Bcc from the cut-off lines. Those lines are sent as the body, so recipients would see the Bcc addresses.
+/// Returns `None` if there is no Bcc.
 fn without_bcc(section: &HeaderSection<'_>) -> Option<Vec<u8>> {
     if !cut_off_lines(section).any(is_bcc) {
         return None;
     }
-    let (mut email, mut read_bytes, mut is_in_bcc) = (b"\r\n".to_vec(), 0, false);
+    let mut email: Vec<u8> = section.fields.iter().flat_map(|field| field.bytes).chain(b"\r\n").copied().collect();
+    let (mut read_bytes, mut is_in_bcc) = (0, false);
     for line in cut_off_lines(section) {
-        is_in_bcc = is_bcc(line) || (is_in_bcc && matches!(line.first(), Some(b' ' | b'\t')));
+        is_in_bcc = is_bcc(line) || (is_in_bcc && is_continuation(line));
         if !is_in_bcc {
             email.extend_from_slice(line);
         }

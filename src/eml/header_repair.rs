@@ -1,21 +1,18 @@
-//! Repairs the headers of an original for a provider that takes MIME. The body stays as it is, so S/MIME and PGP
-//! signatures stay valid.
+//! Repairs the headers of an original for a provider that takes MIME. Of the body, only the parts that the
+//! provider cannot send are encoded again. Signed parts stay as they are, so S/MIME and PGP signatures stay valid.
 
 use std::collections::HashSet;
 
 use super::{
-    addresses::entries,
+    addresses::{ADDRESS_LIST_HEADERS, entries},
     fields::{Field, HeaderSection, NonHeaderLine},
     headers::Decoder,
     mime_email::{MAX_LINE_BYTES, requirement},
     on_one_line,
+    part_repair::repair_parts,
     structure::Reader,
 };
 use crate::message::{Email, Mailbox, Original, Repair, Repairs, Requirement, mime};
-
-/// The headers that list mailboxes (RFC 5322, section 3.6).
-const ADDRESS_LIST_HEADERS: [&str; 9] =
-    ["From", "Sender", "Reply-To", "To", "Cc", "Resent-From", "Resent-Sender", "Resent-To", "Resent-Cc"];
 
 /// The headers that allow no encoded words and cannot be dropped. Only a conversion can repair them.
 const UNENCODABLE_HEADERS: [&str; 5] =
@@ -23,23 +20,25 @@ const UNENCODABLE_HEADERS: [&str; 5] =
 
 /// Rewrites the headers of a MIME email's original so that a provider with the MIME support `supported` can send it.
 /// Returns the rewritten original and the repairs made. `allows_duplicates` gets a header name in lowercase and says
-/// whether the provider allows duplicates of it. Returns `None` if rewriting the headers is not enough.
+/// whether the provider allows duplicates of it. Returns `None` if the email must be converted.
 pub(crate) fn repair_headers(
     email: &Email,
     supported: Requirement,
     allows_duplicates: impl Fn(&str) -> bool,
 ) -> Option<(Original, Repairs)> {
     let original = email.original()?;
-    let section = HeaderSection::read(&original.mime, NonHeaderLine::BeginsBody)?;
     // Requirements are ordered: a provider that supports one level also supports the lower levels.
     let is_supported = original.requirement <= supported;
+    let encoded = if is_supported { None } else { repair_parts(&original.mime, None, supported) };
+    let (mime, repairs) = encoded.unwrap_or_else(|| (original.mime.clone(), Repairs::new()));
+    let section = HeaderSection::read(&mime, NonHeaderLine::BeginsBody)?;
     // `section.rest` is the body with the empty line before it. If the provider cannot send the body, repairing the
     // headers does not help.
     if !is_supported && requirement(section.rest, 0) > supported {
         return None;
     }
     let decoder = Decoder::new(&original.mime);
-    let mut writer = HeaderWriter { email, decoder, supported, headers: Vec::new(), repairs: Repairs::new() };
+    let mut writer = HeaderWriter { email, decoder, supported, headers: Vec::new(), repairs };
     writer.write_all(&section, allows_duplicates)?;
     let HeaderWriter { headers, repairs, .. } = writer;
     if repairs.is_empty() {
@@ -214,9 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_and_what_describes_it_need_a_conversion() {
-        assert_eq!(repaired(b"Subject: a", "Köln"), None);
-        assert_eq!(repaired(b"Subject: a", &"a".repeat(999)), None);
+    fn a_header_that_describes_the_body_needs_a_conversion() {
         assert_eq!(repaired("Content-Type: text/csv; name=Köln.csv".as_bytes(), "a;b"), None);
     }
 }

@@ -1,9 +1,9 @@
 //! Repairs an email that a client has submitted by SMTP, and reads its addresses, subject and parts for the policy (the
 //! rules for what a client may send) and the outbox.
 //!
-//! The repairs change line ends, remove headers and add some on top. The body stays unchanged, so that signatures stay
-//! valid. The one exception is a report, such as a bounce, that encloses the returned email. Parts of that email are
-//! replaced if the policy refuses them (see `returned.rs`).
+//! The repairs change line ends, remove or rewrite headers and add some on top. The body stays unchanged, so that
+//! signatures stay valid. The exceptions are parts that could not be sent otherwise (see `part_repair.rs`), and the
+//! parts of a returned email that the policy refuses (see `returned.rs`).
 
 use std::{
     borrow::Cow,
@@ -16,11 +16,13 @@ use memchr::memmem;
 use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc2822};
 
 use super::{
-    addresses::{Entry, entries},
+    addresses::{Entry, entries, repair_lists},
     fields::{Field, HeaderSection, with_crlf},
     header_end::{self, read_header_section},
     headers::Decoder,
-    on_one_line, returned,
+    on_one_line,
+    part_repair::repair_parts,
+    returned,
     structure::{Bodies, Part, Reader},
 };
 use crate::{
@@ -50,8 +52,15 @@ const SENDER_HEADERS: [&str; 3] = ["Sender", "Resent-From", "Resent-Sender"];
 pub(super) const REPAIR_HEADER: &str = "X-Repaired-By-Postrider";
 
 /// The repairs that are recorded in `REPAIR_HEADER`.
-const RECORDED_REPAIRS: [Repair; 4] =
-    [Repair::BrokenHeader, Repair::HeaderLeftOut, Repair::FromRewritten, Repair::ReturnedPart];
+const RECORDED_REPAIRS: [Repair; 7] = [
+    Repair::BrokenHeader,
+    Repair::HeaderLeftOut,
+    Repair::FromRewritten,
+    Repair::AddressHeader,
+    Repair::Structure,
+    Repair::EncodedPart,
+    Repair::ReturnedPart,
+];
 
 /// Repairs a MIME email, and reads it for the policy. `id` and `now` are written into its headers.
 ///
@@ -87,13 +96,24 @@ pub(crate) fn repairs_at_intake(original: &Original) -> Repairs {
 
 fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Policy) -> Result<MimeDraft, Violation> {
     let data = with_crlf(&request.data);
+    // `data` is `Cow::Owned` only if line ends were repaired.
+    let has_repaired_lines = matches!(data, Cow::Owned(_));
+    let single_spaced = header_end::without_double_spacing(&data);
+    let submitted = (has_repaired_lines && single_spaced.is_none()).then_some(request.data.as_slice());
+    let data = single_spaced.map_or(data, Cow::Owned);
     let section = read_header_section(&data)?;
     let (repaired_data, section_repair) = header_end::repair(&section).unzip();
-    let section = match &repaired_data {
+    let mut repairs = Repairs::from_iter(section_repair);
+    let mut section = match &repaired_data {
         Some(email) => read_header_section(email)?,
         None => section,
     };
     let decoder = Decoder::new(&data);
+    let repaired_headers = repair_lists(&section, &decoder);
+    if let Some(headers) = &repaired_headers {
+        section.fields = read_header_section(headers)?.fields;
+        repairs.insert(Repair::AddressHeader);
+    }
     let mail_from = EmailAddress::parse(&request.mail_from);
     let (from, is_from_kept) = sender(&section, &mail_from, &decoder)?;
     let mut email = Email::new(from, Vec::new());
@@ -107,15 +127,20 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
     email.subject = subject(&section, &decoder).chars().take(MAX_SUBJECT_CHARS).collect();
 
     let mut mime = build_original(&section, &email.from, is_from_kept, id, now);
-    if let Some(repair) = section_repair {
+    if !is_from_kept && section.first("From").is_some() {
+        repairs.insert(Repair::FromRewritten);
+    }
+    // What a provider supports is not known yet, so no part is encoded for that reason.
+    if let Some((repaired, part_repairs)) = repair_parts(&mime, submitted, Requirement::Conversion) {
+        mime = repaired;
+        repairs.extend(part_repairs);
+    }
+    for repair in repairs {
         mime = with_repair_header(&mime, repair);
     }
-    if !is_from_kept && section.first("From").is_some() {
-        mime = with_repair_header(&mime, Repair::FromRewritten);
-    }
     let (mut reader, parts) = read_parts(&mut mime, &decoder, policy)?;
-    // `data` is `Cow::Owned` only if line ends were repaired. That repair corrupts a binary part, so refuse such parts.
-    if matches!(data, Cow::Owned(_)) {
+    // A binary part that could not be encoded, such as a signed one, is corrupted by the repair of line ends.
+    if has_repaired_lines {
         parts.iter().try_for_each(Part::check_binary)?;
     }
     let needs_bodies = !options.idempotency_key.is_empty() || mime.len() > policy.max_message_bytes();
@@ -184,7 +209,8 @@ fn sender(
 }
 
 /// Whether an address list names this address and no other sender. Entries before the address are allowed if they can
-/// be the beginning of an unquoted display name, as in `Shop, Inc. <a@shop.example>`.
+/// be the beginning of an unquoted display name, as in `Shop, Inc. <a@shop.example>`. An address in the name is no
+/// sender, since the name gets quotes.
 fn has_only_this_sender(list: &[u8], address: &EmailAddress) -> bool {
     let is_same = |other: EmailAddress| other.key() == address.key();
     let mut remaining = entries(list);
@@ -197,7 +223,7 @@ fn has_only_this_sender(list: &[u8], address: &EmailAddress) -> bool {
         }
     };
     let is_alone = remaining.next().is_none() && (entry.is_bracketed() || !has_name);
-    is_alone && entry.address().is_some_and(is_same) && entry.addresses_in_name().all(is_same)
+    is_alone && entry.address().is_some_and(is_same)
 }
 
 /// The violation for an email without a valid sender. `mail_from_error` is why the address of `MAIL FROM` is invalid.
@@ -436,5 +462,7 @@ fn violation(field: &str, description: &str) -> Violation {
     Violation { field: field.to_owned(), description: description.to_owned() }
 }
 
+#[cfg(test)]
+mod by_machine;
 #[cfg(test)]
 pub(super) mod tests;

@@ -20,10 +20,13 @@ mod header_repair;
 mod headers;
 mod images;
 mod mime_email;
+mod part_headers;
+mod part_repair;
 mod parts;
 mod returned;
 mod source;
 mod structure;
+mod transfer_encoding;
 
 use std::panic;
 

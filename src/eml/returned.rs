@@ -1,12 +1,10 @@
 //! Removes parts from the returned email inside a report, such as a bounce, if the policy (the rules for what a client
 //! may send) refuses them. Refusing the whole report would hide from its recipient that an email has failed.
 
-use std::ops::Range;
-
 use bytes::Bytes;
 
 use super::{
-    fields::{HeaderSection, NonHeaderLine, with_crlf},
+    fields::{HeaderSection, NonHeaderLine, range_in, replace_ranges, with_crlf},
     headers::Decoder,
     structure::{Part, Reader},
 };
@@ -86,25 +84,4 @@ fn placeholder_for(part: &Part) -> Vec<u8> {
         HeaderSection::read(&part.text, NonHeaderLine::IsSkipped).map(|section| section.fields).unwrap_or_default();
     let kept = fields.iter().filter(|field| !field.name.to_ascii_lowercase().starts_with("content-"));
     kept.flat_map(|field| field.bytes).copied().chain(PLACEHOLDER.bytes()).collect()
-}
-
-/// The byte range of `slice` within `text`. `slice` must be a non-empty subslice of `text`.
-fn range_in(text: &[u8], slice: &[u8]) -> Range<usize> {
-    let start = slice.as_ptr().addr() - text.as_ptr().addr();
-    start..start + slice.len()
-}
-
-/// Replaces byte ranges of the text. The ranges must be in order, and must not overlap.
-fn replace_ranges(text: &[u8], replacements: Vec<(Range<usize>, Vec<u8>)>) -> Bytes {
-    let (mut replaced, mut copied) = (Vec::new(), 0);
-    for (range, replacement) in replacements {
-        replaced.extend_from_slice(&text[copied..range.start]);
-        replaced.extend(replacement);
-        copied = range.end;
-    }
-    replaced.extend_from_slice(&text[copied..]);
-    if !replaced.ends_with(b"\r\n") {
-        replaced.extend_from_slice(b"\r\n");
-    }
-    replaced.into()
 }

@@ -3,15 +3,13 @@
 //! checked.
 //!
 //! The parser of .eml files is not used for this: it decodes every part, and treats a boundary in the middle of a line
-//! as a delimiter, which mail clients do not. An email is refused if mail clients could disagree about its parts.
+//! as a delimiter, which mail clients do not. An email is refused if mail clients could disagree about its parts,
+//! even after the repairs of `part_repair.rs`.
 
 use std::borrow::Cow;
 
 use bytes::Bytes;
-use mail_parser::{
-    Encoding, MessagePart,
-    decoders::{base64::base64_decode, quoted_printable::quoted_printable_decode},
-};
+use mail_parser::{Encoding, MessagePart, decoders::base64::base64_decode};
 use memchr::memmem;
 
 use super::{
@@ -19,7 +17,7 @@ use super::{
     content_headers::{ContentHeaders, NO_BOUNDARY, contains},
     fields::{self, HeaderSection, NonHeaderLine, with_crlf},
     headers::Decoder,
-    parts::escape_equals_signs,
+    transfer_encoding::decode,
 };
 use crate::{
     message::{EMAIL_TYPE, header_section},
@@ -27,10 +25,10 @@ use crate::{
 };
 
 /// How deeply multiparts and forwarded emails may be nested. Each level is searched for its own delimiters.
-const MAX_DEPTH: usize = 30;
+pub(super) const MAX_DEPTH: usize = 30;
 
 /// The maximum number of parts, multiparts included: twice the highest value of `policy.max_attachments`.
-const MAX_PARTS: usize = 2_000;
+pub(super) const MAX_PARTS: usize = 2_000;
 
 /// The limit on the bytes decoded to read forwarded emails, as a multiple of the size of the largest part.
 const MAX_DECODING_FACTOR: usize = 4;
@@ -206,7 +204,7 @@ impl<'a> Reader<'a> {
             return Err(refused("is a multipart, which must not have a file name"));
         }
 
-        let delimiter = headers.boundary.as_ref().map(|boundary| format!("--{boundary}"));
+        let delimiter = headers.delimiter();
         let found = delimiter.as_ref().ok_or(NO_BOUNDARY).and_then(|delimiter| split(&body, delimiter));
         let (children, has_stray_delimiter) = match found {
             Ok(found) => found,
@@ -287,13 +285,7 @@ impl Part {
                 let ends_at_padding = padding.iter().all(|byte| b"= \t\r\n".contains(byte));
                 if ends_at_padding || self.role == Some(PartRole::Body) { base64_decode(&self.body) } else { None }
             }
-            Encoding::QuotedPrintable => {
-                let mut encoded = Vec::with_capacity(self.body.len());
-                for line in self.body.split_inclusive(|byte| *byte == b'\n') {
-                    escape_equals_signs(&mut encoded, line);
-                }
-                quoted_printable_decode(&encoded)
-            }
+            Encoding::QuotedPrintable => decode(&self.body, Encoding::QuotedPrintable),
         };
         decoded.map(Bytes::from).ok_or_else(|| self.undecodable())
     }
@@ -364,7 +356,7 @@ fn has_content_headers_after(text: &[u8], delimiter: &str) -> bool {
 
 /// Whether decoding would change the body of a multipart. Some mail clients decode such a body and others do not, so
 /// they could find different parts in it.
-fn is_encoded(body: &[u8], encoding: Encoding) -> bool {
+pub(super) fn is_encoded(body: &[u8], encoding: Encoding) -> bool {
     if encoding != Encoding::QuotedPrintable {
         return encoding == Encoding::Base64;
     }
@@ -405,48 +397,70 @@ fn role(headers: &ContentHeaders, position: &Position) -> PartRole {
     }
 }
 
-/// Splits the body of a multipart into its parts. Also returns whether the delimiter occurs anywhere other than on a
-/// line of its own. Without a closing delimiter, the last part goes to the end.
-fn split<'t>(body: &'t [u8], delimiter: &str) -> Result<(Vec<&'t [u8]>, bool), &'static str> {
-    let (mut pieces, mut start, mut has_stray_delimiter, mut is_closed) = (Vec::new(), 0, false, false);
-    for at in memmem::find_iter(body, delimiter.as_bytes()) {
-        let after = &body[at + delimiter.len()..];
-        let (after, closes) = after.strip_prefix(b"--").map_or((after, false), |after| (after, true));
-        let after = &after[after.iter().take_while(|byte| matches!(byte, b' ' | b'\t')).count()..];
-        let next_line = after.strip_prefix(b"\r\n").or(after.is_empty().then_some(after));
-        let Some(next_line) = next_line.filter(|_| at == 0 || body[at - 1] == b'\n') else {
-            has_stray_delimiter = true;
-            continue;
-        };
-        let piece = &body[start..at];
-        pieces.push(piece.strip_suffix(b"\r\n").unwrap_or(piece));
-        (start, is_closed) = (body.len() - next_line.len(), closes);
-        // Stop just past the limit, so that the caller notices it and refuses the email.
-        if is_closed || pieces.len() > MAX_PARTS {
-            break;
+/// The body of a multipart, split at its delimiters.
+pub(super) struct Pieces<'t> {
+    pub(super) preamble: &'t [u8],
+    pub(super) parts: Vec<&'t [u8]>,
+    pub(super) epilogue: &'t [u8],
+    /// Whether the delimiter occurs anywhere other than on a line of its own.
+    has_stray_delimiter: bool,
+}
+
+impl<'t> Pieces<'t> {
+    /// Returns `None` if no line is a delimiter. Without a closing delimiter, the last part goes to the end.
+    pub(super) fn split(body: &'t [u8], delimiter: &str) -> Option<Self> {
+        let (mut parts, mut start, mut has_stray_delimiter, mut is_closed) = (Vec::new(), 0, false, false);
+        for at in memmem::find_iter(body, delimiter.as_bytes()) {
+            let after = &body[at + delimiter.len()..];
+            let (after, closes) = after.strip_prefix(b"--").map_or((after, false), |after| (after, true));
+            let after = &after[after.iter().take_while(|byte| matches!(byte, b' ' | b'\t')).count()..];
+            let next_line = after.strip_prefix(b"\r\n").or(after.is_empty().then_some(after));
+            let Some(next_line) = next_line.filter(|_| at == 0 || body[at - 1] == b'\n') else {
+                has_stray_delimiter = true;
+                continue;
+            };
+            let piece = &body[start..at];
+            parts.push(piece.strip_suffix(b"\r\n").unwrap_or(piece));
+            (start, is_closed) = (body.len() - next_line.len(), closes);
+            // Stop just past the limit, so that the caller notices it and refuses the email.
+            if is_closed || parts.len() > MAX_PARTS {
+                break;
+            }
         }
+        if parts.is_empty() {
+            return None;
+        }
+        if !is_closed {
+            parts.push(&body[start..]);
+            start = body.len();
+        }
+        Some(Self { preamble: parts.remove(0), parts, epilogue: &body[start..], has_stray_delimiter })
     }
-    if pieces.is_empty() {
+}
+
+/// Returns the parts of a multipart, and whether it has a stray delimiter. Fails if its content is outside its parts.
+fn split<'t>(body: &'t [u8], delimiter: &str) -> Result<(Vec<&'t [u8]>, bool), &'static str> {
+    let Some(Pieces { preamble, parts, epilogue, has_stray_delimiter }) = Pieces::split(body, delimiter) else {
         // A blank body is allowed, because a report, such as a bounce, may return only the headers of a multipart
         // email.
         let is_blank = body.trim_ascii().is_empty();
-        return if is_blank { Ok((pieces, false)) } else { Err("is a multipart in which its boundary does not occur") };
-    }
-    let preamble = pieces.remove(0);
-    if has_content_headers(preamble) || (is_closed && has_content_headers(&body[start..])) {
+        return if is_blank {
+            Ok((Vec::new(), false))
+        } else {
+            Err("is a multipart in which its boundary does not occur")
+        };
+    };
+    if has_content_headers(preamble) || has_content_headers(epilogue) {
         return Err("has the headers of a part before its first boundary or after its last one");
     }
-    if !is_closed {
-        pieces.push(&body[start..]);
-    }
-    if pieces.is_empty() && !preamble.trim_ascii().is_empty() {
+    if parts.is_empty() && !preamble.trim_ascii().is_empty() {
         return Err("is a multipart whose text is in no part");
     }
-    Ok((pieces, has_stray_delimiter))
+    Ok((parts, has_stray_delimiter))
 }
 
 /// Whether the text has a `Content-` header that could make a part something other than plain text.
-fn has_content_headers(text: &[u8]) -> bool {
+pub(super) fn has_content_headers(text: &[u8]) -> bool {
     memchr::memchr_iter(b':', text).any(|colon| {
         let before = text[..colon].trim_ascii_end();
         ["content-type", "content-disposition", "content-transfer-encoding"].iter().any(|name| {

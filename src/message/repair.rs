@@ -15,11 +15,16 @@ pub enum Repair {
     FromRewritten,
     /// A report, such as a bounce, included an email with a part that the policy refuses.
     ReturnedPart,
+    /// Mail clients could have read the headers or the boundaries of a part in several ways.
+    Structure,
+    /// A part was uuencoded, or had content that SMTP or the provider cannot carry, such as a line of over 998 bytes.
+    EncodedPart,
     /// A line of a header had more than 998 bytes.
     FoldedHeader,
     /// A header had bytes that the provider does not support.
     EncodedHeader,
-    /// An address header had an entry that is not an address, or that the provider does not support.
+    /// An address header had an encoded address, a name without quotes, or an entry that is not an address or that
+    /// the provider does not support.
     AddressHeader,
     /// A header occurred several times.
     RepeatedHeader,
@@ -66,6 +71,8 @@ impl Repair {
             Self::BrokenHeader => "broken header joined",
             Self::FromRewritten => "From rewritten",
             Self::ReturnedPart => "part of the returned email left out",
+            Self::Structure => "MIME structure corrected",
+            Self::EncodedPart => "part encoded again",
             Self::FoldedHeader => "long header folded",
             Self::EncodedHeader => "header encoded",
             Self::AddressHeader => "address header rewritten",

@@ -1,6 +1,6 @@
 //! Chooses the form in which a provider gets a MIME email. In order of preference: the original, the original with
-//! repaired headers, or the converted form with the repairs that this provider needs. Emails from the API have only one
-//! form.
+//! repaired headers and parts, or the converted form with the repairs that this provider needs. Emails from the API
+//! have only one form.
 
 use std::sync::{Arc, OnceLock};
 
@@ -196,7 +196,7 @@ pub(super) fn may_need_conversion(email: &Email, capabilities: &Capabilities) ->
     has_restrictions || capabilities.originals.is_none_or(|max| original.requirement > max)
 }
 
-/// The original with its headers repaired for the provider; `None` if the provider needs the converted form.
+/// The original with its headers and parts repaired for the provider; `None` if the provider needs the converted form.
 fn repaired_original(message: &Message, capabilities: &Capabilities) -> Option<Form> {
     let (original, repairs) = eml::repair_headers(&message.email, capabilities.originals?, |name| {
         capabilities.repeated_headers.allows(name)

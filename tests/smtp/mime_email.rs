@@ -60,7 +60,7 @@ async fn a_server_gets_the_original_if_it_offers_what_that_needs_and_is_asked_fo
         match parameters {
             Some(_) => assert_eq!(content, message.email.original().unwrap().mime, "{extensions} {requirement:?}"),
             None if requirement == Utf8Headers => original::assert_subject_encoded(&content, &message),
-            None => original::assert_converted(&content, &message.id.to_string(), requirement),
+            None => original::assert_part_encoded(&content, &message.id.to_string(), requirement),
         }
     }
 }

@@ -83,8 +83,8 @@ async fn the_signature_covers_the_form_of_a_mime_email_that_is_sent() {
     ];
     let odd = odd.map(|(mime, requirement)| ("8BITMIME SMTPUTF8", original::message_of(&mime, requirement)));
     let usual = original::REQUIREMENTS.map(|requirement| ("8BITMIME SMTPUTF8", original::message(requirement)));
-    let converted = ("", original::message(Requirement::EightBitBody));
-    for (extensions, message) in odd.into_iter().chain(usual).chain([converted]) {
+    let encoded = ("", original::message(Requirement::EightBitBody));
+    for (extensions, message) in odd.into_iter().chain(usual).chain([encoded]) {
         let peer = relay_with(extensions).await;
         let relay = provider(&Settings { dkim: keys.settings(), ..settings(peer.address) });
         assert_eq!(verdict(&relay.send(send_request(message, &[0])).await).0, OutcomeClass::Accepted);

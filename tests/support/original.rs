@@ -92,6 +92,20 @@ pub fn of(message: &mut Message) -> &mut Original {
 pub fn assert_converted(written: &[u8], id: &str, requirement: Requirement) {
     let whole = std::str::from_utf8(written).unwrap();
     assert!(whole.is_ascii() && !whole.contains(STRANGER) && !whole.contains("Received:"), "{whole}");
+    assert_same_content(written, id, requirement);
+}
+
+/// Checks MIME that is the original of [`mime`], except for a part that was encoded again.
+#[track_caller]
+pub fn assert_part_encoded(written: &[u8], id: &str, requirement: Requirement) {
+    let (whole, original) = (std::str::from_utf8(written).unwrap(), mime(requirement));
+    let (headers, _) = original.split_once("--inner").unwrap();
+    assert!(whole.is_ascii() && whole.contains(headers) && whole.lines().all(|line| line.len() <= 998), "{whole}");
+    assert_same_content(written, id, requirement);
+}
+
+#[track_caller]
+fn assert_same_content(written: &[u8], id: &str, requirement: Requirement) {
     let email = MessageParser::default().parse(written).unwrap();
     let headers = ["X-Postrider-Id", "Message-ID", "Date", "X-Order"].map(|name| email.header_raw(name).map(str::trim));
     assert_eq!(headers, [id, MESSAGE_ID, DATE, "order-4711"].map(Some));

@@ -231,7 +231,7 @@ fn extensions_are_the_first_headers_to_be_left_out() {
 fn a_report_loses_only_the_returned_parts_that_the_policy_refuses() {
     const PROGRAM: &str = "Content-Type: application/pdf\nContent-Transfer-Encoding: base64\n\nTVqQAAMAAAAEAAAA";
     let with_program = multipart("mixed", &["\nYour file", PROGRAM]);
-    let ambiguous = format!("Content-Type: text/plain\n{with_program}");
+    let ambiguous = format!("Content-Transfer-Encoding: 7bit\n{PROGRAM}");
     for (returned, remains) in [(&*with_program, "Your file"), (PROGRAM, "Subject: Order"), (&*ambiguous, "failed")] {
         let email = mime_email(report(&format!("Content-Type: message/rfc822\n\nSubject: Order\n{returned}")));
         let original = email.original().expect("an original");

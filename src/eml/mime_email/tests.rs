@@ -1,23 +1,15 @@
 //! Tests of repairs, headers and recipients, with what real clients submit.
 
-use proptest::{collection::vec, prelude::*, sample::select};
 use time::macros::datetime;
 
 use super::*;
-use crate::{
-    config,
-    eml::{
-        convert,
-        fields::{self, NonHeaderLine},
-        preview,
-    },
-    generated,
-};
+use crate::{config, eml::fields};
 
-const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
+pub(super) const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 
 /// With these headers present, the repairs add only the header `X-Postrider-Id`.
-const COMPLETE: &str = "From: a@shop.example\r\nDate: Mon, 5 Jan 2026 10:00:00 +0100\r\nMessage-ID: <1@shop>\r\n";
+pub(super) const COMPLETE: &str =
+    "From: a@shop.example\r\nDate: Mon, 5 Jan 2026 10:00:00 +0100\r\nMessage-ID: <1@shop>\r\n";
 
 pub(in crate::eml) fn request(recipients: &[&str], data: impl AsRef<[u8]>) -> MimeRequest {
     let recipients = recipients.iter().map(|text| EmailAddress::parse(text).expect("an address")).collect();
@@ -37,15 +29,15 @@ pub(in crate::eml) fn refusal(settings: &config::Policy, request: &MimeRequest) 
     violations.listed().iter().map(|it| format!("{}: {}", it.field, it.description)).collect::<Vec<_>>().join("; ")
 }
 
-fn to_ada(data: impl AsRef<[u8]>) -> MimeRequest {
+pub(super) fn to_ada(data: impl AsRef<[u8]>) -> MimeRequest {
     request(&["ada@example.com"], data)
 }
 
-fn accepted(request: &MimeRequest) -> MimeDraft {
+pub(super) fn accepted(request: &MimeRequest) -> MimeDraft {
     checked(&config::Policy::default(), request).expect("it is accepted")
 }
 
-fn original(email: &Email) -> &Original {
+pub(super) fn original(email: &Email) -> &Original {
     let Origin::Mime(original) = &email.origin else { panic!("it has no original") };
     original
 }
@@ -58,7 +50,7 @@ fn repaired_text(data: &str) -> String {
     rest.replace(id, "ID")
 }
 
-fn format_list(mailboxes: &[Mailbox]) -> String {
+pub(super) fn format_list(mailboxes: &[Mailbox]) -> String {
     mailboxes.iter().map(format_mailbox).collect::<Vec<_>>().join(", ")
 }
 
@@ -66,7 +58,7 @@ fn format_list(mailboxes: &[Mailbox]) -> String {
 fn line_ends_and_the_end_of_the_headers_are_repaired() {
     for (input, expected) in [
         ("A:  b \r\n\tc\r\n\r\n.d \r\n\r\n", "A:  b \r\n\tc\r\n\r\n.d \r\n\r\n"),
-        ("A: b\n c\n\nd\re\n\r\r\nf", "A: b\r\n c\r\n\r\nd\r\ne\r\n\r\n\r\nf\r\n"),
+        ("A: b\n c\n\nd\re\n\r\r\nf", "A: b\r\n c\r\n\r\nd\r\ne\r\n\r\nf\r\n"),
         ("A : b\r\nHello Ada: hi\r\nCc: c\r\n", "A : b\r\n\r\nHello Ada: hi\r\nCc: c\r\n"),
         ("A: b\r\n \r\nB: c", "A: b\r\n \r\nB: c\r\n\r\n"),
         ("", "\r\n"),
@@ -194,8 +186,10 @@ fn an_email_has_one_sender_of_an_allowed_domain() {
         ("", "From: <a@shop><.example>", none),
         ("", "From: a@shop.example, b@shop.example", several),
         ("", "From: a@shop.example, b@other.example c", several),
-        ("", "From: b@other.example <a@shop.example>", several),
+        ("", "From: b@other.example <a@shop.example>", ""),
         ("", "From: a@shop.example\nFROM : b@other.example", several),
+        ("a@shop.example", "From: =?utf-8?q?B_=3Cb=40other.example=3E?=", "From: has a domain that"),
+        ("", "From: a@shop.example\nSender: =?utf-8?q?b=40other.example?=", "Sender: has a domain that"),
         ("", "From: Bank\nFrom: a@shop.example", several),
         ("a@shop.example", "From: b@other.example", "From: has a domain that"),
         ("b@other.example", "From: root", "From: has a domain that"),
@@ -225,7 +219,7 @@ fn the_requirement_follows_from_the_bytes() {
         (format!("Subject: {}", "a".repeat(990)).as_bytes(), Requirement::Conversion),
         (b"Subject: a\r\n\r\na\0", Requirement::Conversion),
         (b"To: root\r\n\r\na", Requirement::Conversion),
-        (b"Cc: a@example.com, L., Ada <ada@example.com>\r\n\r\na", Requirement::Conversion),
+        (b"Cc: a@example.com, L., Ada <ada@example.com>\r\n\r\na", Requirement::SevenBit),
     ] {
         assert_eq!(original(&accepted(&to_ada(data)).email).requirement, expected, "{}", data.escape_ascii());
     }
@@ -336,114 +330,4 @@ fn an_invalid_postrider_header_is_named() {
         let found = refusal(&config::Policy::default(), &to_ada(format!("X-Postrider-{name}: {value}\n\na")));
         assert_eq!(found, format!("X-Postrider-{name}: {expected}"));
     }
-}
-
-/// Headers, each with whether the repairs keep it.
-const HEADERS: [(&str, bool); 10] = [
-    ("Subject:  Grüße ", true),
-    ("To: ada@example.com,\n\tb@example.com", true),
-    ("DKIM-Signature: v=1;\n \n b=a", true),
-    ("X-Bcc : a", true),
-    ("Resent-To: c@example.com", true),
-    ("Cc:", true),
-    ("bcc: d@example.com,\n e@example.com", false),
-    ("Return-Path : <>", false),
-    ("X-Postrider-Id: 1", false),
-    ("X-SES-A:\n b", false),
-];
-
-#[test]
-fn repairs_change_nothing_else_in_generated_emails() {
-    let line = vec(any::<u8>().prop_filter("not a line end", |byte| !b"\r\n".contains(byte)), 0..20);
-    let values = (vec(select(&HEADERS[..]), 0..8), vec(line, 0..6), select(&["\r\n", "\n", "\r"][..]));
-    generated::check(500, values, |(headers, lines, line_end)| {
-        let write = |headers: &[(&str, bool)], line_end: &str| {
-            let header_lines: String = headers.iter().map(|(header, _)| format!("{header}\n")).collect();
-            let head = format!("{}{header_lines}\n", COMPLETE.replace('\r', "")).replace('\n', line_end);
-            let body = lines.iter().flat_map(|line| [line, line_end.as_bytes()].concat());
-            head.bytes().chain(body).collect::<Vec<u8>>()
-        };
-        let email = accepted(&to_ada(write(&headers, line_end))).email;
-        let kept: Vec<_> = headers.iter().copied().filter(|(_, is_kept)| *is_kept).collect();
-        let mime = &original(&email).mime;
-        let after_id = mime.iter().position(|byte| *byte == b'\n').expect("a line") + 1;
-        prop_assert_eq!(mime[after_id..].escape_ascii().to_string(), write(&kept, "\r\n").escape_ascii().to_string());
-        Ok(())
-    });
-}
-
-/// An email with every kind of part that can be converted.
-const MIXED: &str = "From: =?utf-8?q?Ad=C3=A1?= <a@shop.example>\r\nTo: ada@example.com, \"B\" <bob@example.com>\r\n\
-    Cc: cy@example.com (Cy)\r\nSubject: a\r\nReferences: <1@a>\r\nContent-Type: multipart/mixed; boundary=\"x\"\r\n\r\n\
-    --x\r\nContent-Type: multipart/alternative; boundary=y\r\n\r\n\
-    --y\r\nContent-Type: text/plain; charset=iso-8859-1\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\nGr=FC=\r\n\
-    --y\r\nContent-Type: text/html\r\n\r\n<img src=\"cid:i\">\r\n--y--\r\n\
-    --x\r\nContent-Type: image/gif\r\nContent-ID: <i>\r\nContent-Transfer-Encoding: base64\r\n\r\nR0lGODlhAQABAAAAAA==\r\n\
-    --x\r\nContent-Type: message/rfc822\r\n\r\nSubject: a\r\nContent-Type: multipart/mixed; boundary=z\r\n\r\n\
-    --z\r\n\r\nb\r\n--z--\r\n\
-    --x\r\nContent-Type: application/pdf; name*0=a; name*1=\"b.pdf\"\r\n\r\n%PDF-1.4\r\n--x--\r\n";
-
-/// Pieces of syntax that are inserted into `MIXED`.
-const PIECES: [&[u8]; 24] = [
-    b"\r\n",
-    b"\n",
-    b"\r",
-    b"\n\n",
-    b"\n ",
-    b"=\r\n",
-    b"--x",
-    b"\n--x--\n",
-    b"--y",
-    b"\"",
-    b"=?",
-    b"?=",
-    b"*0*=",
-    b";",
-    b",",
-    b"<",
-    b"(",
-    b"\0",
-    b"\xf6",
-    b"\x1b$B",
-    b"\nTo: eve@example.com\n",
-    b"\nBcc: eve@example.com\n",
-    b"--x\nContent-Type: application/x-bat; name=a.bat\n\n@echo off\n",
-    b"; name=a.exe",
-];
-
-#[test]
-fn a_randomly_damaged_email_is_refused_or_converted_within_the_policy() {
-    let edits = vec((0..MIXED.len(), select(&[0, 0, 0, 1, 7, 60][..]), select(&PIECES[..])), 0..4);
-    let (settings, converted) = (config::Policy::default(), std::cell::Cell::new(0));
-    generated::check(1_000, edits, |edits| {
-        let mut data = MIXED.as_bytes().to_vec();
-        for (at, removed, piece) in edits {
-            data.splice(at.min(data.len())..(at + removed).min(data.len()), piece.iter().copied());
-        }
-        let request = request(&["dan@example.com", "cy@example.com", "ada@example.com"], &data);
-        // Call `read`, because `read_mime` would catch a panic.
-        let Ok(draft) = read(&request, MessageId::new_at(NOW), NOW, &Policy::new(&settings)) else { return Ok(()) };
-        if Policy::new(&settings).check_mime(&draft, NOW).is_err() {
-            return Ok(());
-        }
-        let recipients = |email: &Email| [&email.to, &email.cc, &email.bcc].map(|list| format_list(list));
-        prop_assert_eq!(draft.email.recipient_count(), 3);
-        prop_assert!(matches!(preview(&draft.email).origin, Origin::Converted(_)), "nothing can be read");
-        let email = convert(&draft.email).expect("it is not signed");
-        converted.set(converted.get() + 1);
-        prop_assert_eq!(recipients(&email), recipients(&draft.email));
-        for file in &email.attachments {
-            prop_assert!(draft.parts.iter().any(|part| part.content == file.content), "a file was not checked");
-            let is_program = file.filename.ends_with(".exe") || file.filename.ends_with(".bat");
-            prop_assert!(!is_program || file.content.is_empty(), "{}", file.filename);
-        }
-        let message = crate::message::Message::new(crate::message::ClientId::new("shop"), NOW, email);
-        let rendered = mime::render(&message).expect("it can be rendered");
-        let head = HeaderSection::read(&rendered, NonHeaderLine::BeginsBody).expect("headers");
-        let named = ["To", "Cc", "Bcc"].into_iter().flat_map(|name| head.all(name)).flat_map(entries);
-        let mut named = named.filter_map(|entry| entry.address());
-        prop_assert!(named.all(|address| request.recipients.contains(&address)), "it names somebody else");
-        Ok(())
-    });
-    assert!(converted.get() > 300, "only {} were converted: the test covers too little", converted.get());
 }

@@ -206,9 +206,10 @@ fn every_name_of_a_file_is_checked() {
 }
 
 #[test]
-fn parts_that_mail_clients_read_differently_are_refused() {
+fn parts_that_mail_clients_read_differently_are_repaired_or_refused() {
     let with_type = |declared: &str| after_text(PDF).replace("multipart/mixed; boundary=\"mixed\"", declared);
     let (no_boundary, outside) = ("email: is a multipart without exactly one", "email: has the headers of a part");
+    let program = format!("part 2: {IS_PROGRAM}");
     let hidden = "part 1: contains the boundary";
     let quoted = |part: &str| format!("Content-Transfer-Encoding: quoted-printable\n{}", after_text(part));
     assert_refusals(
@@ -218,17 +219,18 @@ fn parts_that_mail_clients_read_differently_are_refused() {
             (format!("Content-Type: text/html; charset=UTF-8\n{TEXT}"), ""),
             (format!("Content-Type: Multipart/Mixed; charset=a; boundary=mixed\n{}", after_text(PDF)), ""),
             (format!("Content-Transfer-Encoding: 7bit\nContent-Transfer-Encoding: 8bit\n{TEXT}"), ""),
-            (format!("Content-Type: multipart/mixed; boundary=a\n{}", after_text(PDF)), "email: has two different"),
-            (format!("Content-Type: text/plain; name=a.bat\n{TEXT}"), "email: has two different"),
-            (format!("Content-Type: application/pdf\n{TEXT}"), "email: has two different"),
+            (format!("Content-Type: multipart/mixed; boundary=a\n{}", after_text(PDF)), ""),
+            (format!("Content-Type: multipart/mixed; boundary=a\n{}", after_text("\n--a")), "email: has two different"),
+            (format!("Content-Type: text/plain; name=a.bat\n{TEXT}"), "the file name of part 1: ends in"),
+            (format!("Content-Type: application/pdf\n{TEXT}"), ""),
             (after_text(PDF).replacen("\n\n", "\n\nThis is MIME.\n", 1) + "--mixed--\nFooter", ""),
             (multipart("mixed", &[&multipart("mixed.1", &[TEXT, TEXT]), PDF]), ""),
             (multipart("mixed.1", &[&multipart("mixed", &[TEXT, TEXT]), PDF]), ""),
             (after_text("\nA text about --mixed parts"), ""),
             (after_text("Note: a text\nwithout headers"), ""),
-            (format!("Content-Type: text/plain\n{}", after_text(PROGRAM)), "email: has two different Content-Type"),
+            (format!("Content-Type: text/plain\n{}", after_text(PROGRAM)), &program),
             (after_text(&format!("Content-Transfer-Encoding: 7bit\n{PROGRAM}")), "part 2: has two different"),
-            (after_text(&format!("Content-Type : text/plain\n{PROGRAM}")), "part 2: has two different"),
+            (after_text(&format!("Content-Type : text/plain\n{PROGRAM}")), &program),
             (after_text(&format!("no header\n{PROGRAM}")), "part 2: has a line among its headers"),
             (after_text(&format!(" {PROGRAM}")), "part 2: has a line among its headers"),
             (after_text("Content-Type: text/html\n<p>Hello"), ""),
@@ -236,19 +238,20 @@ fn parts_that_mail_clients_read_differently_are_refused() {
             (after_text("Content-Type: text/plain;\nname=a.bat\n\ndir"), "part 2: has a line among its headers"),
             (after_text("Content-Type: application/pdf\n%PDF-1.4\n\nMZ"), "part 2: has a line among its headers"),
             (quoted(PDF), ""),
-            (quoted(PROGRAM), &format!("part 2: {IS_PROGRAM}")),
-            (quoted("\n=2D-mixed"), "email: is a multipart, which must not be encoded"),
-            (quoted("\n--mi=\nxed"), "email: is a multipart, which must not be encoded"),
+            (quoted(PROGRAM), &program),
+            (quoted("\n=2D-mixed"), ""),
+            (signed(&quoted("\n--mi=\nxed"), "pgp"), "part 1: is a multipart, which must not be encoded"),
             (with_type("multipart/mixed"), no_boundary),
             (with_type("multipart/mixed; boundary=a; boundary=mixed"), no_boundary),
             (with_type("multipart/mixed; boundary=mixed; boundary*=''a"), no_boundary),
-            (with_type("multipart/mixed; boundary=mixed (a)"), no_boundary),
-            (with_type("multipart/mixed; boundary=\"=?utf-8?Q?mixed?=\""), no_boundary),
+            (with_type("multipart/mixed; boundary=mixed (a)"), ""),
+            (with_type("multipart/mixed; boundary=\"=?utf-8?Q?mixed?=\""), ""),
             (with_type("multipart/mixed; boundary=mix"), "email: is a multipart in which its boundary does not"),
             (with_type("(a) multipart/mixed; boundary=mixed"), "email: has a Content-Type that is not"),
-            (with_type("multipart/mixed; boundary=mixed; name=a.mht"), "email: is a multipart, which must not have"),
-            (with_type("multipart/mixed; boundary=mixed\nContent-Transfer-Encoding: base64"), "email: is a multipart,"),
+            (with_type("multipart/mixed; boundary=mixed; name=a.mht"), ""),
+            (with_type("multipart/mixed; boundary=mixed\nContent-Transfer-Encoding: base64"), ""),
             (format!("{}--mixed\n{PROGRAM}", after_text(PDF)), outside),
+            (multipart("mixed", &["Content-Type: text/html\n\nHello"]).replace("--mixed\n", "--other\n"), outside),
             (after_text(PDF).replacen("\n\n", &format!("\n\n--mixed.\n{PROGRAM}\n"), 1), outside),
             (multipart("mixed", &[&format!("{TEXT}\n--mixed.\n{PROGRAM}")]), hidden),
             (multipart("mixed", &[&format!("{TEXT}--mixed\n{PROGRAM}")]), hidden),
@@ -273,9 +276,10 @@ fn a_part_that_cannot_be_decoded_is_refused() {
             (part("text/html", "base64", "<p>Hello</p>"), ""),
             (part("application/pdf", "base64", "%PDF-1.4"), damaged),
             (part("application/pdf", "base64", "JVBERi0xLjQ=\nIQ=="), damaged),
-            (part("text/plain", "x-uuencode", "begin 644 a.exe"), unknown),
-            (part("text/plain", "base64 (a)", "SGVsbG8="), unknown),
-            (part("application/pdf", "binary", "%PDF-1.4\n"), "part 2: has the encoding binary"),
+            (part("text/plain", "x-uuencode", "No such file"), unknown),
+            (part("text/plain", "x-binhex", ":a:"), unknown),
+            (part("text/plain", "base64 (a)", "SGVsbG8="), ""),
+            (signed(&part("application/pdf", "binary", "%PDF-1.4\n"), "pgp"), "part 1.2: has the encoding binary"),
         ],
     );
 }

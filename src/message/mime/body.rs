@@ -34,6 +34,20 @@ pub(super) fn write_text(text: &str, out: &mut String) {
     }
 }
 
+/// Encodes a text as quoted-printable, with all line ends converted to CRLF.
+pub(crate) fn to_quoted_printable(text: &str) -> String {
+    let mut out = String::new();
+    QuotedPrintable { out: &mut out, column: 0 }.write(text);
+    out
+}
+
+/// Encodes the bytes as lines of base64, without a final line end.
+pub(crate) fn to_base64(bytes: &[u8]) -> String {
+    let mut out = String::with_capacity(bytes.len().div_ceil(BASE64_INPUT_BYTES_PER_LINE) * (BASE64_LINE_CHARS + 2));
+    write_base64(bytes, &mut out);
+    out
+}
+
 /// Appends the bytes as lines of base64, without a final line end.
 pub(super) fn write_base64(bytes: &[u8], out: &mut String) {
     let (mut encoded, mut separator) = (String::new(), "");

@@ -23,6 +23,7 @@ use email_encoding::body::base64::encoded_len;
 use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc2822};
 
 use super::{Attachment, EMAIL_TYPE, Email, EmailHeader, Mailbox, MediaType, Message, RecipientIndex};
+pub(crate) use body::{to_base64, to_quoted_printable};
 use body::{unencoded, write_base64, write_text};
 
 /// The To header of an email whose headers name no recipient.

@@ -156,6 +156,7 @@ const REPAIRABLE: &[Damage] = &[
     |it| it.set("Reply-To", "jörg@example.com, a@example.com"),
     |it| it.set("Reply-To", (0..30).map(|number| format!("{number}@example.com, ")).collect::<String>()),
     |it| it.add("Subject: Another"),
+    |it| it.add("Content-Type: multipart/alternative; charset="),
     |it| it.add("X-Cron-Env: <SHELL=/bin/sh>\nX-Cron-Env: <HOME=/root>"),
     |it| it.add("DKIM-Signature: v=1; s=a\nDKIM-Signature: v=1; s=b"),
     |it| it.add("List-Id: <a.example.com>\nList-Id: <b.example.com>"),
@@ -171,7 +172,7 @@ const REPAIRABLE: &[Damage] = &[
 /// What the policy forbids, what hides parts from it, and what has no sender, with the beginning of each refusal.
 const REFUSED: [(Damage, &str); 3] = [
     (|it| it.attach(PROGRAM), "is detected as"),
-    (|it| it.add("Content-Type: text/plain"), "has two different Content-Type"),
+    (|it| it.attach(format!("Content-Transfer-Encoding: 7bit\n{PROGRAM}")), "has two different"),
     (
         |it| {
             it.mail_from = "";

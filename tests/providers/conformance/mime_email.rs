@@ -94,6 +94,9 @@ async fn a_provider_gets_the_original_if_it_can_carry_it_and_else_every_part() {
                 Some(mime) if gets_encoded_subject(subject, requirement) => {
                     original::assert_subject_encoded(&mime, &message)
                 }
+                Some(mime) if subject.kind != "graph" => {
+                    original::assert_part_encoded(&mime, &message.id.to_string(), requirement)
+                }
                 Some(mime) => original::assert_converted(&mime, &message.id.to_string(), requirement),
                 None => assert_fields(subject, &request, requirement),
             }

@@ -46,9 +46,9 @@ async fn the_relay_gets_the_original_after_the_converted_form_has_failed() {
 
     let status = system.submit(&original::mime(Conversion), Status::SuccessSent).await;
     let mail = system.relay.inbox().all().remove(1);
-    original::assert_converted(content(&mail).as_bytes(), &status.message_id, Conversion);
+    original::assert_part_encoded(content(&mail).as_bytes(), &status.message_id, Conversion);
     let detail = &status.events.last().unwrap().detail;
-    assert!(detail.ends_with(" [repaired: converted]"), "{detail}");
+    assert!(detail.ends_with(" [repaired: part encoded again]"), "{detail}");
     system.app.finish().await;
 }
 

@@ -1,0 +1,44 @@
+//! Decodes the transfer encodings of the parts of a MIME email.
+
+use mail_parser::{
+    Encoding,
+    decoders::{base64::base64_decode, quoted_printable::quoted_printable_decode},
+};
+
+use super::parts::escape_equals_signs;
+
+/// Decodes a body. Returns `None` if it is not in that encoding.
+pub(super) fn decode(body: &[u8], encoding: Encoding) -> Option<Vec<u8>> {
+    match encoding {
+        Encoding::None => Some(body.to_vec()),
+        Encoding::Base64 => base64_decode(body),
+        Encoding::QuotedPrintable => {
+            let mut encoded = Vec::with_capacity(body.len());
+            for line in body.split_inclusive(|byte| *byte == b'\n') {
+                escape_equals_signs(&mut encoded, line);
+            }
+            quoted_printable_decode(&encoded)
+        }
+    }
+}
+
+/// Decodes the lines between `begin` and `end` (POSIX, `uuencode`). Returns `None` if they are not uuencoded.
+pub(super) fn uudecode(body: &[u8]) -> Option<Vec<u8>> {
+    let mut lines = body.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end);
+    lines.find(|line| line.starts_with(b"begin "))?;
+    let mut decoded = Vec::new();
+    for line in lines.take_while(|line| *line != b"end") {
+        // A character stands for six bits, and the first one gives the number of bytes. Mail servers may have removed
+        // the spaces at the end, which stand for zeros.
+        let bits = |index: usize| line.get(index).map_or(0, |byte| byte.wrapping_sub(b' ') & 63);
+        for index in 0..usize::from(bits(0)) {
+            let (at, shift) = (1 + index / 3 * 4 + index % 3, 2 * (index % 3));
+            decoded.push((bits(at) << (2 + shift)) | (bits(at + 1) >> (4 - shift)));
+        }
+        // Lines that claim more bytes than they have must not make the email grow.
+        if decoded.len() > body.len() || !line.iter().all(|byte| matches!(byte, b' '..=b'`')) {
+            return None;
+        }
+    }
+    Some(decoded)
+}
