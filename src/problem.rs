@@ -64,6 +64,8 @@ named_enum! {
         GoodAddressesSuppressed = "GOOD_ADDRESSES_SUPPRESSED",
         /// A client's emails are being refused.
         EmailsRefused = "EMAILS_REFUSED",
+        /// An email of a client was refused recently, and not accepted afterwards.
+        RecentRefusals = "RECENT_REFUSALS",
         /// A client sends unusually many emails to one address.
         ManyEmailsToOneAddress = "MANY_EMAILS_TO_ONE_ADDRESS",
         /// An operator has paused a lane.

@@ -32,6 +32,7 @@ mod peers;
 mod pooling;
 mod providers;
 mod readiness;
+mod refused_emails;
 mod released;
 mod reload;
 mod resend;

@@ -70,7 +70,7 @@ pub(super) fn caller(headers: &HeaderMap) -> Result<Caller, Status> {
 
 /// Returns the correlation ID from the call's metadata, or the trace ID if there is none. An invalid value is ignored:
 /// a proxy may have added it, which is no reason to refuse an email.
-fn correlation_id(headers: &HeaderMap, trace: &TraceContext) -> Option<String> {
+pub(super) fn correlation_id(headers: &HeaderMap, trace: &TraceContext) -> Option<String> {
     for name in CORRELATION_ID_HEADERS {
         if let Some(value) = headers.get(name)
             && let Ok(text) = value.to_str()

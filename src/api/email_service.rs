@@ -1,6 +1,6 @@
 //! `EmailService`: sends email, and returns the status of messages.
 
-use std::{collections::HashSet, sync::Arc};
+use std::{collections::HashSet, slice, sync::Arc};
 
 use futures_util::{StreamExt as _, stream::BoxStream};
 use prost::Message as _;
@@ -11,14 +11,15 @@ use super::{
     connections::connection::until_closing,
     context::{self, ApiContext, Reply, check_count, read_id, split_client},
     errors, idempotency_header,
-    layers::refusals::{caller_ip, mark_validate_only},
+    layers::refusals::caller_ip,
+    send_call::SendCall,
     stream_events::{EventStreams, StreamItem},
     watch_status::{StatusPoller, StatusUpdate, watch},
 };
 use crate::{
     contract::{from_proto, to_proto},
     delivery,
-    intake::{self, Caller, Protocol},
+    intake::{self, Caller, Protocol, RefusedCall},
     message::MessageId,
     policy::request::truncate_with_ellipsis,
     proto::{v1 as pb, v1::email_service_server::EmailService},
@@ -41,12 +42,12 @@ impl EmailService for EmailApi {
 
     async fn send_email(&self, request: Request<pb::SendEmailRequest>) -> Reply<pb::SendEmailResponse> {
         let (metadata, extensions, mut request) = request.into_parts();
-        if request.validate_only {
-            mark_validate_only(&extensions);
-        }
-        idempotency_header::apply(metadata.as_ref(), &mut request)?;
+        let caller = context::caller(metadata.as_ref());
+        let applied = idempotency_header::apply(metadata.as_ref(), &mut request);
+        SendCall::of(&extensions).set_requests(slice::from_ref(&request), correlation_id_of(&caller));
+        applied?;
         let size_bytes = request.encoded_len();
-        let mut answers = self.accept(context::caller(metadata.as_ref())?, vec![request], size_bytes).await?;
+        let mut answers = self.accept(caller?, vec![request], size_bytes).await?;
         let answer = answers.pop().unwrap_or(Err(intake::Error::Panicked));
         Ok(Response::new(to_proto::intake_result(answer?)))
     }
@@ -62,23 +63,28 @@ impl EmailService for EmailApi {
     async fn send_email_batch(&self, request: Request<pb::SendEmailBatchRequest>) -> Reply<pb::SendEmailBatchResponse> {
         use pb::send_email_batch_result::Result as ItemResult;
         let (metadata, extensions, mut request) = request.into_parts();
-        check_count("requests", request.requests.len())?;
-        idempotency_header::apply_to_batch(metadata.as_ref(), &mut request.requests)?;
+        let caller = context::caller(metadata.as_ref());
+        let checked = check_count("requests", request.requests.len())
+            .and_then(|()| idempotency_header::apply_to_batch(metadata.as_ref(), &mut request.requests));
+        let send_call = SendCall::of(&extensions);
+        send_call.set_requests(&request.requests, correlation_id_of(&caller));
+        checked?;
         let size_bytes = request.encoded_len();
-        let caller = context::caller(metadata.as_ref())?;
+        let caller = caller?;
         let client = caller.client.clone();
         let protocol = if extensions.get::<ConnectCall>().is_some() { Protocol::Http } else { Protocol::Grpc };
-        let validate_only: Vec<bool> = request.requests.iter().map(|request| request.validate_only).collect();
         let answers = self.accept(caller, request.requests, size_bytes).await?;
         let mut response = pb::SendEmailBatchResponse::default();
-        for (answer, validate_only) in answers.into_iter().zip(validate_only) {
+        for (answer, email) in answers.into_iter().zip(send_call.take()) {
             let result = match answer.map_err(Status::from) {
                 Ok(result) => ItemResult::Response(to_proto::intake_result(result)),
                 Err(error) => {
-                    if !validate_only {
+                    if let Some(email) = email {
                         let from = caller_ip(&extensions);
                         let reason = errors::reason_of(&error);
-                        self.context.intake.refusals().record(Some(&client), from, protocol, reason, error.message());
+                        let call =
+                            RefusedCall { client: Some(&client), from, protocol, reason, detail: error.message() };
+                        self.context.intake.refusals().record(call, vec![email]);
                     }
                     ItemResult::Error(errors::batch_item_error(&error))
                 }
@@ -156,6 +162,10 @@ impl EmailApi {
         let requests = requests.into_iter().map(from_proto::email_request);
         Ok(self.context.intake.accept(caller, requests, size_bytes).await?)
     }
+}
+
+fn correlation_id_of(caller: &Result<Caller, Status>) -> Option<&str> {
+    caller.as_ref().ok()?.correlation_id.as_deref()
 }
 
 /// Parses the IDs and removes duplicates.

@@ -9,7 +9,7 @@ use crate::{
     proto::v1 as pb,
 };
 
-const HEADER: &str = "idempotency-key";
+pub(super) const HEADER: &str = "idempotency-key";
 
 /// Uses the header as the key of a `SendEmail` request that has none.
 pub(super) fn apply(headers: &HeaderMap, request: &mut pb::SendEmailRequest) -> Result<(), Status> {

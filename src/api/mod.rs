@@ -15,6 +15,7 @@ mod idempotency_header;
 mod layers;
 mod operator_service;
 mod request_body;
+mod send_call;
 mod server;
 mod stream_events;
 mod watch_status;

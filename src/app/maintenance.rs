@@ -231,6 +231,8 @@ impl Maintenance {
             self.log_failure("remove old entries of the audit log", audit_log.run_once()).await;
             self.log_failure("remove old requests to test a provider", self.checks.remove_abandoned_requests()).await;
             self.log_failure("remove old demotions", self.event_log.remove_old_demotions()).await;
+            let refused_emails = self.outbox.refused_emails();
+            self.log_failure("remove old refused emails", refused_emails.remove_old(self.retention.finished)).await;
 
             let remove = retention.run_once().inspect_err(|error| self.sweeps.record_failed(error));
             let Some(removed) = self.log_failure("remove old messages", remove).await else {

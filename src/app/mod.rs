@@ -14,6 +14,7 @@ mod maintenance;
 mod problem_sources;
 mod providers;
 mod readiness;
+mod refused_emails;
 mod reloadable;
 mod reloader;
 mod services;
@@ -105,13 +106,14 @@ pub struct App {
     parts: ReloadableParts,
     store: Store,
     stop: CancellationToken,
-    /// Stops the heartbeats and the statistics. It is canceled after the other parts have stopped.
+    /// Stops the heartbeats, and the writers of statistics and refused emails. It is canceled after the other parts.
     stop_last: CancellationToken,
     sending: JoinHandle<()>,
     webhooks: JoinHandle<()>,
     maintenance: JoinHandle<()>,
     membership: JoinHandle<()>,
     statistics: JoinHandle<()>,
+    refused_emails: JoinHandle<()>,
     api: JoinHandle<()>,
     submission: JoinHandle<()>,
     events: JoinHandle<()>,
@@ -206,6 +208,8 @@ impl App {
         let watching = stop.clone().run_until_cancelled_owned(watching);
         let api = serve_api(api, listener, services.parts.clone(), stop.clone());
 
+        let refused_emails = refused_emails::run(services.store.outbox.refused_emails().clone(), stop_last.clone());
+
         let failed = CancellationToken::new();
         Ok(Self {
             address,
@@ -222,6 +226,7 @@ impl App {
             alerts: spawn(alerts, &failed),
             membership: spawn(membership.run(joined, stop_last.clone()), &failed),
             statistics: spawn(statistics::run(services.store.statistics.clone(), stop_last.clone()), &failed),
+            refused_emails: spawn(refused_emails, &failed),
             providers: services.registry,
             parts: services.parts,
             store: services.store,
@@ -287,7 +292,8 @@ impl App {
             tokio::join!(self.sending, self.maintenance, self.api, self.submission, self.events, self.webhooks);
         let (sql_intake, alerts) = tokio::join!(self.sql_intake, self.alerts);
         self.stop_last.cancel();
-        let (membership, statistics) = tokio::join!(self.membership, self.statistics);
+        let (membership, statistics, refused_emails) =
+            tokio::join!(self.membership, self.statistics, self.refused_emails);
         let parts = [
             ("dispatcher", sending),
             ("maintenance", maintenance),
@@ -299,6 +305,7 @@ impl App {
             ("alerts", alerts),
             ("membership", membership),
             ("statistics", statistics),
+            ("refused_emails", refused_emails),
         ];
         for (part, result) in parts {
             if let Err(error) = result {

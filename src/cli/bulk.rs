@@ -265,7 +265,8 @@ impl Erase {
             confirmation::ask(&details, &format!("Erase {messages} with this address, of every client?"))?;
         }
         let mode = if self.dry_run { Pass::Count } else { Pass::Erase };
-        let EraseMessagesResponse { count, as_sender, still_on_their_way, .. } = self.erase(&mut client, mode).await?;
+        let EraseMessagesResponse { count, as_sender, still_on_their_way, refused_emails, .. } =
+            self.erase(&mut client, mode).await?;
         let summary = if self.dry_run { format!("{count} would be erased") } else { erased_text(count) };
         let json = json!({
             "count": count,
@@ -274,6 +275,10 @@ impl Erase {
             "dry_run": self.dry_run,
         });
         self.format.print_line(&json, &format!("{summary}\n"))?;
+        if refused_emails > 0 {
+            let emails = counted(refused_emails, "refused email", "refused emails");
+            output::print_note(&format!("the erasure also covers {emails}"))?;
+        }
         if let Some(warning) = sender_warning(as_sender) {
             output::print_note(&warning)?;
         }
@@ -300,6 +305,7 @@ impl Erase {
                 EraseMessagesRequest { address: self.person.clone(), dry_run, page_size: ERASE_PAGE_SIZE, page_token };
             let page = client.erase_messages(self.service.request(request)).await?.into_inner();
             totals.as_sender += page.as_sender;
+            totals.refused_emails += page.refused_emails;
             totals.still_on_their_way += page.still_on_their_way;
             next_page = Some(page.next_page_token).filter(|token| !token.is_empty());
             Ok(Some(page.count))

@@ -10,9 +10,10 @@ use serde_json::{Value, json};
 
 use super::{
     CommandError, ExitStatus,
-    connection::ConnectionOptions,
+    connection::{ConnectionOptions, OperatorClient},
     filter::{FilterArgs, ensure_filters_applied, not_blank},
     output::{self, Format, Table, cell},
+    refused_emails::RefusedList,
     status::{delivery_json, delivery_label, enum_name, or_null, status_name, time_cell, time_text},
 };
 use crate::{
@@ -34,7 +35,7 @@ const DELIVERY_KIND_PREFIX: &str = "DELIVERY_EVENT_KIND_";
 const SEARCHED_FIELDS: &str = "subjects, recipients' addresses and names, tags, document types, keys and IDs";
 
 /// The maximum width of a subject in the table, in characters.
-const SUBJECT_WIDTH: usize = 60;
+pub(super) const SUBJECT_WIDTH: usize = 60;
 
 /// The maximum width of a provider's reply in the table, in characters.
 const REPLY_WIDTH: usize = 120;
@@ -47,6 +48,7 @@ const REPLY_WIDTH: usize = 120;
 Examples:
   postrider list --status failed
   postrider list --search ada@example.org
+  postrider list --refused --of-client shop --since 1d
   postrider list --search 'Ada invoice 4711' --since 2026-12-24
   postrider list --delivery bounced --since 1h
   postrider list --delivery blocked --recipient-domain outlook.com")]
@@ -59,6 +61,9 @@ pub(super) struct List {
     /// How long to look for partial matches of --search.
     #[arg(long, default_value = "5s", value_name = "DURATION", value_parser = humantime::parse_duration)]
     search_time: Duration,
+    /// List the emails that were refused, instead of messages.
+    #[arg(long)]
+    refused: bool,
     /// Maximum number of messages.
     #[arg(long, default_value_t = 50, value_name = "COUNT")]
     limit: usize,
@@ -72,8 +77,23 @@ pub(super) struct List {
 
 impl List {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
-        let mut request = self.first_request()?;
+        let request = self.first_request()?;
         let mut client = self.service.connect_as_operator().await?;
+        let refused =
+            RefusedList { service: &self.service, filter: self.filter.read()?, search: request.search.clone() };
+        if self.refused {
+            return refused.print(&mut client, &self.format, self.limit).await;
+        }
+        let status = self.list(&mut client, request).await?;
+        refused.note_match(&mut client).await?;
+        Ok(status)
+    }
+
+    async fn list(
+        &self,
+        client: &mut OperatorClient,
+        mut request: ListMessagesRequest,
+    ) -> Result<ExitStatus, CommandError> {
         let mut table = Table::new(HEADERS);
         let mut remaining = self.limit;
         let mut shows_progress = false;
@@ -201,12 +221,16 @@ fn delivery_name(message: &MessageSummary) -> &'static str {
     enum_name(message.delivery().as_str_name(), DELIVERY_KIND_PREFIX)
 }
 
-fn summary_row(message: &MessageSummary) -> [String; 12] {
-    let to = match message.recipients.as_slice() {
+/// The first recipient, and the number of the others.
+pub(super) fn recipients_cell(recipients: &[String]) -> String {
+    match recipients {
         [] => cell(""),
         [only] => only.clone(),
         [first, others @ ..] => format!("{first} +{}", others.len()),
-    };
+    }
+}
+
+fn summary_row(message: &MessageSummary) -> [String; 12] {
     [
         message.message_id.clone(),
         status_name(message.status).to_owned(),
@@ -217,7 +241,7 @@ fn summary_row(message: &MessageSummary) -> [String; 12] {
         outcome_name(message).to_owned(),
         cell(&message.last_code),
         delivery_name(message).to_owned(),
-        to,
+        recipients_cell(&message.recipients),
         one_line(&cell(&message.subject), SUBJECT_WIDTH),
         detail_cell(message),
     ]
@@ -238,7 +262,7 @@ fn detail_cell(message: &MessageSummary) -> String {
 }
 
 /// Cuts a text after `width` characters, and replaces its newlines, which would look like the start of another row.
-fn one_line(text: &str, width: usize) -> String {
+pub(super) fn one_line(text: &str, width: usize) -> String {
     let mut line = text.replace('\n', " ");
     if let Some((end, _)) = line.char_indices().nth(width) {
         line.replace_range(end.., "…");

@@ -21,6 +21,7 @@ mod problems;
 mod process;
 mod proto;
 mod providers;
+mod refused_emails;
 mod resend;
 mod resend_matching;
 mod retry;

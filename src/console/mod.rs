@@ -150,7 +150,7 @@ async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let _permit = match context.input.page.as_str() {
         // These pages take `count_permit` themselves if they need it.
         "retry" | "cancel" | "resend-all" => None,
-        "messages" | "address" | "message" | "resend" | "preview" | "download" | "attachment" => {
+        "messages" | "refused" | "address" | "message" | "resend" | "preview" | "download" | "attachment" => {
             context.console.message_permits.acquire().await.ok()
         }
         _ => context.console.page_permits.acquire().await.ok(),
@@ -163,6 +163,7 @@ async fn show(context: &PageContext) -> Result<PageReply, PageError> {
         "clients" => pages::clients::show(context).await,
         "messages" => pages::messages::show(context).await,
         "message" => pages::message::show(context).await,
+        "refused" => pages::refused::show(context).await,
         "lanes" => pages::lanes::show(context).await,
         "audit" => pages::audit::show(context).await,
         "address" => pages::address::show(inspect()?).await,

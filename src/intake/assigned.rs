@@ -6,7 +6,7 @@
 
 use std::collections::HashSet;
 
-use super::{Caller, Error, IdOrigin, Intake, IntakeResult, ParsedRequest, Protocol, RequestParser, parse_requests};
+use super::{Caller, Error, IdOrigin, Intake, IntakeResult, ParsedRequest, RequestParser, parse_requests};
 use crate::{
     message::{ClientId, EmailAddress, MessageId, TraceContext},
     policy::{DraftMailbox, EmailRequest, ListLimits, Violations, request::is_correlation_id},
@@ -84,7 +84,7 @@ impl Intake {
         client: &ClientId,
         mut requests: Vec<(MessageId, T)>,
         decode: fn(&[u8]) -> Result<EmailRequest, Violations>,
-        on_refusal: impl Fn(MessageId, RefusalCode),
+        on_refusal: impl Fn(&RefusedRequest<'_>, RefusalCode),
     ) -> Result<(), Error> {
         let ids: Vec<MessageId> = requests.iter().map(|(id, _)| *id).collect();
         self.outbox.create_partitions_for(&ids).await?;
@@ -127,7 +127,7 @@ impl Intake {
         client: &ClientId,
         record: &RequestRecord,
         mut error: Error,
-        on_refusal: &impl Fn(MessageId, RefusalCode),
+        on_refusal: &impl Fn(&RefusedRequest<'_>, RefusalCode),
     ) -> Result<Option<MessageId>, Error> {
         // If another request has taken the idempotency key meanwhile, the first pass stores nothing. The second pass
         // stores the refusal without the key, so there is no third.
@@ -143,8 +143,7 @@ impl Intake {
                 if code == RefusalCode::NOT_STORED {
                     tracing::error!(message_id = %id, %error, "the database refused to store a message");
                 }
-                self.refusals.record(Some(client), None, Protocol::Sql, code.0, detail);
-                on_refusal(*id, code);
+                on_refusal(&refused, code);
                 return Ok(None);
             }
 

@@ -51,10 +51,11 @@ pub(crate) use protocol::Protocol;
 use recipient_counts::RecipientCounts;
 pub(crate) use recipient_counts::RecipientLimited;
 pub(crate) use refusal_log::RefusalLog;
+pub(crate) use refused_clients::RefusedCall;
 use routes::Routes;
 pub use rules::IntakeRules;
 
-pub(crate) use crate::store::with_call_timeout;
+pub(crate) use crate::store::{EmailSummary, with_call_timeout};
 
 /// Larger requests are hashed and checked on a blocking thread, so that they do not delay other calls.
 pub(crate) const LARGE_REQUEST_BYTES: usize = 256 * 1024;
@@ -154,7 +155,7 @@ impl Intake {
             sql_clients: Arc::new(settings.intake.values().map(|source| ClientId::new(&source.client)).collect()),
             queue: CommitQueue::new(outbox.clone(), settings.server.waiting_bytes, express, notifier.clone()),
             notifier,
-            refusals: RefusalLog::default().with_statistics(outbox.statistics().clone()),
+            refusals: RefusalLog::default().with_outbox(outbox.clone()),
             calls: CallResults::default(),
             recipient_counts: RecipientCounts::new(),
             // How long a message may wait to be sent before it may be given up.

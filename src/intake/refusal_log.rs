@@ -1,4 +1,4 @@
-//! Logs and counts every email that is refused, whichever way it came in.
+//! Logs and counts every email that is refused, whichever way it came in, and stores those of known clients.
 //!
 //! Many programs ignore a refusal, so this may be the only trace of a lost email. Each server calls
 //! [`RefusalLog::record`] where it answers, so an email that is refused before it reaches the intake is included.
@@ -11,12 +11,13 @@ use tokio::time::sleep;
 
 use super::{
     protocol::Protocol,
-    refused_clients::{RefusedClients, RefusedEmail},
+    refused_clients::{RefusedCall, RefusedClients},
 };
 use crate::{
     message::{ClientId, may_hold_address},
+    policy::request::is_correlation_id,
     problem::Problem,
-    store::StatisticsStore,
+    store::{EmailSummary, NewRefusal, Outbox},
     telemetry,
 };
 
@@ -27,6 +28,19 @@ const LOG_INTERVAL: Duration = Duration::from_secs(60);
 /// one line.
 const MAX_LINES: usize = 10;
 const OTHER_DETAILS: &str = "(other)";
+
+/// How many emails a line names by their IDs.
+const MAX_IDS: usize = 10;
+
+/// The reasons for which the same request would be refused again.
+const PERMANENT_REASONS: [&str; 6] = [
+    "INVALID_REQUEST",
+    "REQUEST_TOO_LARGE",
+    "SCOPE_MISSING",
+    "CLIENT_MISMATCH",
+    "ORIGIN_NOT_ALLOWED",
+    "IDEMPOTENCY_KEY_REUSED",
+];
 
 /// How many combinations of client, protocol and reason are tracked separately. This limits memory: if the settings
 /// list no clients, callers can use any number of client names.
@@ -41,7 +55,7 @@ const OTHER_CLIENTS: &str = "(other)";
 pub struct RefusalLog {
     series: Arc<Mutex<HashMap<SeriesKey, Series>>>,
     clients: Arc<Mutex<RefusedClients>>,
-    statistics: Option<StatisticsStore>,
+    outbox: Option<Outbox>,
 }
 
 type SeriesKey = (ClientId, Protocol, &'static str);
@@ -58,30 +72,27 @@ struct Line {
     detail: String,
     from: Option<IpAddr>,
     count: u64,
+    /// The Message-IDs or correlation IDs of the first emails.
+    ids: Vec<String>,
 }
 
 impl RefusalLog {
-    /// Makes the log also count each refusal in the statistics that operators see in the overview.
-    pub(super) fn with_statistics(self, statistics: StatisticsStore) -> Self {
-        Self { statistics: Some(statistics), ..self }
+    /// Makes the log also store refused emails, and count them in the statistics that operators see in the overview.
+    pub(super) fn with_outbox(self, outbox: Outbox) -> Self {
+        Self { outbox: Some(outbox), ..self }
     }
 
-    /// Records that an email was refused. `client` is `None` if the caller is not authenticated, `from` is the caller's
-    /// IP address, and `detail` is the message for the caller. Needs a Tokio runtime.
-    pub fn record(
-        &self,
-        client: Option<&ClientId>,
-        from: Option<IpAddr>,
-        protocol: Protocol,
-        reason: &'static str,
-        detail: &str,
-    ) {
-        let detail = mask_addresses(detail);
-        self.clients.lock().add_refused(&RefusedEmail { client, from, protocol, reason, detail: &detail });
-        let client = client.cloned().unwrap_or_else(|| ClientId::new(UNKNOWN_CLIENT));
-        let line = Line { detail, from, count: 1 };
-        if let Some(statistics) = &self.statistics {
-            statistics.count_refusal(&client, reason);
+    /// Records a refusal, which counts as one. `emails` are stored if the client is known. Needs a Tokio runtime.
+    pub(crate) fn record(&self, call: RefusedCall<'_>, emails: Vec<EmailSummary>) {
+        let RefusedCall { from, protocol, reason, .. } = call;
+        let detail = mask_addresses(call.detail);
+        self.clients.lock().add_refused(&RefusedCall { detail: &detail, ..call });
+        let client = call.client.cloned().unwrap_or_else(|| ClientId::new(UNKNOWN_CLIENT));
+        let ids = emails.iter().filter_map(id_for_log).take(MAX_IDS).collect();
+        let line = Line { detail, from, count: 1, ids };
+        if let Some(outbox) = &self.outbox {
+            outbox.statistics().count_refusal(&client, reason);
+            store(outbox, call, emails);
         }
 
         let (key, first_line) = self.add((client, protocol, reason), line);
@@ -160,10 +171,12 @@ impl Line {
         // The line at index `MAX_LINES`, once it exists, counts all refusals that have no line of their own.
         if let Some(line) = lines.get_mut(equal.unwrap_or(MAX_LINES)) {
             line.count += self.count;
+            line.ids.extend(self.ids);
+            line.ids.truncate(MAX_IDS);
         } else if lines.len() < MAX_LINES {
             lines.push(self);
         } else {
-            lines.push(Self { detail: OTHER_DETAILS.to_owned(), from: None, count: self.count });
+            lines.push(Self { detail: OTHER_DETAILS.to_owned(), from: None, ..self });
         }
     }
 
@@ -174,10 +187,33 @@ impl Line {
             reason = *reason,
             detail = self.detail.as_str(),
             count = self.count,
+            email_ids = (!self.ids.is_empty()).then(|| tracing::field::display(self.ids.join(", "))),
             from = self.from.map(tracing::field::display),
             "an email was refused"
         );
     }
+}
+
+fn store(outbox: &Outbox, call: RefusedCall<'_>, emails: Vec<EmailSummary>) {
+    let Some(client) = call.client else { return };
+    for email in emails {
+        outbox.refused_emails().add(NewRefusal {
+            client: client.clone(),
+            protocol: call.protocol.as_str(),
+            reason: call.reason,
+            detail: EmailSummary::text(call.detail),
+            is_temporary: !PERMANENT_REASONS.contains(&call.reason),
+            email,
+        });
+    }
+}
+
+/// Returns the email's Message-ID or correlation ID. A Message-ID looks like an address, so only its part before the
+/// "@" is logged, by which a search finds the email too.
+fn id_for_log(email: &EmailSummary) -> Option<String> {
+    let message_id = email.message_id_header.split('@').next().unwrap_or_default();
+    let is_loggable = |id: &&str| is_correlation_id(id) && !may_hold_address(id);
+    [message_id, email.correlation_id.as_str()].into_iter().find(is_loggable).map(str::to_owned)
 }
 
 /// Masks email addresses in the text of a refusal. That text quotes no values, but it can name an unknown field, and a
@@ -193,7 +229,7 @@ mod tests {
     use super::*;
 
     fn add(log: &RefusalLog, client: &str, reason: &'static str) -> (ClientId, Option<u64>) {
-        let line = Line { detail: String::new(), from: None, count: 1 };
+        let line = Line { detail: String::new(), from: None, count: 1, ids: Vec::new() };
         let ((client, ..), line) = log.add((ClientId::new(client), Protocol::Smtp, reason), line);
         (client, line.map(|line| line.count))
     }
@@ -216,7 +252,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn further_refusals_are_logged_by_cause_when_the_interval_ends() {
         let log = RefusalLog::default();
-        let record = |detail: &str| log.record(None, None, Protocol::Smtp, "INVALID_REQUEST", detail);
+        let call =
+            RefusedCall { client: None, from: None, protocol: Protocol::Smtp, reason: "INVALID_REQUEST", detail: "" };
+        let record = |detail: &str| log.record(RefusedCall { detail, ..call }, Vec::new());
         ["a", "a", "b", "a"].into_iter().for_each(record);
         assert_eq!(pending(&log).unwrap(), ["a:2", "b:1"]);
         sleep(LOG_INTERVAL + Duration::from_secs(1)).await;

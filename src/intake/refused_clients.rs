@@ -43,13 +43,17 @@ const MAX_DETAIL_CHARS: usize = 300;
 #[derive(Default)]
 pub(super) struct RefusedClients(BTreeMap<Option<ClientId>, ClientResults>);
 
-/// One refusal. Email addresses in `detail` are already masked.
-pub(super) struct RefusedEmail<'a> {
-    pub(super) client: Option<&'a ClientId>,
-    pub(super) from: Option<IpAddr>,
-    pub(super) protocol: Protocol,
-    pub(super) reason: &'static str,
-    pub(super) detail: &'a str,
+/// One refusal: of a call, of one email of a batch, or of an SMTP command.
+#[derive(Clone, Copy)]
+pub(crate) struct RefusedCall<'a> {
+    /// `None` if the caller is not authenticated.
+    pub(crate) client: Option<&'a ClientId>,
+    /// The caller's IP address.
+    pub(crate) from: Option<IpAddr>,
+    pub(crate) protocol: Protocol,
+    pub(crate) reason: &'static str,
+    /// The message for the caller.
+    pub(crate) detail: &'a str,
 }
 
 #[derive(Default)]
@@ -95,8 +99,9 @@ impl RefusedClients {
         results.streak = None;
     }
 
-    pub(super) fn add_refused(&mut self, refused: &RefusedEmail<'_>) {
-        if refused.is_temporary() || refused.may_be_a_scanner() {
+    /// Addresses in the `detail` must be masked.
+    pub(super) fn add_refused(&mut self, refused: &RefusedCall<'_>) {
+        if refused.is_limit_or_fault() || refused.may_be_a_scanner() {
             return;
         }
         if let Some(results) = self.results(refused.client) {
@@ -125,10 +130,10 @@ impl RefusedClients {
     }
 }
 
-impl RefusedEmail<'_> {
-    /// Whether the refusal is temporary: it comes from a limit on calls per second, the per-recipient limit or a server
+impl RefusedCall<'_> {
+    /// Whether the refusal comes from a limit on calls per second, the per-recipient limit or a server
     /// fault. The last two are reported as separate problems.
-    fn is_temporary(&self) -> bool {
+    fn is_limit_or_fault(&self) -> bool {
         matches!(self.reason, "RATE_LIMITED" | "OVERLOADED" | "STOPPING" | "DEADLINE_PASSED")
             || self.reason.ends_with("_UNAVAILABLE")
     }
@@ -147,7 +152,7 @@ impl ClientResults {
         self.window.get_or_insert(CountWindow { began_at: now, accepted: 0, refused: 0 })
     }
 
-    fn add_refused(&mut self, refused: &RefusedEmail<'_>, now: Instant) {
+    fn add_refused(&mut self, refused: &RefusedCall<'_>, now: Instant) {
         let is_in_accepted_call = self.accepted_at.is_some_and(|at| now - at < SAME_CALL_WINDOW);
         if !is_in_accepted_call {
             // Discard the streak if its last refusal is too long ago.
@@ -166,7 +171,7 @@ impl ClientResults {
             self.many_refusals_at = Some(now);
         }
 
-        let RefusedEmail { from, protocol, reason, detail, .. } = *refused;
+        let RefusedCall { from, protocol, reason, detail, .. } = *refused;
         let detail = detail.chars().take(MAX_DETAIL_CHARS).collect();
         self.last = Some(LastRefusal { from, protocol, reason, detail });
     }
@@ -190,13 +195,16 @@ impl ClientResults {
         let (summary, next_step) = match client {
             Some(client) => (
                 format!("Emails of client {client} are being refused, the last one as {reason}"),
-                "Correct the application or the client's settings, and have the emails sent again. The log has each \
-                 cause under \"an email was refused\".",
+                format!(
+                    "Correct the application or the client's settings. `postrider list --refused --of-client {client}` \
+                     shows the emails: have those sent again that were not accepted later."
+                ),
             ),
             None => (
                 format!("Emails of a caller without a valid key are being refused, the last one as {reason}"),
                 "Find the application by its IP address, give it a key from `postrider key`, and have the emails sent \
-                 again.",
+                 again."
+                    .to_owned(),
             ),
         };
         let from = from.map(|from| format!(" from {from}")).unwrap_or_default();
@@ -242,8 +250,8 @@ mod tests {
 
     const PROBLEM_LIFETIME: Duration = Duration::from_secs(600);
 
-    fn invalid(client: Option<&ClientId>) -> RefusedEmail<'_> {
-        RefusedEmail { client, from: None, protocol: Protocol::Grpc, reason: "INVALID_REQUEST", detail: "to: is empty" }
+    fn invalid(client: Option<&ClientId>) -> RefusedCall<'_> {
+        RefusedCall { client, from: None, protocol: Protocol::Grpc, reason: "INVALID_REQUEST", detail: "to: is empty" }
     }
 
     fn problems(clients: &mut RefusedClients) -> Vec<Problem> {
@@ -305,7 +313,7 @@ mod tests {
         ];
         for (client, from, protocol, reason, expected) in cases {
             let mut clients = RefusedClients::default();
-            let refused = RefusedEmail { from: from.parse().ok(), protocol, reason, ..invalid(client) };
+            let refused = RefusedCall { from: from.parse().ok(), protocol, reason, ..invalid(client) };
             (0..20).for_each(|_| clients.add_refused(&refused));
             assert_eq!(problems(&mut clients).len(), usize::from(expected), "{from} {reason}");
         }
@@ -317,12 +325,7 @@ mod tests {
         (0..3).for_each(|_| clients.add_refused(&invalid(Some(&shop))));
         let first = problems(&mut clients).remove(0);
         let from = "10.0.0.7".parse().ok();
-        clients.add_refused(&RefusedEmail {
-            from,
-            reason: "SCOPE_MISSING",
-            detail: "no scope",
-            ..invalid(Some(&shop))
-        });
+        clients.add_refused(&RefusedCall { from, reason: "SCOPE_MISSING", detail: "no scope", ..invalid(Some(&shop)) });
         let later = clients.problems(OffsetDateTime::now_utc(), PROBLEM_LIFETIME).remove(0);
         assert_eq!((later.key(), later.since), (first.key(), first.since));
         assert_eq!(later.summary, "Emails of client shop are being refused, the last one as SCOPE_MISSING");

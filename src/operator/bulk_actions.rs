@@ -62,6 +62,8 @@ pub(crate) struct ErasedPage {
     pub as_sender: u64,
     /// Messages that name the address, and are still to be sent.
     pub still_on_their_way: u64,
+    /// How many refused emails were erased. The first page has them all.
+    pub refused_emails: u64,
     /// Where to continue; `None` at the end.
     pub next: Option<PageCursor>,
 }
@@ -113,6 +115,11 @@ impl Operator {
             self.store.audit.erase_from_audit_log(address).await?;
         }
 
+        let refused_emails = match from {
+            None => self.store.outbox.refused_emails().erase(address, erasure).await?,
+            Some(_) => 0,
+        };
+
         let (mut count, mut as_sender, mut still_on_their_way, mut examined) = (0, 0, 0, 0);
         loop {
             let erased = self.store.outbox.erase(address, from, erasure).await?;
@@ -128,7 +135,7 @@ impl Operator {
         if erasure == ErasureMode::Erase {
             tracing::info!(target: LOG_TARGET, count, still_on_their_way, "messages that name an address were erased");
         }
-        Ok(ErasedPage { count, as_sender, still_on_their_way, next: from })
+        Ok(ErasedPage { count, as_sender, still_on_their_way, refused_emails, next: from })
     }
 
     /// Retries messages. A dry run only counts them.

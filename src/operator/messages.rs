@@ -1,6 +1,7 @@
 //! Lists messages and reads their content. Operators see the messages of every client.
 
 use bytes::Bytes;
+use uuid::Uuid;
 
 use super::{Error, Operator, input, page_limit};
 use crate::{
@@ -12,7 +13,9 @@ use crate::{
     message::{ClientId, EmailAddress, Message, MessageId, mime::MimeCache},
     net::AnswerMemory,
     policy::{Violations, non_empty},
-    store::{Acceptance, Actor, Filter, LastProvider, ListQuery, MessageStatus, Page, PageCursor, StoreError},
+    store::{
+        Acceptance, Actor, Filter, LastProvider, ListQuery, MessageStatus, Page, PageCursor, RefusedEmail, StoreError,
+    },
 };
 
 /// The maximum length of a search term in bytes. No searchable value of a message is longer.
@@ -22,6 +25,9 @@ const MAX_TERM_BYTES: usize = 1_000;
 /// form, and a response that contains both. Together they take five times the content's size. Escaping for JSON and
 /// MIME can make them larger than that, so "Memory" in `docs/performance.md` allows for three times the reserved bytes.
 const MEMORY_PER_CONTENT_BYTE: usize = 5;
+
+/// The maximum number of refused emails on a page. Even the largest stay below the 4 MiB that gRPC clients accept.
+const MAX_REFUSED_PAGE_SIZE: usize = 100;
 
 /// The "not found" error names the client whose messages were searched. Operators search the messages of all clients.
 const ANY_CLIENT: &str = "any client";
@@ -56,6 +62,21 @@ impl Operator {
         page_size: Option<usize>,
     ) -> Result<Page, Error> {
         Ok(self.store.outbox.list(query, from, page_limit(page_size)).await?)
+    }
+
+    /// Returns a page of the refused emails that match, and the position at which the next page begins.
+    pub(crate) async fn refused_emails(
+        &self,
+        query: &ListQuery,
+        below: Option<Uuid>,
+        page_size: Option<usize>,
+    ) -> Result<(Vec<RefusedEmail>, Option<Uuid>), Error> {
+        let limit = page_limit(page_size).min(MAX_REFUSED_PAGE_SIZE);
+        let mut emails = self.store.outbox.refused_emails().list(query, below, limit + 1).await?;
+        let has_more = emails.len() > limit;
+        emails.truncate(limit);
+        let next = emails.last().filter(|_| has_more).map(|email| email.id);
+        Ok((emails, next))
     }
 
     /// Returns the message with this ID, which may be an alias (a second ID for the message).

@@ -3,9 +3,10 @@
 use bytes::Bytes;
 
 use crate::{
-    contract::json_request,
-    intake::{self, Intake, Protocol, RefusalCode},
+    contract::{email_summary, json_request},
+    intake::{self, Intake, Protocol, RefusalCode, RefusedCall},
     message::{ClientId, MessageId},
+    store::RefusedRequest,
     telemetry,
 };
 
@@ -54,15 +55,7 @@ impl Acceptor {
             let id_ms = id.as_uuid().as_u128() >> 80;
             if id_ms >= LATEST_ID_MS {
                 tracing::error!(source = self.source, message_id = %id, "request skipped: its id is out of range");
-                let reason = RefusalCode::INVALID.as_str();
-                telemetry::count_source_refusal(&self.source, reason);
-                self.intake.refusals().record(
-                    Some(&self.client),
-                    None,
-                    Protocol::Sql,
-                    reason,
-                    "the id is out of range",
-                );
+                self.record(RefusalCode::INVALID, "the id is out of range", Some(&json));
                 continue;
             }
             if chunk.len() == MAX_CHUNK_REQUESTS || bytes + json.len() > MAX_CHUNK_BYTES {
@@ -79,11 +72,23 @@ impl Acceptor {
         if chunk.is_empty() {
             return Ok(());
         }
-        let report = |id: MessageId, code: RefusalCode| {
-            let code = code.as_str();
-            tracing::warn!(source = self.source, message_id = %id, code, "an SQL request was refused");
-            telemetry::count_source_refusal(&self.source, code);
+        let report = |refused: &RefusedRequest<'_>, code: RefusalCode| {
+            let id = refused.id;
+            tracing::warn!(source = self.source, message_id = %id, code = code.as_str(), "an SQL request was refused");
+            // A search finds a failed message that has its content.
+            let request = chunk.iter().find(|request| request.0 == id).filter(|_| refused.retryable.is_none());
+            self.record(code, refused.detail, request.map(|request| &request.1));
         };
-        Box::pin(self.intake.accept_assigned(&self.client, chunk, json_request::email_request, report)).await
+        Box::pin(self.intake.accept_assigned(&self.client, chunk.clone(), json_request::email_request, report)).await
+    }
+
+    /// Counts and logs a refusal. With its JSON, the request is also stored as a refused email.
+    fn record(&self, code: RefusalCode, detail: &str, json: Option<&Bytes>) {
+        let reason = code.as_str();
+        telemetry::count_source_refusal(&self.source, reason);
+        let request = json.and_then(|json| email_summary::lenient_requests(json, "").pop());
+        let emails = request.iter().map(|request| email_summary::of_request(request, None)).collect();
+        let call = RefusedCall { client: Some(&self.client), from: None, protocol: Protocol::Sql, reason, detail };
+        self.intake.refusals().record(call, emails);
     }
 }

@@ -14,6 +14,7 @@ mod error;
 mod events;
 mod intake_position;
 mod outbox;
+mod refused_emails;
 mod sessions;
 mod statistics;
 mod suppressions;
@@ -57,6 +58,7 @@ pub use events::unreported::ReportCheck;
 pub(crate) use intake_position::IntakePosition;
 pub(crate) use intake_position::IntakePositions;
 pub use outbox::*;
+pub(crate) use refused_emails::{EmailSummary, NewRefusal, RefusedEmail, RefusedEmails};
 pub(crate) use sessions::SessionStore;
 pub(crate) use statistics::{
     AttemptCounts, ClientActivity, ClientStatistics, DeliveryStatistics, Statistics, StatisticsStore,

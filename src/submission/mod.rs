@@ -2,10 +2,12 @@
 //!
 //! It shares the clients, the memory budget, the certificates and the wording of refusals with the API server.
 //! `listener.rs` opens the ports, `session.rs` answers commands, `login.rs` authenticates the client, `transaction.rs`
-//! collects one email, `reply.rs` maps refusals to SMTP replies, and `wait.rs` has the timeouts.
+//! collects one email, `outline.rs` describes it for a refusal, `reply.rs` maps refusals to SMTP replies, and `wait.rs`
+//! has the timeouts.
 
 mod listener;
 mod login;
+mod outline;
 mod reply;
 mod session;
 mod transaction;

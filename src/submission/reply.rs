@@ -18,7 +18,7 @@ const MAX_REPLY_BYTES: usize = 510;
 const ELLIPSIS: &str = "...";
 
 /// A reply that refuses a command or an email.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct ErrorReply {
     /// The reply code and the enhanced status code (RFC 3463).
     codes: &'static str,

@@ -1,7 +1,7 @@
 //! Runs one SMTP session (RFC 5321): checks the order of commands and replies to them. Most refusals leave the session
 //! open.
 
-use std::{io, net::SocketAddr, sync::Arc, time::Duration};
+use std::{io, mem, net::SocketAddr, sync::Arc, time::Duration};
 
 use http::HeaderMap;
 use tokio::net::TcpStream;
@@ -11,12 +11,13 @@ use tracing::{Instrument as _, Span};
 use super::{
     SubmissionServer,
     login::Identity,
+    outline::{self, Outline},
     reply::{self, ErrorReply},
     transaction::{ReceivedEmail, Transaction},
     wait::{SessionEnd, Timer},
 };
 use crate::{
-    intake::{self, Caller, IntakeResult, Protocol, with_call_timeout},
+    intake::{self, Caller, EmailSummary, IntakeResult, Protocol, RefusedCall, with_call_timeout},
     message::MessageId,
     net::{
         UnauthenticatedConnection,
@@ -67,6 +68,9 @@ pub(super) struct Session {
     stage: Stage,
     /// Whether an email or a recipient was refused since the last MAIL.
     has_refusal: bool,
+    outline: Outline,
+    /// The refused recipients of the transaction. They are recorded when it ends, with the subject and IDs of its email.
+    refused_recipients: Vec<(String, ErrorReply)>,
 }
 
 /// What a session is doing. It decides whether an error reply is recorded as a refused email.
@@ -74,6 +78,8 @@ pub(super) struct Session {
 enum Stage {
     Idle,
     Login,
+    /// A recipient was refused, and is in `refused_recipients`.
+    Recipient,
     Email,
 }
 
@@ -107,6 +113,8 @@ impl Session {
             transaction: None,
             stage: Stage::Idle,
             has_refusal: false,
+            outline: Outline::default(),
+            refused_recipients: Vec::new(),
             server,
             connection,
         }
@@ -156,6 +164,10 @@ impl Session {
                 }
                 Err(Failure::SessionEnd(end)) => return end,
             }
+            if self.transaction.is_none() {
+                self.record_refused_recipients();
+                self.outline = Outline::default();
+            }
             if self.failed_logins == MAX_FAILED_LOGINS {
                 return SessionEnd::Replied;
             }
@@ -178,6 +190,7 @@ impl Session {
             SessionEnd::Stopping => self.reply_refused(&ErrorReply::stopping()),
             SessionEnd::Full => self.reply_refused(&ErrorReply::full()),
         }
+        self.record_refused_recipients();
         let closing = async {
             if self.stream.close().await.is_ok() && may_have_input {
                 self.stream.discard_input().await;
@@ -206,16 +219,37 @@ impl Session {
         }
         if self.refuses_an_email(refusal) {
             self.has_refusal = true;
-            let client = self.identity.client(&self.server.clients.get());
-            let refusals = self.server.intake.refusals();
-            refusals.record(client.as_ref(), Some(from.ip()), Protocol::Smtp, refusal.reason, &refusal.message);
+            let emails = if matches!(self.stage, Stage::Login) { Vec::new() } else { vec![self.outline.summary()] };
+            self.record(refusal, emails);
         }
         self.stream.reply(refusal);
     }
 
+    fn record_refused_recipients(&mut self) {
+        if self.refused_recipients.is_empty() {
+            return;
+        }
+        let email = self.outline.summary();
+        for (address, refusal) in mem::take(&mut self.refused_recipients) {
+            self.record(&refusal, vec![EmailSummary { recipients: vec![address], ..email.clone() }]);
+        }
+    }
+
+    fn record(&self, refusal: &ErrorReply, emails: Vec<EmailSummary>) {
+        let client = self.identity.client(&self.server.clients.get());
+        let call = RefusedCall {
+            client: client.as_ref(),
+            from: Some(self.connection.address.ip()),
+            protocol: Protocol::Smtp,
+            reason: refusal.reason,
+            detail: &refusal.message,
+        };
+        self.server.intake.refusals().record(call, emails);
+    }
+
     fn refuses_an_email(&self, refusal: &ErrorReply) -> bool {
         match self.stage {
-            Stage::Idle => false,
+            Stage::Idle | Stage::Recipient => false,
             // An unknown SASL mechanism does not stop an email, because the client then tries its next mechanism.
             Stage::Login => refusal.reason != reason::INVALID_REQUEST,
             // A pipelining client sends the rest of an email's commands before it reads the refusal. Count the email
@@ -364,6 +398,7 @@ impl Session {
         if self.transaction.is_some() {
             return Err(ErrorReply::out_of_order("an email has begun already; send RSET first"));
         }
+        self.outline = Outline::new(arguments);
         let client = self.identity.begin_email(&self.server.clients.get())?;
         self.mark_logged_in();
         self.transaction = Some(Transaction::begin(&self.server, client, arguments)?);
@@ -373,7 +408,16 @@ impl Session {
 
     fn rcpt(&mut self, arguments: &str) -> Result<(), ErrorReply> {
         let transaction = self.transaction.as_mut().ok_or_else(|| ErrorReply::out_of_order("send MAIL first"))?;
-        transaction.add_recipient(arguments)?;
+        if let Err(refusal) = transaction.add_recipient(arguments) {
+            self.stage = Stage::Recipient;
+            self.has_refusal = true;
+            self.refused_recipients.push((outline::address(arguments, "TO"), refusal.clone()));
+            if self.refused_recipients.len() == EmailSummary::MAX_ADDRESSES {
+                self.record_refused_recipients();
+            }
+            return Err(refusal);
+        }
+        self.outline.add_recipient(arguments);
         self.stream.reply("250 2.1.5 Ok");
         Ok(())
     }
@@ -381,10 +425,14 @@ impl Session {
     /// Reads and stores an email. A graceful shutdown lets this finish.
     async fn data(&mut self) -> Result<(), Failure> {
         let Some(mut transaction) = self.transaction.take_if(|transaction| transaction.has_recipients()) else {
+            self.record_refused_recipients();
             return Err(ErrorReply::out_of_order("no recipient has been accepted").into());
         };
         self.stream.reply("354 End data with <CR><LF>.<CR><LF>");
-        let data = self.stream.data(|piece| transaction.add_data(piece));
+        let data = self.stream.data(|piece| {
+            self.outline.add_data(piece);
+            transaction.add_data(piece);
+        });
         self.timer.for_client(self.server.idle_timeout, data).await?;
         let span = telemetry::submission_span(&transaction.client);
         // Boxed, so that an idle session does not hold the memory of this future.

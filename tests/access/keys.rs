@@ -133,6 +133,7 @@ async fn each_call_needs_its_scope() {
             "OperatorService",
             &[
                 "ListMessages",
+                "ListRefusedEmails",
                 "GetMessage",
                 "RetryMessages",
                 "ResendMessage",
@@ -184,7 +185,7 @@ async fn inspect_and_monitor_allow_only_their_reading_calls() {
     let channel = lazy(&service);
     let changes = "ResendMessages CancelMessages EraseMessages RetryWebhooks AddSuppression RemoveSuppression \
         RemoveSuppressions ImportSuppressions TestProvider GetTestDelivery TestAlerts SetProviderMode SetLaneMode";
-    let reads = "ListMessages GetMessage ListFailedWebhooks ListSuppressions ExportSuppressions";
+    let reads = "ListMessages ListRefusedEmails GetMessage ListFailedWebhooks ListSuppressions ExportSuppressions";
     // The scope that the error names for a client with read, with monitor and with inspect.
     for (part, methods, missing) in [
         ("OperatorService", "GetOverview ListProblems ListProviders ListLanes", [Some("monitor"), None, None]),

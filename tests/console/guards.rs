@@ -144,6 +144,7 @@ async fn pages_need_a_session_and_allow_nothing_inline() {
         "webhooks",
         "suppressions",
         "audit",
+        "refused",
         "unknown",
     ]
     .map(str::to_owned);

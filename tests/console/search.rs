@@ -4,7 +4,7 @@ use postrider::proto::v1::SendEmailRequest;
 
 use super::{KEY, System, access::with_clients, column, email_about, short, visitor::Visitor};
 use crate::support::{
-    caller::{email_to, emails},
+    caller::{email_to, emails, until},
     chromium::Scripts,
 };
 
@@ -106,9 +106,11 @@ async fn a_search_continues_on_the_next_page_and_offers_no_action_on_all_that_ma
 async fn a_monitor_cannot_search_but_reaches_a_message_by_its_id() {
     let system = System::start().await;
     let id = system.sent(email_about("private@example.net", "Private subject")).await;
+    system.app.try_send(email_about("private.example.net", "Private subject")).await.unwrap_err();
+    until("the refusal is stored", || async { system.app.database.count("refused_email").await == 1 }).await;
     let api = with_clients(&system).await;
     let (monitor, reader) = (Visitor::signed_in(&api, "monitor").await, Visitor::signed_in(&api, "inspect").await);
-    for page in ["", "messages", "providers", "lanes", "audit", "unknown", &format!("message?id={id}")] {
+    for page in ["", "messages", "refused", "providers", "lanes", "audit", "unknown", &format!("message?id={id}")] {
         assert!(reader.get(page).await.body.contains(r#"name="search""#), "{page}");
         let body = monitor.get(page).await.body.to_lowercase();
         assert!(!body.contains(r#"name="search""#) && !body.contains("private"), "{page}: {body}");

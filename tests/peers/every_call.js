@@ -143,6 +143,7 @@ async function main() {
   assert.equal((await emails.CancelEmail({ message_id: messages.waiting })).status, "STATUS_CANCELED");
   const [start] = await emails.StreamEvents({ until_caught_up: true });
   assert.deepEqual(await emails.StreamEvents({ cursor: start.cursor, until_caught_up: true }), [start]);
+  assert.deepEqual((await operators.ListRefusedEmails({ search: "no such email" })).emails, []);
   assert.deepEqual((await operators.ListFailedWebhooks({})).webhooks, []);
   assert.equal((await operators.RetryWebhooks({ client: "shop" })).count, 0);
 

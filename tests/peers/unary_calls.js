@@ -88,6 +88,7 @@ async function manageProviders(call) {
   assert.deepEqual(bulk.map(({ client, paused }) => [client, paused]), [["shop", true]]);
   const paused = (await call("ListProblems", {})).problems.find(({ code }) => code === "LANE_PAUSED");
   assert.equal(paused.subject.client, "shop");
+  assert.deepEqual((await call("ListRefusedEmails", { search: "no such email" })).emails, []);
   assert.deepEqual((await call("ListFailedWebhooks", {})).webhooks, []);
   assert.equal((await call("RetryWebhooks", { client: "shop" })).count, "0");
 }

@@ -13,6 +13,7 @@ use super::{Codec, convert, json::JsonRequest};
 use crate::api::{
     errors,
     request_body::{Coding, Compressed, Limits, PREFIX_BYTES, one_frame, receive, with_length},
+    send_call::SendCall,
 };
 
 /// The unread body of a call.
@@ -22,6 +23,8 @@ pub(super) struct Upload {
     pub(super) length: Option<usize>,
     pub(super) is_gzip: bool,
     pub(super) limits: Limits,
+    /// `None` if the call sends no email.
+    pub(super) send_call: Option<SendCall>,
 }
 
 impl Upload {
@@ -30,19 +33,20 @@ impl Upload {
         one_frame(self.translate(message, codec))
     }
 
-    async fn translate(self, message: MessageDescriptor, codec: Codec) -> Result<Bytes, Status> {
+    async fn translate(mut self, message: MessageDescriptor, codec: Codec) -> Result<Bytes, Status> {
         // This keeps the memory reserved until the converted body is passed on, and is counted there.
         let limits = self.limits.clone();
         let framed = match codec {
             Codec::Proto => self.read(PREFIX_BYTES).await?,
             Codec::Json => {
+                let send_call = self.send_call.take();
                 let json = self.read(0).await?;
                 let bytes = json.len();
                 // On a blocking thread, the conversion goes on after the call's deadline, and its memory must stay
                 // reserved until it ends.
                 let limits = limits.clone();
                 let conversion = move || {
-                    let request = JsonRequest::new(json, message)?;
+                    let request = JsonRequest::new(json, message)?.of_call(send_call);
                     reserve_decoded(&limits, request.memory())?;
                     request.encode(vec![0; PREFIX_BYTES])
                 };
@@ -54,7 +58,7 @@ impl Upload {
 
     /// Returns the decompressed body after `offset` zero bytes.
     async fn read(self, offset: usize) -> Result<Vec<u8>, Status> {
-        let Self { body, length, is_gzip, limits } = self;
+        let Self { body, length, is_gzip, limits, .. } = self;
         // Check the size before the first read, because reading sends `100 Continue` to a client that waits for it.
         limits.check_size(length.unwrap_or(0))?;
         if !is_gzip {

@@ -12,7 +12,7 @@ use serde_path_to_error::{Path, Segment, Track};
 use tonic::Status;
 
 use crate::{
-    api::{context::check_count, errors},
+    api::{context::check_count, errors, send_call::SendCall},
     contract::{
         json_request::{self, JsonError},
         json_text,
@@ -40,6 +40,7 @@ pub(super) struct JsonRequest {
     text: String,
     message: MessageDescriptor,
     values: usize,
+    send_call: Option<SendCall>,
 }
 
 impl JsonRequest {
@@ -54,7 +55,12 @@ impl JsonRequest {
         if values > limit {
             return Err(errors::invalid_field("request", format!("has more than {limit} values")));
         }
-        Ok(Self { text, message, values })
+        Ok(Self { text, message, values, send_call: None })
+    }
+
+    /// Names the call that is told which emails the request was about, if it cannot be decoded.
+    pub(super) fn of_call(self, send_call: Option<SendCall>) -> Self {
+        Self { send_call, ..self }
     }
 
     /// The bytes to reserve for the text and its decoded values.
@@ -64,16 +70,21 @@ impl JsonRequest {
 
     /// Appends the request to the buffer, as protobuf. An empty text is an empty request, as it is in protobuf.
     pub(super) fn encode(self, buffer: Vec<u8>) -> Result<Vec<u8>, Status> {
-        let Self { text, message, .. } = self;
+        let Self { text, message, send_call, .. } = self;
         let json = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&text);
         let json = if json.is_empty() { "{}" } else { json };
+        let describe = || {
+            if let Some(call) = &send_call {
+                call.set_invalid_json(json.as_bytes());
+            }
+        };
         // Keep long strings out of error texts. For a single email, `json_request` does that itself.
         if message.full_name() != SEND_EMAIL {
-            check_shortened(json, &message)?;
+            check_shortened(json, &message).inspect_err(|_| describe())?;
         }
         Ok(match message.full_name() {
-            SEND_EMAIL => encode(read_email(json)?, text, buffer),
-            SEND_EMAIL_BATCH => encode(read_batch(json)?, text, buffer),
+            SEND_EMAIL => encode(read_email(json).inspect_err(|_| describe())?, text, buffer),
+            SEND_EMAIL_BATCH => encode(read_batch(json).inspect_err(|_| describe())?, text, buffer),
             _ => encode(read_message(json, &message)?, text, buffer),
         })
     }

@@ -169,7 +169,8 @@ impl Translator {
         }
         parts.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
         parts.extensions.insert(ConnectCall);
-        let upload = Upload { body, length, is_gzip: call.is_gzip, limits };
+        let send_call = parts.extensions.get().cloned();
+        let upload = Upload { body, length, is_gzip: call.is_gzip, limits, send_call };
         Request::from_parts(parts, upload.into_grpc(call.method.input(), call.codec))
     }
 }

@@ -30,9 +30,8 @@ impl RequiredAccess {
             }
             ("postrider.v1.OperatorService", _) => Self::Scope(match method {
                 "GetOverview" | "ListProblems" | "ListProviders" | "ListLanes" => ClientScope::Monitor,
-                "ListMessages" | "GetMessage" | "ListFailedWebhooks" | "ListSuppressions" | "ExportSuppressions" => {
-                    ClientScope::Inspect
-                }
+                "ListMessages" | "ListRefusedEmails" | "GetMessage" | "ListFailedWebhooks" | "ListSuppressions"
+                | "ExportSuppressions" => ClientScope::Inspect,
                 "RetryMessages" | "ResendMessage" => ClientScope::Support,
                 _ => ClientScope::Operate,
             }),

@@ -2,10 +2,6 @@
 
 use std::{
     net::IpAddr,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering::Relaxed},
-    },
     task::{Context, Poll},
 };
 
@@ -16,10 +12,10 @@ use tower::Service;
 
 use super::span::is_server_error;
 use crate::{
-    api::{connections::peer::Peer, context::client_id, errors},
+    api::{connections::peer::Peer, context::client_id, errors, send_call::SendCall},
     clients::{ClientDirectory, Credential},
     config::Reloadable,
-    intake::{CallResults, Protocol, RefusalLog},
+    intake::{CallResults, Protocol, RefusalLog, RefusedCall},
     message::ClientId,
 };
 
@@ -36,22 +32,10 @@ pub(in crate::api) struct RecordRefusals<S> {
     pub(in crate::api) calls: CallResults,
 }
 
-/// Marks a call as `validate_only`, so that its error is not recorded as a refused email.
-pub(in crate::api) fn mark_validate_only(extensions: &Extensions) {
-    if let Some(ValidateOnly(flag)) = extensions.get() {
-        flag.store(true, Relaxed);
-    }
-}
-
 /// The IP address from which a call came.
 pub(in crate::api) fn caller_ip(extensions: &Extensions) -> Option<IpAddr> {
     extensions.get::<Peer>().map(|peer| peer.address.ip())
 }
-
-/// A flag that this layer adds to the request and that the service sets. Only the service decodes the request and can
-/// see `validate_only`.
-#[derive(Clone, Default)]
-struct ValidateOnly(Arc<AtomicBool>);
 
 impl<S, B, C> Service<Request<B>> for RecordRefusals<S>
 where
@@ -73,8 +57,8 @@ where
         let client = client_of(&request, &self.clients.get());
         let log = self.log.clone();
         let from = caller_ip(request.extensions());
-        let validate_only = ValidateOnly::default();
-        request.extensions_mut().insert(validate_only.clone());
+        let send_call = SendCall::from_headers(request.headers());
+        request.extensions_mut().insert(send_call.clone());
         let call = self.calls.begin();
         let answer = self.inner.call(request);
         Either::Right(Box::pin(async move {
@@ -85,10 +69,16 @@ where
             if error.as_ref().is_none_or(|(_, status)| !is_server_error(status)) {
                 call.set_answered();
             }
-            if let Some((protocol, status)) = error
-                && !validate_only.0.load(Relaxed)
-            {
-                log.record(client.as_ref(), from, protocol, errors::reason_of(&status), status.message());
+            if let Some((protocol, status)) = error {
+                let emails: Vec<_> = send_call.take().into_iter().flatten().collect();
+                // The list is empty if the call only asked for validation.
+                if !emails.is_empty() {
+                    let reason = errors::reason_of(&status);
+                    log.record(
+                        RefusedCall { client: client.as_ref(), from, protocol, reason, detail: status.message() },
+                        emails,
+                    );
+                }
             }
             Ok(response)
         }))

@@ -243,7 +243,7 @@ pub(super) fn read_page_token(list: &pb::ListMessagesRequest, token: &str) -> Re
     Ok(Some(PageCursor::from_parts(phase, below_id)))
 }
 
-fn unknown_token() -> Status {
+pub(super) fn unknown_token() -> Status {
     errors::invalid_field("page_token", "is not a token from an earlier answer")
 }
 

@@ -7,6 +7,7 @@ mod messages;
 mod overview;
 mod problems;
 mod providers;
+mod refused_emails;
 mod resend;
 mod suppressions;
 mod webhooks;
@@ -65,6 +66,20 @@ impl OperatorService for OperatorApi {
             searched_since: page.searched_since.map(to_proto::timestamp),
             search_applied: query.search.is_some() || request.delivery != 0,
             recipient_filter_applied: request.filter.as_ref().is_some_and(from_proto::has_recipient_filter),
+        })
+    }
+
+    async fn list_refused_emails(
+        &self,
+        request: Request<pb::ListRefusedEmailsRequest>,
+    ) -> Reply<pb::ListRefusedEmailsResponse> {
+        let request = request.into_inner();
+        let page_size = read_page_size(request.page_size)?;
+        let (query, below) = refused_emails::read_request(request)?;
+        let (emails, next) = self.operator().refused_emails(&query, below, page_size).await?;
+        self.context.reply_within_budget(pb::ListRefusedEmailsResponse {
+            emails: emails.into_iter().map(refused_emails::refused_email).collect(),
+            next_page_token: next.map(|id| id.to_string()).unwrap_or_default(),
         })
     }
 
@@ -148,6 +163,7 @@ impl OperatorService for OperatorApi {
         Ok(Response::new(pb::EraseMessagesResponse {
             count: page.count,
             as_sender: page.as_sender,
+            refused_emails: page.refused_emails,
             still_on_their_way: page.still_on_their_way,
             next_page_token: page.next.map(|next| messages::write_page_token(&list, next)).unwrap_or_default(),
         }))

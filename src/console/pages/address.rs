@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::{
     address_link, bulk_resend,
     message_list::{MessageList, Rows},
-    suppressions,
+    refused, suppressions,
 };
 use crate::{
     console::{
@@ -28,7 +28,9 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
     let entries = entries(context, &address).await?;
     let text = address.as_str();
     let filter = Filter { recipient: Some(text.to_owned()), ..Filter::default() };
-    let list = MessageList::find(context, &ListQuery { filter, search: None }).await?;
+    let query = ListQuery { filter, search: None };
+    let list = MessageList::find(context, &query).await?;
+    let refused = refused::matching(context, &query, &Parameters::from_pairs(&[("recipient", text)])).await?;
     let body = html! {
         div.heading {
             div.buttons {
@@ -49,6 +51,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
                 (suppressions::table_of_address(context, &entries))
             }
         }
+        (refused)
         section.card {
             div.heading {
                 h2 { "Emails to this address" }

@@ -150,7 +150,8 @@ fn refusals(activity: &ClientActivity) -> Markup {
             h2 { "Why emails were refused" }
             dl { @for (reason, count) in &activity.refusals { dt { code { (reason) } } dd { (format::number(*count)) } } }
             p.muted {
-                "The log has the causes and the callers’ IP addresses under “an email was refused”."
+                "The log has the causes and the callers’ IP addresses under “an email was refused”. "
+                a href=(link("refused", &[("client", activity.client.as_str())])) { "Show refused emails" }
             }
         }
     }

@@ -6,6 +6,7 @@ use maud::{Markup, html};
 use super::{
     address, bulk_resend, filter,
     message_list::{MessageList, Rows},
+    refused,
 };
 use crate::{
     console::{
@@ -91,12 +92,14 @@ async fn results(context: &PageContext) -> Result<Markup, PageError> {
         Some(searched) => address::summary(context, &searched).await?,
         None => Markup::default(),
     };
+    let refused = refused::matching(context, &query, parameters).await?;
     let rows = if context.may(Access::Operate) && list.has_unfinished() { Rows::Selectable } else { Rows::Plain };
     Ok(html! {
         @if let Some(lane) = &query.filter.lane {
             p.notice.neutral { "Only unfinished messages in the lane of " (lane.to_string()) "." }
         }
         (suppression)
+        (refused)
         @if list.may_have_undelivered() { div.buttons { (resend_button(context, &query)) } }
         form.card action="retry" {
             @if context.may(Access::Operate) { (actions(context, &query, &list)) }

@@ -18,6 +18,7 @@ mod period;
 mod problems;
 pub(crate) mod provider_checks;
 pub(crate) mod providers;
+pub(crate) mod refused;
 pub(crate) mod resend;
 pub(crate) mod sign_in;
 pub(crate) mod suppressed;

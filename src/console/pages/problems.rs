@@ -141,6 +141,11 @@ fn buttons(context: &PageContext, problem: &Problem) -> Markup {
                 a.button href=(link("audit", &[("action", AuditAction::SetLaneMode.as_str())])) { "Who paused it" }
                 (lanes::resume_button(context, &problem.subject))
             }
+            ProblemCode::EmailsRefused | ProblemCode::RecentRefusals => {
+                @if let Some(client) = &problem.subject.client {
+                    a.button href=(link("refused", &[("client", client.as_str())])) { "Show refused emails" }
+                }
+            }
             ProblemCode::WebhooksFailed => {
                 @if context.may(Access::Inspect) { a.button href="webhooks" { "Show webhooks" } }
             }

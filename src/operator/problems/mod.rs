@@ -12,6 +12,7 @@ mod lanes;
 mod messages;
 mod process;
 mod providers;
+mod refusals;
 mod suppressions;
 
 use std::{
@@ -149,6 +150,8 @@ impl Operator {
         problems.extend(providers::many_bounces(self, &last_hour).await?);
         problems.extend(suppressions::find(self).await?);
         problems.extend(demotions::ended(self, &snapshot).await?);
+        let refusals = refusals::find(store.outbox.refused_emails(), snapshot.now, problems).await?;
+        problems.extend(refusals);
         Ok(())
     }
 }

@@ -21,7 +21,7 @@ mod write_probe;
 
 use std::{sync::Arc, time::Duration};
 
-use super::{Database, EventLog, StatisticsStore};
+use super::{Database, EventLog, RefusedEmails, StatisticsStore};
 use crate::message::Clock;
 use content::Packing;
 use dispatch::{overdue::OverdueLog, unconfirmed::UnconfirmedClaims};
@@ -67,6 +67,7 @@ pub struct Outbox {
     /// The status of a message includes its delivery events, and an erasure clears them.
     events: EventLog,
     statistics: StatisticsStore,
+    refused_emails: RefusedEmails,
     lanes: Arc<LaneCache>,
     packing: Packing,
     write_health: WriteHealth,
@@ -80,6 +81,7 @@ pub struct Outbox {
 impl Outbox {
     pub(super) fn new(database: Arc<Database>, events: EventLog, statistics: StatisticsStore) -> Self {
         Self {
+            refused_emails: RefusedEmails::new(database.clone()),
             database,
             events,
             statistics,
@@ -95,6 +97,11 @@ impl Outbox {
     /// The statistics for the console's overview page.
     pub(crate) fn statistics(&self) -> &StatisticsStore {
         &self.statistics
+    }
+
+    /// The emails that were refused, and so are not in the queue.
+    pub(crate) fn refused_emails(&self) -> &RefusedEmails {
+        &self.refused_emails
     }
 
     /// Prevents an outage from causing messages to be given up. A message that has waited for `longest_wait` and was

@@ -127,6 +127,18 @@ impl Filter {
         self.delivery.is_some() || self.cause.is_some()
     }
 
+    /// Whether it has only conditions that a refused email can meet: client, recipient, correlation ID and time.
+    pub(crate) fn applies_to_refusals(&self) -> bool {
+        self.statuses.is_empty()
+            && self.provider.is_none()
+            && self.tag.is_none()
+            && self.document_type.is_none()
+            && self.last_outcome.is_none()
+            && self.lane.is_none()
+            && self.recipient_domain.is_none()
+            && !self.needs_events()
+    }
+
     /// Returns the field `provider` if it is a condition on a recipient, and not on the last attempt.
     pub(crate) fn recipient_provider(&self) -> Option<&LastProvider> {
         let is_about_recipient = self.cause.is_some() || self.delivery.is_some_and(|value| value.kind().is_none());

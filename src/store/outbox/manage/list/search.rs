@@ -91,6 +91,17 @@ impl SearchText {
         parts.find_map(|part| addresses.iter().find(|address| fold_address(address).contains(part.as_str())))
     }
 
+    /// Joins and case-folds texts, so that a statement can search them for [`folded_words`](Self::folded_words).
+    pub(in crate::store) fn fold_for_storage(addresses: &[String], texts: &[&String]) -> String {
+        let addresses = addresses.iter().map(|address| fold_address(address).replace('\0', " "));
+        addresses.chain(texts.iter().map(|text| fold(text))).collect::<Vec<_>>().join(" ")
+    }
+
+    /// The words that a matching text contains. Of `Name <address>`, only the address counts.
+    pub(in crate::store) fn folded_words(&self) -> Vec<String> {
+        self.address().map_or_else(|| self.words.clone(), |address| vec![fold(address.as_str())])
+    }
+
     /// Whether the message is a partial match. It may be an exact one too.
     pub(super) fn matches(&self, message: &MessageTexts) -> bool {
         let addresses: Vec<String> = message.recipients.iter().map(|address| fold_address(address)).collect();

@@ -1,0 +1,227 @@
+//! Stores the emails that were refused, so that an operator can find them. They are not messages: nothing sends them.
+//!
+//! Each client keeps its newest refusals for each reason. So a client in a loop pushes out neither the refusals of other
+//! clients, nor its own for other reasons.
+
+mod queue;
+mod summary;
+
+use std::{mem, sync::Arc, time::Duration};
+
+use parking_lot::Mutex;
+use time::OffsetDateTime;
+use tokio::sync::Notify;
+use uuid::Uuid;
+
+use super::{Database, ErasureMode, Filter, ListQuery, SearchText, StoreError, address_pattern::AddressPattern};
+use crate::message::{ClientId, EmailAddress};
+pub(crate) use queue::NewRefusal;
+use queue::Queue;
+pub(crate) use summary::EmailSummary;
+
+/// How many refusals are kept for each client and reason.
+const MAX_PER_GROUP: i64 = 10_000;
+
+/// How many clients have their refusals kept.
+const MAX_CLIENTS: i64 = 1_000;
+
+/// How many refusals [`RefusedEmails::newest`] returns for each client and reason, and in all.
+const MAX_NEWEST_PER_GROUP: usize = 50;
+const MAX_NEWEST: usize = 1_000;
+
+/// The refused emails. Clones share those that are not written yet.
+#[derive(Clone)]
+pub(crate) struct RefusedEmails {
+    database: Arc<Database>,
+    unwritten: Arc<Unwritten>,
+}
+
+#[derive(Default)]
+struct Unwritten {
+    queue: Mutex<Queue>,
+    added: Notify,
+    /// The refusals that a write has taken from the queue, until the database has confirmed them.
+    unconfirmed: tokio::sync::Mutex<Queue>,
+}
+
+/// A stored refusal. Its email has the fields of an [`EmailSummary`]. No `Debug`, since it has addresses.
+pub(crate) struct RefusedEmail {
+    /// Its position in the list. It is not the ID of a message.
+    pub(crate) id: Uuid,
+    pub(crate) refused_at: OffsetDateTime,
+    pub(crate) client: String,
+    pub(crate) protocol: String,
+    pub(crate) reason: String,
+    pub(crate) detail: String,
+    pub(crate) is_temporary: bool,
+    pub(crate) sender: String,
+    pub(crate) recipients: Vec<String>,
+    pub(crate) subject: String,
+    pub(crate) message_id_header: String,
+    pub(crate) idempotency_key: String,
+    pub(crate) correlation_id: String,
+    /// The message as which the email was probably accepted after all: see `list.sql`.
+    pub(crate) accepted_as: Option<Uuid>,
+}
+
+impl RefusedEmails {
+    pub(super) fn new(database: Arc<Database>) -> Self {
+        Self { database, unwritten: Arc::default() }
+    }
+
+    /// Queues a refusal for the next [`write`](Self::write), or drops it if too many are waiting.
+    pub(crate) fn add(&self, refusal: NewRefusal) {
+        self.unwritten.queue.lock().add(refusal, self.database.clock().now());
+        self.unwritten.added.notify_one();
+    }
+
+    /// Waits until a refusal has been added since this last returned.
+    pub(crate) async fn added(&self) {
+        self.unwritten.added.notified().await;
+    }
+
+    /// Writes the queued refusals, with two SQL statements for each client and reason. If the call fails or is dropped,
+    /// the next one writes the rest.
+    pub(crate) async fn write(&self) -> Result<(), StoreError> {
+        let mut unconfirmed = self.unwritten.unconfirmed.lock().await;
+        self.write_queue(&mut unconfirmed).await?;
+        *unconfirmed = mem::take(&mut *self.unwritten.queue.lock());
+        if unconfirmed.dropped > 0 {
+            tracing::warn!(count = unconfirmed.dropped, "too many emails were refused to keep a record of each");
+        }
+        self.write_queue(&mut unconfirmed).await
+    }
+
+    async fn write_queue(&self, queue: &mut Queue) -> Result<(), StoreError> {
+        while let Some(key) = queue.groups.keys().next().cloned() {
+            let rows = queue.groups[&key].rows();
+            match self.insert(&rows).await {
+                // The encoding of the database lacks a character.
+                Err(error) if error.is_refusal() => self.insert(&rows.replace(|c: char| !c.is_ascii(), "?")).await?,
+                result => result?,
+            }
+            self.remove_excess(&key.0, key.1).await?;
+            queue.groups.remove(&key);
+        }
+        Ok(())
+    }
+
+    async fn insert(&self, rows: &str) -> Result<(), StoreError> {
+        let pool = &self.database.general_pool;
+        let statement = || sqlx::query_file!("src/store/refused_emails/insert.sql", rows).execute(pool);
+        pool.with_retries("store_refusals", statement).await.map(drop)
+    }
+
+    async fn remove_excess(&self, client: &ClientId, reason: &str) -> Result<(), StoreError> {
+        let statement = || {
+            sqlx::query!(
+                "delete from refused_email
+                where client = $1
+                    and reason = $2
+                    and id <= (
+                        select id
+                        from refused_email
+                        where client = $1
+                            and reason = $2
+                        order by id desc
+                        offset $3
+                        limit 1
+                    )",
+                client.as_str(),
+                reason,
+                MAX_PER_GROUP
+            )
+            .execute(&self.database.general_pool)
+        };
+        self.database.general_pool.with_retries("store_refusals", statement).await.map(drop)
+    }
+
+    /// Lists the matching refusals below an id, newest first. The filter must [apply to
+    /// them](Filter::applies_to_refusals). Runs one SQL statement.
+    pub(crate) async fn list(
+        &self,
+        query: &ListQuery,
+        below: Option<Uuid>,
+        limit: usize,
+    ) -> Result<Vec<RefusedEmail>, StoreError> {
+        self.read(query, below, limit, limit).await
+    }
+
+    /// Returns the newest refusals of each client and reason since a time. Runs one SQL statement.
+    pub(crate) async fn newest(&self, since: OffsetDateTime) -> Result<Vec<RefusedEmail>, StoreError> {
+        let query = ListQuery { filter: Filter { accepted_after: Some(since), ..Filter::default() }, search: None };
+        self.read(&query, None, MAX_NEWEST, MAX_NEWEST_PER_GROUP).await
+    }
+
+    async fn read(
+        &self,
+        ListQuery { filter, search }: &ListQuery,
+        below: Option<Uuid>,
+        limit: usize,
+        limit_per_group: usize,
+    ) -> Result<Vec<RefusedEmail>, StoreError> {
+        let recipient = filter.recipient.as_deref().map(|address| AddressPattern::new(address).exact());
+        let words = search.as_ref().map(SearchText::folded_words).unwrap_or_default();
+        let statement = || {
+            sqlx::query_file_as!(
+                RefusedEmail,
+                "src/store/refused_emails/list.sql",
+                below,
+                filter.client.as_ref().map(ClientId::as_str),
+                filter.accepted_after,
+                filter.accepted_before,
+                recipient.as_deref(),
+                filter.correlation_id.as_deref(),
+                &words,
+                i64::try_from(limit).unwrap_or(i64::MAX),
+                i64::try_from(limit_per_group).unwrap_or(i64::MAX)
+            )
+            .fetch_all(&self.database.general_pool)
+        };
+        self.database.general_pool.with_retries("list_refusals", statement).await
+    }
+
+    /// Deletes the refusals that have the address in any of their texts, and returns their number. Writes those of this
+    /// process first.
+    pub(crate) async fn erase(&self, address: &EmailAddress, mode: ErasureMode) -> Result<u64, StoreError> {
+        if mode == ErasureMode::Erase {
+            self.write().await?;
+        }
+        let pattern = AddressPattern::new(address.as_str());
+        // These characters would make it the end of another person's address.
+        let whole = format!("(?<![-+_]){}", pattern.whole());
+        let statement = || {
+            sqlx::query_scalar!(
+                r#"with found as (
+                    select id
+                    from refused_email
+                    cross join concat_ws(
+                        ' ', sender, array_to_string(recipients || other_addresses, ' '), subject, detail,
+                        message_id_header, idempotency_key, correlation_id
+                    ) as texts
+                    where case when texts ~ $1 then texts ~ $2 else false end
+                ),
+                erased as (
+                    delete from refused_email
+                    where $3::boolean
+                        and id in (select id from found)
+                )
+                select count(*) as "count!"
+                from found"#,
+                pattern.anywhere(),
+                whole,
+                mode == ErasureMode::Erase
+            )
+            .fetch_one(&self.database.slow_query_pool)
+        };
+        Ok(self.database.slow_query_pool.with_retries("erase", statement).await?.unsigned_abs())
+    }
+
+    /// Removes the refusals that are older than `retention`. Runs one SQL statement.
+    pub(crate) async fn remove_old(&self, retention: Duration) -> Result<(), StoreError> {
+        let statement =
+            sqlx::query_file!("src/store/refused_emails/remove_old.sql", retention.as_secs_f64(), MAX_CLIENTS);
+        statement.execute(&self.database.slow_query_pool).await?;
+        Ok(())
+    }
+}
