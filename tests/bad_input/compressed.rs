@@ -44,7 +44,9 @@ async fn serve() -> Program {
     );
     workspace.write("postrider.toml", settings);
     // The bound does not depend on the number of cores, so the service gets the threads of a large machine.
-    workspace.serve_with(&[("TOKIO_WORKER_THREADS", "16")]).await
+    // The allocator returns freed memory after a delay. How much it holds depends on the speed of the machine, and can
+    // exceed a budget as small as this one, so the delay is turned off.
+    workspace.serve_with(&[("TOKIO_WORKER_THREADS", "16"), ("MIMALLOC_PURGE_DELAY", "0")]).await
 }
 
 fn compress(encoding: &str, content: &[u8]) -> Vec<u8> {
