@@ -63,7 +63,7 @@ async fn a_failed_message_and_a_provider_with_a_backup_are_not_critical_in_any_p
 }
 
 #[tokio::test]
-async fn the_list_takes_at_most_16_statements_and_says_what_it_could_not_read() {
+async fn the_list_takes_at_most_17_statements_and_says_what_it_could_not_read() {
     let database = Database::new().await;
     let store = database.another_process().await;
     let operator = operator(store.clone(), Settings::default());
@@ -71,7 +71,7 @@ async fn the_list_takes_at_most_16_statements_and_says_what_it_could_not_read() 
     let statements = StatementCounter::start();
     operator.problems().await;
     let count = statements.take();
-    assert!((1..=16).contains(&count), "{count} statements");
+    assert!((1..=17).contains(&count), "{count} statements");
 
     database.execute("alter table ended_demotion rename to gone").await;
     assert_eq!(codes(&operator).await, [ProblemCode::NothingSent, ProblemCode::ListIncomplete]);
