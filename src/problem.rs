@@ -80,6 +80,8 @@ named_enum! {
         MessagesExpired = "MESSAGES_EXPIRED",
         /// The endpoints of clients have not accepted some webhooks.
         WebhooksFailed = "WEBHOOKS_FAILED",
+        /// The last notice could not be sent by email, or to the webhook.
+        AlertChannelFailing = "ALERT_CHANNEL_FAILING",
     }
 }
 

@@ -111,7 +111,7 @@ impl ChatState {
 const REFUSED: &str = "EMAILS_REFUSED";
 
 /// Adds a process that reports a problem until [`end_problem`].
-async fn begin_problem(database: &Database) {
+pub async fn begin_problem(database: &Database) {
     let sql = r#"insert into dispatcher (id, started_at, seen_at, version, roles, chains, problems)
         values (gen_random_uuid(), now(), now() + interval '1 hour', 'reporter', '{api}', '{}',
             '[{"code": "EMAILS_REFUSED", "severity": "WARNING", "subject": {"client": "shop"},

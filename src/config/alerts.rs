@@ -8,7 +8,7 @@ use url::Url;
 use super::{
     Settings,
     checks::is_address,
-    reader::{DAY, MINUTE, SECOND, SettingsProblems, section},
+    reader::{DAY, EnumValue, MINUTE, SECOND, SettingsProblems, section},
 };
 
 /// The maximum number of recipients of a notice. Every provider accepts this many in one email.
@@ -22,13 +22,36 @@ section! {
         from: Option<String> => optional,
         /// The recipients of notices. Without any, no notice is sent by email.
         to: Vec<String> => any,
-        /// Where notices are posted as JSON. It may be a private address. Secret.
+        /// Where notices are posted. It may be a private address. Secret.
         webhook_url: Option<SecretString> => secret,
+        /// The format of the posts. Without it, the URL's host decides.
+        webhook_format: Option<WebhookFormat> => optional,
         /// The URL of the console. Notices link to it, and use its host as the name of the installation.
         console_url: Option<String> => optional,
         /// How long a warning must last before a notice is sent. A critical problem waits a fifth of this time.
         after: Duration = 5 * MINUTE => within(SECOND..=DAY),
     }
+}
+
+/// The format in which a notice is posted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd)]
+pub enum WebhookFormat {
+    /// Fields for programs, and a text for Slack and Mattermost.
+    Json,
+    Discord,
+    GoogleChat,
+    Ntfy,
+    Teams,
+}
+
+impl EnumValue for WebhookFormat {
+    const WORDS: &'static [(Self, &'static str)] = &[
+        (Self::Json, "json"),
+        (Self::Discord, "discord"),
+        (Self::GoogleChat, "google_chat"),
+        (Self::Ntfy, "ntfy"),
+        (Self::Teams, "teams"),
+    ];
 }
 
 impl Alerts {
@@ -96,7 +119,7 @@ mod tests {
     #[test]
     fn a_mistake_names_its_setting() {
         let many = ["a@example.com"; MAX_RECIPIENTS + 1].join(",");
-        let cases: [(&[(&str, &str)], &str); 10] = [
+        let cases: [(&[(&str, &str)], &str); 11] = [
             (&[("FROM", "a@example.com")], "alerts.to"),
             (&[("TO", "a@example.com")], "alerts.from"),
             (&[("FROM", "nobody"), ("TO", "a@example.com")], "alerts.from"),
@@ -104,6 +127,7 @@ mod tests {
             (&[("FROM", "a@example.com"), ("TO", &many)], "at most 20"),
             (&[("WEBHOOK_URL", "ftp://chat.example.com/hook")], "alerts.webhook_url"),
             (&[("WEBHOOK_URL", "https:///hook")], "alerts.webhook_url"),
+            (&[("WEBHOOK_FORMAT", "irc")], "alerts.webhook_format"),
             (&[("CONSOLE_URL", "mail.example.com")], "alerts.console_url"),
             (&[("CONSOLE_URL", "https://ada:pw@mail.example.com")], "alerts.console_url"),
             (&[("AFTER", "0s")], "alerts.after"),

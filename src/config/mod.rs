@@ -51,7 +51,7 @@ mod webhook_secret;
 use std::{collections::BTreeMap, ffi::OsString, path::Path};
 
 pub(crate) use addresses::{is_loopback, is_public};
-pub(crate) use alerts::Alerts;
+pub(crate) use alerts::{Alerts, WebhookFormat};
 pub(crate) use chains::Route;
 pub use chains::{Chain, Position};
 pub(crate) use checks::Checks;

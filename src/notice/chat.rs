@@ -1,7 +1,7 @@
-//! The JSON of a notice: fields for programs, and a `text` that Slack and Mattermost show.
+//! The JSON of a notice, and its text for a chat.
 //!
-//! Slack and Mattermost use different markup, and Mattermost's cannot be turned off. Both show a code span literally,
-//! so any text that could be markup is wrapped in a code span. Both translate `<!channel>` and `<URL|label>`, and
+//! Each service has its own markup, and Mattermost's cannot be turned off. All show a code span literally, so any text
+//! that could be markup is wrapped in a code span. They translate `<!channel>`, `<users/all>` or `<URL|label>`, and
 //! Mattermost always links `@name` (docs.mattermost.com, "Slack compatibility"), so `<`, `>` and `@` are replaced with
 //! lookalikes even inside code spans.
 
@@ -11,18 +11,23 @@ use super::{
     Notice,
     wording::{Entry, Installation, TEST_TEXT, clean, entries},
 };
-use crate::rfc3339;
+use crate::{config::WebhookFormat, rfc3339};
 
-/// Once the text has this many bytes, no further problem is added. Even with the longest problem, the text then stays
-/// below the 16,383 characters at which Mattermost splits a post.
-const TEXT_SOFT_LIMIT_BYTES: usize = 3_000;
+/// The maximum length of a text. ntfy refuses 4,096 bytes, or makes an attachment of them. The others take more.
+const MAX_TEXT_BYTES: usize = 4_000;
+
+/// Discord takes 2,000 characters. This many bytes fit however it counts them.
+const MAX_DISCORD_TEXT_BYTES: usize = 2_000;
+
+/// A longer link to the console is left out, so that it cannot take the place of the problems.
+const MAX_LINK_BYTES: usize = 500;
 
 /// Builds the webhook's body. No field may be named `type`, `channel`, `priority` or `props`, since Mattermost
 /// interprets those.
 pub(super) fn payload(notice: &Notice, installation: &Installation) -> Value {
     let entries = entries(notice);
     json!({
-        "text": text(notice, &entries, installation),
+        "text": text(notice, installation, WebhookFormat::Json),
         // Slack would otherwise fetch any URL in a provider's reply that the notice quotes.
         "unfurl_links": false,
         "unfurl_media": false,
@@ -44,28 +49,61 @@ fn fields(entry: &Entry<'_>) -> Value {
     json
 }
 
-fn text(notice: &Notice, entries: &[Entry<'_>], installation: &Installation) -> String {
-    let mut text = format!("Postrider on {}", escape(&installation.name));
+/// Writes the notice in the markup of `format`, and within its length. Problems that do not fit are only counted.
+pub(super) fn text(notice: &Notice, installation: &Installation, format: WebhookFormat) -> String {
+    let link = installation.console_url.as_ref().map(|url| console_link(url, format));
+    let link = link.filter(|link| link.len() <= MAX_LINK_BYTES).unwrap_or_default();
+    let max_bytes = if format == WebhookFormat::Discord { MAX_DISCORD_TEXT_BYTES } else { MAX_TEXT_BYTES };
+    let max_bytes = max_bytes - link.len();
+
+    let mut text = format!("Postrider on {}", literal(&installation.name, format, escape));
     if notice.is_test {
-        text.push_str(&format!("\n\n{TEST_TEXT}"));
+        text.push_str(&format!("\n\n{TEST_TEXT}\n\nThe dots make it as long as a real notice can be:\n"));
+        let room = max_bytes.saturating_sub(text.len());
+        text.extend("......... ".chars().cycle().take(room));
     }
+    let entries = entries(notice);
+    let more = |count: usize| format!("\n\nAnd {count} more: run `postrider problems`.");
     for (index, entry) in entries.iter().enumerate() {
-        if text.len() >= TEXT_SOFT_LIMIT_BYTES {
-            text.push_str(&format!("\n\nAnd {} more: run `postrider problems`.", entries.len() - index));
+        let room = max_bytes.saturating_sub(text.len() + more(entries.len()).len());
+        let Some(paragraph) = paragraphs(entry, format).into_iter().find(|paragraph| paragraph.len() <= room) else {
+            text.push_str(&more(entries.len() - index));
             break;
-        }
-        text.push_str(&format!("\n\n{}: {}{}", entry.label(), escape(&entry.summary), entry.since_text()));
-        if !entry.detail.is_empty() {
-            text.push_str(&format!("\n{}", code_span(&entry.detail)));
-        }
-        if !entry.next_step.is_empty() {
-            text.push_str(&format!("\nNext step: {}", escape_around_commands(&entry.next_step)));
-        }
+        };
+        text.push_str(&paragraph);
     }
-    if let Some(url) = &installation.console_url {
-        text.push_str(&format!("\n\n<{}|Open the console>", url.replace('&', "&amp;").replace('|', "%7C")));
+    text + &link
+}
+
+/// The ways to show a problem, the longest first. Only whole lines are left out, since a command that is cut short
+/// could select other messages.
+fn paragraphs(entry: &Entry<'_>, format: WebhookFormat) -> [String; 3] {
+    let line = |label: &str, text: String| if text.is_empty() { text } else { format!("\n{label}{text}") };
+    let summary = format!("\n\n{}: {}{}", entry.label(), literal(&entry.summary, format, escape), entry.since_text());
+    let detail = line("", literal(&entry.detail, format, code_span));
+    let next_step = line("Next step: ", literal(&entry.next_step, format, escape_around_commands));
+    [format!("{summary}{detail}{next_step}"), format!("{summary}{next_step}"), summary]
+}
+
+fn console_link(url: &str, format: WebhookFormat) -> String {
+    match format {
+        WebhookFormat::Json => format!("\n\n<{}|Open the console>", url.replace('&', "&amp;").replace('|', "%7C")),
+        WebhookFormat::GoogleChat => format!("\n\n<{}|Open the console>", url.replace('|', "%7C")),
+        WebhookFormat::Discord | WebhookFormat::Ntfy => format!("\n\nConsole: {url}"),
+        // The card has a button.
+        WebhookFormat::Teams => String::new(),
     }
-    text
+}
+
+/// Makes the service show a text as it is. `escape` is used only for the services that have markup.
+fn literal(text: &str, format: WebhookFormat, escape: fn(&str) -> String) -> String {
+    match format {
+        WebhookFormat::Json => escape(text).replace('&', "&amp;"),
+        WebhookFormat::Discord | WebhookFormat::GoogleChat => escape(text),
+        // A card evaluates `{{DATE(...)}}` and `{{TIME(...)}}`.
+        WebhookFormat::Teams => text.replace('{', "｛"),
+        WebhookFormat::Ntfy => text.to_owned(),
+    }
 }
 
 /// Escapes a text, and keeps each command in backticks as one code span.
@@ -99,7 +137,7 @@ fn code_span(text: &str) -> String {
     if text.is_empty() {
         return String::new();
     }
-    let text = text.replace('`', "'").replace('<', "‹").replace('>', "›").replace('@', "＠").replace('&', "&amp;");
+    let text = text.replace('`', "'").replace('<', "‹").replace('>', "›").replace('@', "＠");
     format!("`{text}`")
 }
 
@@ -127,7 +165,7 @@ mod tests {
             ("*a* _b_ ~c :tada: #d &lt;", "`*a*` `_b_` `~c` `:tada:` `#d` `&amp;lt;`"),
             ("a`b", "`a'b`"),
         ] {
-            assert_eq!(escape(text), expected);
+            assert_eq!(literal(text, WebhookFormat::Json, escape), expected);
         }
         assert_eq!(escape_around_commands("Run `postrider show ID`."), "Run `postrider show ID`.");
         assert_eq!(escape_around_commands("`a`*b*``c `<d"), "`a` `*b*`c `‹d`");
@@ -156,7 +194,7 @@ mod tests {
             let notice = Notice { begun: vec![with_text(&text); 200], ..Notice::default() };
             let payload = payload(&notice, &installation());
             let shown = payload["text"].as_str().unwrap();
-            assert!(shown.chars().count() < 16_383 && shown.contains(" more: run "), "{shown}");
+            assert!(shown.len() <= MAX_TEXT_BYTES && shown.contains(" more: run "), "{shown}");
             assert_eq!(payload["problems"].as_array().unwrap().len(), 200);
         }
     }

@@ -4,13 +4,12 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
-    time::Duration,
 };
 
 use time::OffsetDateTime;
 use tokio::time::timeout;
 
-use super::{Notice, NoticeSender, wording};
+use super::{DATABASE_TIMEOUT, Notice, NoticeSender, wording};
 use crate::{
     checks::{DirectSender, NOTICE_STEP, ask_another_process, notice_message, send_notice},
     config::{self, DEFAULT_CHAIN, Role, Settings},
@@ -20,9 +19,6 @@ use crate::{
     provider_health::{Condition, Demotion, DemotionStrength, ProviderMode, registry::ProviderState},
     store::{ProviderRecord, StoreError},
 };
-
-/// How long a notice waits to read the providers' state from the database.
-const DATABASE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The result of sending a notice by email.
 pub(super) struct NoticeEmailResult {
@@ -272,6 +268,8 @@ fn providers_to_try(mut candidates: Vec<Candidate>) -> Vec<Candidate> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
     use crate::provider_health::{DemotionReason, DemotionScope, OpenCircuit};
 

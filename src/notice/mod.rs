@@ -1,25 +1,31 @@
 //! Sends notices about problems to operators, by email and to a webhook. The `alerts` module decides when to send them.
 //!
-//! `wording.rs` writes the text, `chat.rs` builds the JSON for the webhook, and `email.rs` chooses the provider.
+//! `wording.rs` writes the text, `chat.rs` fits it into a chat message, `webhook.rs` posts that in the format of the
+//! service, and `email.rs` chooses the provider.
 
 mod chat;
 mod email;
+mod webhook;
 mod wording;
 
-use secrecy::ExposeSecret as _;
+use std::time::Duration;
+
+use tokio::time::timeout;
 
 use crate::{
     chain::ManagedProviders,
     config::{Reloadable, Settings},
     delivery::named_enum,
     message::Clock,
-    problem::Problem,
+    problem::{Problem, ProblemCode},
     provider::registry::build,
     provider_health::registry::ProviderRegistry,
     store::{Notifier, Store},
-    webhooks::post_json,
 };
 pub(crate) use email::email_warning;
+
+/// How long a notice waits for the database, which may be down.
+const DATABASE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The problems that one email or chat message reports to operators.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -114,26 +120,47 @@ impl NoticeSender {
     /// An email counts as sent if any recipient was accepted, so that retries for one wrong address do not flood the
     /// other recipients with duplicates.
     pub(crate) async fn send_by(&self, channel: Channel, notice: &Notice) -> Result<(), String> {
-        match channel {
-            Channel::Email => Box::pin(self.send_email(notice)).await?.into_result(),
+        let result = match channel {
+            Channel::Email => Box::pin(self.send_email(notice)).await.and_then(|sent| sent.into_result()),
             Channel::Webhook => self.post(notice).await,
+        };
+        // While no email is sent at all, a failure of this one is part of that incident.
+        let mut present = notice.begun.iter().chain(&notice.lasting);
+        let is_expected = channel == Channel::Email && present.any(|problem| problem.code == ProblemCode::NothingSent);
+        if result.is_ok() || !is_expected {
+            self.record(channel, result.as_ref().err().map(String::as_str)).await;
         }
+        result
     }
 
-    /// Sends a test notice.
+    /// Sends a test notice. If it is accepted, the channel does not count as failing any more.
     pub async fn test(&self, channel: Channel) -> ChannelTest {
         let notice = Notice::test();
         let result = match channel {
             Channel::Email => Box::pin(self.send_email(&notice)).await.and_then(|sent| sent.into_test_result()),
             Channel::Webhook => self.post(&notice).await.map(|()| "accepted".to_owned()),
         };
+        match &result {
+            Ok(_) => self.record(channel, None).await,
+            Err(error) if channel == Channel::Webhook => tracing::warn!(%error, "a test notice could not be posted"),
+            // The providers' replies may hold an address.
+            Err(_) => {}
+        }
         ChannelTest { channel, has_failed: result.is_err(), detail: result.unwrap_or_else(|error| error) }
     }
 
     async fn post(&self, notice: &Notice) -> Result<(), String> {
         let settings = self.settings.get();
-        let url = settings.alerts.webhook_url.as_ref().ok_or("alerts.webhook_url is not set")?;
-        let payload = chat::payload(notice, &wording::Installation::from_settings(&settings.alerts));
-        post_json(url.expose_secret(), payload.to_string()).await
+        Box::pin(webhook::post(notice, &settings.alerts)).await
+    }
+
+    /// Stores whether the channel fails, so that every process lists it. A result that is lost is made up for by the
+    /// next: a failed notice is retried, and a channel that is listed gets a notice about that.
+    async fn record(&self, channel: Channel, error: Option<&str>) {
+        let Some((store, _)) = &self.cluster else { return };
+        let saved = timeout(DATABASE_TIMEOUT, store.cluster.record_notice_result(channel.as_str(), error)).await;
+        if !matches!(saved, Ok(Ok(()))) {
+            tracing::debug!(channel = channel.as_str(), "the result of a notice could not be stored");
+        }
     }
 }

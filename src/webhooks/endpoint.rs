@@ -10,7 +10,7 @@ use reqwest::{
 use secrecy::ExposeSecret as _;
 use tokio::time::{Instant, timeout_at};
 
-use super::payload::payload;
+use super::{explanation::explanation, payload::payload};
 use crate::{
     config::{self, WebhookSecret},
     message::Clock,
@@ -21,7 +21,7 @@ use crate::{
 /// `Retry-After` is capped at this, so that one wrong response cannot stop a webhook for days.
 const MAX_RETRY_AFTER: Duration = Duration::from_hours(1);
 
-/// The time limit of [`post_json`].
+/// The time limit of [`post_once`].
 const POST_TIMEOUT: Duration = Duration::from_secs(15);
 
 const NOT_PUBLIC_ERROR: &str = "the host has no public address, and allow_private_addresses is not set";
@@ -120,14 +120,20 @@ impl WebhookEndpoint {
     }
 }
 
-/// Posts JSON once, unsigned, to an operator's URL, which may be a private address. The error does not contain the URL.
-pub(crate) async fn post_json(url: &str, body: String) -> Result<(), String> {
+/// Posts a body once, unsigned, to an operator's URL, which may be a private address. The error quotes the server's
+/// explanation without the URL. That may be long and hold an email address, so the caller has to clean it.
+pub(crate) async fn post_once(url: &Url, content_type: &str, body: String) -> Result<(), String> {
     let http = http_client_builder(None).map_err(|error| error.to_string())?;
     let http = http.build().map_err(|error| error.to_string())?;
-    let request = http.post(url).header(CONTENT_TYPE, "application/json").body(body);
-    let failure = match timeout_at(Instant::now() + POST_TIMEOUT, request.send()).await {
+    let request = http.post(url.clone()).header(CONTENT_TYPE, content_type).body(body);
+    let deadline = Instant::now() + POST_TIMEOUT;
+    let failure = match timeout_at(deadline, request.send()).await {
         Ok(Ok(response)) if response.status().is_success() => return Ok(()),
-        Ok(Ok(response)) => return Err(describe_status(response.status())),
+        Ok(Ok(response)) => {
+            let status = describe_status(response.status());
+            let explanation = explanation(&ApiResponse::read(response, deadline).await, url);
+            return Err(if explanation.is_empty() { status } else { format!("{status}: {explanation}") });
+        }
         Ok(Err(error)) => RequestFailure::from_reqwest(&error.without_url()),
         Err(_) => RequestFailure::Timeout,
     };

@@ -6,6 +6,7 @@
 
 mod backoff;
 mod endpoint;
+mod explanation;
 mod payload;
 mod worker;
 
@@ -22,7 +23,7 @@ use crate::{
     telemetry::{self, WebhookGauges},
 };
 use endpoint::WebhookEndpoint;
-pub(crate) use endpoint::post_json;
+pub(crate) use endpoint::post_once;
 use worker::Worker;
 
 /// How often the poller looks for events and due retries.

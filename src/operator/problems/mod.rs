@@ -6,6 +6,7 @@
 //! email is not being accepted, sent or delivered at present: a single message or a past failure must not page anybody.
 //! If it replaces another problem, add the pair to [`Problem::supersedes`].
 
+mod alert_channels;
 mod chains;
 mod demotions;
 mod lanes;
@@ -149,6 +150,7 @@ impl Operator {
         problems.extend(messages::find(self, snapshot.now, &backlog, &last_hour).await?);
         problems.extend(providers::many_bounces(self, &last_hour).await?);
         problems.extend(suppressions::find(self).await?);
+        problems.extend(alert_channels::find(self).await?);
         problems.extend(demotions::ended(self, &snapshot).await?);
         let refusals = refusals::find(store.outbox.refused_emails(), snapshot.now, problems).await?;
         problems.extend(refusals);

@@ -1,8 +1,9 @@
 //! Stores the lease of the one process that sends notices, and the *ledger*: the record of the problems that have
-//! already been reported.
+//! already been reported. It also stores the channels on which notices fail.
 
 use std::time::Duration;
 
+use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{Cluster, HEARTBEAT_TIMEOUT};
@@ -20,6 +21,13 @@ pub(crate) enum NoticeLease {
         /// How many processes are running.
         processes: u32,
     },
+}
+
+/// A channel on which the last notice could not be sent.
+pub(crate) struct FailingChannel {
+    pub channel: String,
+    pub since: OffsetDateTime,
+    pub error: String,
 }
 
 impl Cluster {
@@ -74,5 +82,34 @@ impl Cluster {
             .execute(&self.database.general_pool)
         };
         Ok(self.database.general_pool.with_retries("alerts", statement).await?.rows_affected() == 1)
+    }
+
+    /// Marks the channel as failing with this error, or as working if there is none. Runs one SQL statement.
+    pub(crate) async fn record_notice_result(&self, channel: &str, error: Option<&str>) -> Result<(), StoreError> {
+        let statement = || {
+            let query = match error {
+                Some(error) => sqlx::query!(
+                    "insert into failing_alert_channel (channel, error)
+                    values ($1, $2)
+                    on conflict (channel) do update
+                    set error = excluded.error",
+                    channel,
+                    error
+                ),
+                None => sqlx::query!("delete from failing_alert_channel where channel = $1", channel),
+            };
+            query.execute(&self.database.general_pool)
+        };
+        self.database.general_pool.with_retries("alerts", statement).await?;
+        Ok(())
+    }
+
+    /// Reads the channels that fail. Runs one SQL statement.
+    pub(crate) async fn failing_channels(&self) -> Result<Vec<FailingChannel>, StoreError> {
+        let statement = || {
+            sqlx::query_as!(FailingChannel, "select channel, since, error from failing_alert_channel order by channel")
+                .fetch_all(&self.database.general_pool)
+        };
+        self.database.general_pool.with_retries("alerts", statement).await
     }
 }
