@@ -38,7 +38,7 @@
 //! | [`delivery`] | status, outcome, retry policy, the transition function; pure | message |
 //! | [`telemetry`] | logs, traces, metrics | message, delivery, rfc3339 |
 //! | [`wording`] | numbers, durations and the words of the API, written for people | delivery, plural |
-//! | [`problem`] | what needs an operator's attention, as one type: code, severity, subject, next step | delivery, message |
+//! | [`problem`] | what needs an operator's attention, as one type: code, severity, subject, next step | delivery, message, rfc3339 |
 //! | [`policy`] | validation: what may be sent | message |
 //! | [`eml`] | reads emails of RFC 5322: .eml files and MIME emails, with their repairs and their conversion to fields | policy, message |
 //! | [`provider_health`] | the health of providers, shared between processes, and the division of account limits | delivery, rfc3339 |
@@ -66,7 +66,7 @@
 //! | [`submission`] | the SMTP server: sessions, logins, limits, replies | refusal, net, intake, clients, policy, message |
 //! | [`sql_intake`] | accepts emails that callers send by a SQL function in their own databases | contract, intake, store, message, problem, sha256 |
 //! | [`console`] | the operator's web pages: sessions, charts, the preview of emails | operator, net, status, clients, policy, readiness, store, provider_health, delivery, message, problem, wording, rfc3339, sha256 |
-//! | [`web`] | the HTTP port for metrics, health checks, the list of problems and the console | net, readiness, console, operator, problem, rfc3339 |
+//! | [`web`] | the HTTP port for metrics, health checks, the list of problems and the console | net, readiness, console, operator, problem |
 //! | [`event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | net, store, provider, delivery, byte_budget |
 //! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net, rfc3339, plural, backoff |
 //! | [`app`] | assembles the service; startup and shutdown order | alerts, notice, content_store, net, checks, operator, clients, status, readiness, message, delivery, policy, store, provider, outbound, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver, problem, sha256, file_watch, backoff |

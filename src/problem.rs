@@ -7,7 +7,7 @@ use parking_lot::RwLock;
 use serde_json::{Map, Value, json};
 use time::OffsetDateTime;
 
-use crate::{delivery::named_enum, message::MessageId};
+use crate::{delivery::named_enum, message::MessageId, rfc3339};
 
 /// The maximum number of problems that one process reports.
 const MAX_PER_PROCESS: usize = 100;
@@ -154,6 +154,15 @@ pub struct Problem {
     pub messages: Option<AffectedMessages>,
 }
 
+/// How one problem replaces another in the list.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Replacement {
+    /// The other problem adds nothing, so [`without_replaced`] removes it.
+    Always,
+    /// The same cause may keep the other problem from being found. If it is found, both are listed.
+    Sometimes,
+}
+
 /// A component that reports problems which only its own process can see. The process's periodic heartbeat in the
 /// database shares them with the other processes, without [`Problem::messages`].
 pub trait ProblemSource: Send + Sync {
@@ -195,6 +204,25 @@ pub(crate) fn merge(problems: impl IntoIterator<Item = Problem>) -> Vec<Problem>
     let mut merged: Vec<Problem> = by_key.into_values().collect();
     merged.sort_by_key(|problem| (problem.severity, problem.code));
     merged
+}
+
+/// Returns the problems that no other one of them makes redundant.
+pub(crate) fn without_replaced(problems: &[Problem]) -> Vec<Problem> {
+    let is_replaced = |other: &Problem| problems.iter().any(|one| one.replacement(other) == Some(Replacement::Always));
+    problems.iter().filter(|problem| !is_replaced(problem)).cloned().collect()
+}
+
+/// The fields that a problem has wherever it is shown as JSON. Anybody may see them; callers add the texts that only
+/// their readers may see. The code is text, because a command may get it from a newer server.
+pub(crate) fn json_object<'a>(
+    code: &str,
+    severity: &str,
+    subject: impl IntoIterator<Item = (&'a str, String)>,
+    since: Option<&str>,
+    summary: &str,
+) -> Value {
+    let subject: Map<String, Value> = subject.into_iter().map(|(name, text)| (name.to_owned(), text.into())).collect();
+    json!({ "code": code, "severity": severity, "subject": subject, "since": since, "summary": summary })
 }
 
 impl ProblemCode {
@@ -285,34 +313,53 @@ impl Problem {
     /// Whether this problem can take the place of `other` in the problem list. While this problem is listed, `other`
     /// may be missing from the list although it has not ended.
     pub(crate) fn supersedes(&self, other: &Self) -> bool {
+        self.replacement(other).is_some()
+    }
+
+    /// How this problem replaces `other`, if it does.
+    fn replacement(&self, other: &Self) -> Option<Replacement> {
         use ProblemCode as Code;
+        use Replacement::{Always, Sometimes};
         let (subject, other_subject) = (&self.subject, &other.subject);
-        match (self.code, other.code) {
+        let is_same_provider = subject.provider == other_subject.provider;
+        let (replacement, applies) = match (self.code, other.code) {
             (Code::NothingSent, Code::NothingSent | Code::NoSecondProvider | Code::LaneDelayed) => {
-                subject.chain.is_none() || subject.chain == other_subject.chain
+                (Sometimes, subject.chain.is_none() || subject.chain == other_subject.chain)
             }
             // `NothingSent` without a chain can mean that no dispatcher runs. Nothing calls or tests the providers
             // then, so their problems are not seen.
             (Code::NothingSent, Code::ProviderFailing | Code::ProviderSlow | Code::ManyAttemptsFailed) => {
-                subject.chain.is_none()
+                (Sometimes, subject.chain.is_none())
             }
-            (Code::ProviderOff, Code::ProviderFailing)
-            | (Code::ProviderOff | Code::ProviderFailing, Code::ProviderSlow | Code::ManyAttemptsFailed)
-            | (Code::LanePaused, Code::LaneDelayed) => subject == other_subject,
-            (Code::ProviderDemoted, Code::EventsMissing) => subject.provider == other_subject.provider,
-            (Code::ReceiverSlow, Code::ProviderDemoted) => subject.recipient_domain == other_subject.recipient_domain,
-            (Code::ContentStoreFailing, Code::CallsFailing) => self.severity == Severity::Critical,
-            (Code::NoPartition, Code::FewPartitions | Code::CallsFailing) | (Code::DatabaseUnavailable, _) => true,
-            _ => false,
-        }
+            (
+                Code::ProviderOff,
+                Code::ProviderFailing | Code::ProviderSlow | Code::ManyAttemptsFailed | Code::EventsMissing,
+            ) => (Always, is_same_provider),
+            (Code::ProviderFailing, Code::ProviderSlow | Code::ManyAttemptsFailed)
+            | (Code::ProviderDemoted, Code::EmailsNotDelivered) => (Sometimes, is_same_provider),
+            (Code::ProviderDemoted, Code::EventsMissing) => {
+                (Always, is_same_provider && subject.recipient_domain.is_none())
+            }
+            (Code::ReceiverSlow, Code::ProviderDemoted) => {
+                (Sometimes, subject.recipient_domain == other_subject.recipient_domain)
+            }
+            (Code::LanePaused, Code::LaneDelayed) | (Code::EmailsRefused, Code::RecentRefusals) => {
+                (Always, subject == other_subject)
+            }
+            (Code::ContentStoreFailing, Code::CallsFailing) => (Sometimes, self.severity == Severity::Critical),
+            (Code::NoPartition, Code::FewPartitions | Code::CallsFailing) | (Code::DatabaseUnavailable, _) => {
+                (Sometimes, true)
+            }
+            _ => return None,
+        };
+        applies.then_some(replacement)
     }
 
-    /// Returns a JSON object with the code, the severity and the subject. `subject_text` formats each value of the
-    /// subject. Callers add `since` and the texts that their readers may see.
-    pub(crate) fn to_json(&self, subject_text: impl Fn(&str) -> String) -> Value {
-        let subject: Map<String, Value> =
-            self.subject.fields().map(|(name, value)| (name.to_owned(), subject_text(value).into())).collect();
-        json!({ "code": self.code.as_str(), "severity": self.severity.as_str(), "subject": subject })
+    /// Returns the [`json_object`] of this problem. `text` formats the summary and each value of the subject.
+    pub(crate) fn to_json(&self, text: impl Fn(&str) -> String) -> Value {
+        let subject = self.subject.fields().map(|(name, value)| (name, text(value)));
+        let since = self.since.and_then(|since| rfc3339::seconds(since).ok());
+        json_object(self.code.as_str(), self.severity.as_str(), subject, since.as_deref(), &text(&self.summary))
     }
 
     /// The detail, followed by the reply if there is one.
@@ -362,14 +409,31 @@ mod tests {
         assert_eq!(merged, expected);
     }
 
+    fn problem(key: &str) -> Problem {
+        let mut words = key.split(' ');
+        let code = ProblemCode::parse(words.next().unwrap()).unwrap();
+        let subject = ProblemSubject::from_fields(words.filter_map(|word| word.split_once('=')));
+        Problem { subject, ..Problem::new(code, Severity::Critical, "It fails", "Look.") }
+    }
+
+    #[test]
+    fn a_problem_is_left_out_only_if_another_makes_it_redundant() {
+        for (first, second, count) in [
+            ("PROVIDER_OFF provider=p", "PROVIDER_SLOW provider=p", 1),
+            ("PROVIDER_OFF provider=p", "PROVIDER_SLOW provider=q", 2),
+            ("PROVIDER_DEMOTED provider=p", "EVENTS_MISSING provider=p", 1),
+            ("PROVIDER_DEMOTED provider=p recipient_domain=d", "EVENTS_MISSING provider=p", 2),
+            ("EMAILS_REFUSED client=shop", "RECENT_REFUSALS client=shop", 1),
+            ("EMAILS_REFUSED", "RECENT_REFUSALS client=shop", 2),
+            ("NOTHING_SENT", "PROVIDER_FAILING provider=p", 2),
+        ] {
+            let found = [problem(first), problem(second)];
+            assert_eq!(without_replaced(&found), found[..count], "{first}, {second}");
+        }
+    }
+
     #[test]
     fn a_problem_supersedes_only_those_that_it_replaces_in_the_list() {
-        let problem = |key: &str| {
-            let mut words = key.split(' ');
-            let code = ProblemCode::parse(words.next().unwrap()).unwrap();
-            let subject = ProblemSubject::from_fields(words.filter_map(|word| word.split_once('=')));
-            Problem { subject, ..Problem::new(code, Severity::Critical, "It fails", "Look.") }
-        };
         for (present, absent, expected) in [
             ("NOTHING_SENT", "NO_SECOND_PROVIDER chain=a", true),
             ("NOTHING_SENT", "NOTHING_SENT chain=a", true),

@@ -13,7 +13,10 @@ use super::{
     providers::{exit_status_of_tests, time_to_second},
     status::{enum_name, or_null},
 };
-use crate::proto::v1::{ChannelTest, ListProblemsRequest, Problem, TestAlertsRequest};
+use crate::{
+    problem::json_object,
+    proto::v1::{ChannelTest, ListProblemsRequest, Problem, TestAlertsRequest},
+};
 
 /// Show what needs attention, and what to do. Exits with 1 if there is a problem.
 #[derive(Debug, Args)]
@@ -83,17 +86,14 @@ fn severity_name(problem: &Problem) -> &'static str {
 }
 
 fn problem_json(problem: &Problem) -> Value {
-    json!({
-        "code": problem.code,
-        "severity": severity_name(problem),
-        "subject": problem.subject.iter().collect::<BTreeMap<_, _>>(),
-        "since": or_null(time_to_second(problem.since)),
-        "summary": problem.summary,
-        "detail": or_null(problem.detail.clone()),
-        "reply": or_null(problem.reply.clone()),
-        "next_step": problem.next_step,
-        "message_id": or_null(problem.message_id.clone()),
-    })
+    let subject: BTreeMap<_, _> = problem.subject.iter().map(|(name, text)| (name.as_str(), text.clone())).collect();
+    let since = Some(time_to_second(problem.since)).filter(|since| !since.is_empty());
+    let mut json = json_object(&problem.code, severity_name(problem), subject, since.as_deref(), &problem.summary);
+    json["detail"] = or_null(problem.detail.clone());
+    json["reply"] = or_null(problem.reply.clone());
+    json["next_step"] = json!(problem.next_step);
+    json["message_id"] = or_null(problem.message_id.clone());
+    json
 }
 
 fn problems_text(problems: &[Problem]) -> String {

@@ -11,7 +11,7 @@ use super::{
     Notice,
     wording::{Entry, Installation, TEST_TEXT, clean, entries},
 };
-use crate::{config::WebhookFormat, rfc3339};
+use crate::config::WebhookFormat;
 
 /// The maximum length of a text. ntfy refuses 4,096 bytes, or makes an attachment of them. The others take more.
 const MAX_TEXT_BYTES: usize = 4_000;
@@ -39,11 +39,8 @@ pub(super) fn payload(notice: &Notice, installation: &Installation) -> Value {
 }
 
 fn fields(entry: &Entry<'_>) -> Value {
-    let problem = entry.problem;
-    let mut json = problem.to_json(clean);
+    let mut json = entry.problem.to_json(clean);
     json["state"] = json!(entry.state.as_str());
-    json["since"] = json!(problem.since.and_then(|since| rfc3339::exact(since).ok()));
-    json["summary"] = json!(entry.summary);
     json["detail"] = json!(entry.detail);
     json["next_step"] = json!(entry.next_step);
     json

@@ -17,10 +17,7 @@ use futures_util::{FutureExt as _, future::BoxFuture};
 use serde_json::{Value, json};
 use tokio::{sync::Mutex, time::Instant};
 
-use crate::{
-    problem::{Problem, Severity},
-    rfc3339,
-};
+use crate::problem::{Problem, Severity};
 
 /// How long an answer is reused.
 const MAX_AGE: Duration = Duration::from_secs(5);
@@ -73,7 +70,8 @@ impl Answer {
     fn new(problems: &[Problem]) -> Self {
         let is_critical = problems.iter().any(|problem| problem.severity == Severity::Critical);
         let status = if is_critical { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::OK };
-        let json = json!({ "problems": problems.iter().map(public_json).collect::<Value>() });
+        let json =
+            json!({ "problems": problems.iter().map(|problem| problem.to_json(str::to_owned)).collect::<Value>() });
         Self { made_at: Instant::now(), status, json: format!("{json:#}\n").into() }
     }
 
@@ -81,13 +79,6 @@ impl Answer {
         let headers = [(CONTENT_TYPE, "application/json"), (CACHE_CONTROL, "no-store")];
         (self.status, headers, self.json.clone()).into_response()
     }
-}
-
-fn public_json(problem: &Problem) -> Value {
-    let mut json = problem.to_json(str::to_owned);
-    json["since"] = json!(problem.since.and_then(|since| rfc3339::seconds(since).ok()));
-    json["summary"] = json!(problem.summary);
-    json
 }
 
 #[cfg(test)]

@@ -53,10 +53,7 @@ pub(super) fn find(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
 /// messages to the chain's problem instead. Otherwise one outage would keep adding problems while it lasts.
 pub(super) fn merge_delayed_lanes(problems: &mut [Problem], lanes: &mut Vec<Problem>) {
     for stopped in problems.iter_mut().filter(|problem| problem.code == ProblemCode::NothingSent) {
-        let chain = &stopped.subject.chain;
-        let delayed_lanes = lanes.extract_if(.., |lane| {
-            lane.code == ProblemCode::LaneDelayed && (chain.is_none() || *chain == lane.subject.chain)
-        });
+        let delayed_lanes = lanes.extract_if(.., |lane| stopped.supersedes(lane));
         let waiting: u64 = delayed_lanes.filter_map(|lane| lane.messages).map(|messages| messages.count).sum();
         if waiting > 0 {
             stopped.detail += &format!(" {} waiting in delayed lanes.", wording::count(waiting, "message"));

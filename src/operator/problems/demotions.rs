@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use super::{ReadError, Snapshot, command, filter_time};
 use crate::{
     delivery::{EventCause, ProviderName},
-    operator::{Availability, Error, Operator, ProviderView, TrafficEffect},
+    operator::{Error, Operator, ProviderView, TrafficEffect},
     problem::{self, AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
     provider_health::{Demotion, DemotionReason, DemotionStrength},
     store::{DeliveryFilter, EndedDemotion, Filter, LastProvider, ListQuery},
@@ -65,14 +65,11 @@ pub(super) fn current(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> 
     problems
 }
 
-/// Returns a problem for each provider that takes emails and reports on none, unless a demotion says so already.
+/// Returns a problem for each provider that takes emails and reports on none.
 pub(super) fn missing_events(snapshot: &Snapshot) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for ProviderView { provider, .. } in snapshot.providers.iter().filter(|view| view.state != Availability::Off) {
+    for ProviderView { provider, .. } in &snapshot.providers {
         let Some(since) = provider.watch.events_missing_since else { continue };
-        if provider.demotions.iter().any(|demotion| demotion.scope.recipient_domain.is_none()) {
-            continue;
-        }
         let name = &provider.name;
         let (detail, next_step) = if provider.watch.posts_refused_at.is_some_and(|at| at >= since) {
             (REFUSED_POSTS, REPAIR_WEBHOOK)

@@ -4,7 +4,7 @@
 //! To add a problem, give it a [`ProblemCode`], and detect it in the submodule for its topic. If only one process can
 //! see the problem, detect it in a [`ProblemSource`](crate::problem::ProblemSource) instead. Make it critical only if
 //! email is not being accepted, sent or delivered at present: a single message or a past failure must not page anybody.
-//! If it replaces another problem, add the pair to [`Problem::supersedes`].
+//! If it replaces another problem, add the pair to `Problem::replacement`.
 
 mod alert_channels;
 mod chains;
@@ -29,7 +29,7 @@ use tokio::time::timeout;
 
 use super::{Operator, ProviderView};
 use crate::{
-    problem::{AffectedMessages, Problem, ProblemCode, merge},
+    problem::{AffectedMessages, Problem, ProblemCode, merge, without_replaced},
     rfc3339,
     store::{Dispatchers, LaneDue, LastProvider},
 };
@@ -81,7 +81,7 @@ impl Operator {
         problems.sort_by_key(|problem| (problem.severity, problem.code));
         let mut keys = HashSet::new();
         problems.retain(|problem| keys.insert(problem.key()));
-        problems
+        without_replaced(&problems)
     }
 
     /// Adds the problems found in the database. On failure, returns a problem that says why the list is incomplete, and
@@ -152,8 +152,7 @@ impl Operator {
         problems.extend(suppressions::find(self).await?);
         problems.extend(alert_channels::find(self).await?);
         problems.extend(demotions::ended(self, &snapshot).await?);
-        let refusals = refusals::find(store.outbox.refused_emails(), snapshot.now, problems).await?;
-        problems.extend(refusals);
+        problems.extend(refusals::find(store.outbox.refused_emails(), snapshot.now).await?);
         Ok(())
     }
 }

@@ -76,7 +76,7 @@ pub(super) fn slow_or_failing_often(snapshot: &Snapshot, backlog: &Backlog, last
     let mut problems = Vec::new();
     for view in &snapshot.providers {
         let name = &view.provider.name;
-        let slow_since = slow_since(name, last_hour).filter(|_| view.state != Availability::Off);
+        let slow_since = slow_since(name, last_hour);
         // If no dispatcher is running, calls that seem to be in progress belong to a process that has died. They say
         // nothing about their provider.
         let calls = backlog.calls.get(name).filter(|_| snapshot.has_dispatcher);

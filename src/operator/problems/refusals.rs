@@ -13,19 +13,12 @@ use crate::{
 /// How long a refusal is listed. An operator has no way to dismiss it.
 const MAX_AGE: Duration = Duration::DAY;
 
-/// Returns a problem for each such client, unless `listed` already says that its emails are being refused.
-pub(super) async fn find(
-    emails: &RefusedEmails,
-    now: OffsetDateTime,
-    listed: &[Problem],
-) -> Result<Vec<Problem>, StoreError> {
+/// Returns a problem for each such client.
+pub(super) async fn find(emails: &RefusedEmails, now: OffsetDateTime) -> Result<Vec<Problem>, StoreError> {
     let refusals = emails.newest(now - MAX_AGE).await?;
     let mut latest = BTreeMap::new();
     for refusal in refusals.iter().filter(|refusal| may_be_lost(refusal)) {
         latest.entry(&refusal.client).or_insert(refusal);
-    }
-    for problem in listed.iter().filter(|problem| problem.code == ProblemCode::EmailsRefused) {
-        latest.retain(|client, _| problem.subject.client.as_ref() != Some(*client));
     }
     Ok(latest.into_values().map(problem).collect())
 }
