@@ -58,6 +58,43 @@ async fn problems(web: &WebPort) -> (u16, Vec<String>) {
     (status, problems.iter().map(|problem| problem["code"].as_str().expect("a code").to_owned()).collect())
 }
 
+/// Whether the exported list is complete, and its series as `severity code provider`.
+async fn exported_problems(web: &WebPort) -> (bool, Vec<String>) {
+    let metrics = web.metrics().await;
+    let is_complete = metrics.series("postrider_problem_list_complete").iter().any(|(_, value)| *value > 0.0);
+    let series = metrics.series("postrider_problems").into_iter();
+    let series = series.map(|(labels, _)| format!("{} {} {}", labels["severity"], labels["code"], labels["provider"]));
+    let mut series: Vec<String> = series.collect();
+    series.sort();
+    (is_complete, series)
+}
+
+#[tokio::test]
+async fn a_process_of_any_role_exports_the_problems_while_they_last() {
+    let (database, gateway) = (Database::new().await, gateway().await);
+    let often = || setup(&gateway).set("retention.interval", "1s");
+    let api = Process::start(&database, &often()).await;
+    let dispatcher = Process::start(&database, &often().set("process.roles", vec!["dispatch"])).await;
+    let ports = [port(&api).await, port(&dispatcher).await];
+
+    let stopped = ["critical NOTHING_SENT ", "critical PROVIDER_OFF gateway"].map(str::to_owned).to_vec();
+    for (mode, series) in [(ProviderMode::Off, stopped), (ProviderMode::On, Vec::new())] {
+        api.set_provider_mode("gateway", mode).await.expect("the mode is set");
+        let expected = (true, series);
+        for web in &ports {
+            until("the list is exported", || async { exported_problems(web).await == expected }).await;
+        }
+    }
+
+    database.execute("alter table postrider.lane rename to hidden_lane").await;
+    let incomplete = |(is_complete, series): (bool, Vec<String>)| {
+        !is_complete && series.iter().any(|series| series == "warning LIST_INCOMPLETE ")
+    };
+    until("the list is incomplete", || async { incomplete(exported_problems(&ports[0]).await) }).await;
+    database.execute("alter table postrider.hidden_lane rename to lane").await;
+    tokio::join!(api.finish(), dispatcher.finish());
+}
+
 #[tokio::test]
 async fn a_process_of_any_role_tells_a_monitor_of_a_critical_problem() {
     let (database, gateway) = (Database::new().await, gateway().await);

@@ -7,14 +7,14 @@
 
 use std::{sync::Arc, time::Duration};
 
-use futures_util::TryFutureExt as _;
+use futures_util::{TryFutureExt as _, future::join};
 use time::OffsetDateTime;
 use tokio::{
     sync::{Notify, watch},
     time::timeout,
 };
 
-use super::{faults::JobFailures, problem_sources::SweepFailures, readiness::MIN_DAYS_AHEAD};
+use super::{faults::JobFailures, problem_metrics, problem_sources::SweepFailures, readiness::MIN_DAYS_AHEAD};
 use crate::{
     config::{Events, Reloadable, Retention, Role, Roles, SentContent, Settings},
     operator::{Operator, resending_clients},
@@ -71,11 +71,14 @@ pub(super) struct Maintenance {
 impl Maintenance {
     /// Runs until dropped. Every process may run it at the same time.
     pub(super) async fn run(self, operator: Operator) {
+        let list_problems = problem_metrics::run(&operator, self.retention.interval.min(COUNT_INTERVAL));
+        let jobs_of_every_role = join(self.watch_partitions(), list_problems);
         if !self.roles.has(Role::Maintain) {
-            return self.watch_partitions().await;
+            jobs_of_every_role.await;
+            return;
         }
         tokio::join!(
-            self.watch_partitions(),
+            jobs_of_every_role,
             self.run_retention(),
             self.remove_content(),
             self.resend_blocked(&operator),

@@ -11,6 +11,7 @@ mod connections;
 mod event_listener;
 mod faults;
 mod maintenance;
+mod problem_metrics;
 mod problem_sources;
 mod providers;
 mod readiness;

@@ -59,6 +59,7 @@ pub(crate) use metrics::{
 };
 pub(crate) use metrics::{CheckGauges, observe_checks};
 pub use metrics::{OutboxGauges, count_failover, metrics_text};
+pub(crate) use metrics::{ProblemGauges, ProblemLabels, observe_problems};
 pub(crate) use metrics::{
     SourceGauges, count_source_refusal, count_unsigned_requests, init_source_refusal_counters, observe_sources,
 };

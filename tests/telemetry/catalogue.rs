@@ -72,6 +72,7 @@ async fn after_traffic() -> (Traffic, Metrics) {
     until("unreported messages are counted", || async { has_unreported(traffic.web.metrics().await) }).await;
     let has_worked = || async { is_given("postrider_provider_success_age_seconds", &traffic.web.metrics().await) };
     until("a provider has worked", has_worked).await;
+    until("problems are listed", || async { is_given("postrider_problems", &traffic.web.metrics().await) }).await;
     let metrics = traffic.web.metrics().await;
     (traffic, metrics)
 }

@@ -1,19 +1,20 @@
 //! Debian's Prometheus, with the alerts of `deploy` and a running service.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs,
     process::{Command, Stdio},
 };
 
 use postrider::problem::ProblemCode;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::{process::Child, time::Instant};
 
 use super::traffic::Traffic;
 use crate::support::{
     caller::{PATIENCE, until},
+    documents::read,
     installed::{installed, repository},
 };
 
@@ -60,58 +61,56 @@ impl Prometheus {
     }
 }
 
+fn promtool(arguments: [&str; 3]) {
+    let mut command = Command::new(installed("/usr/bin/promtool"));
+    let output = command.args(arguments).current_dir("deploy/prometheus").output().unwrap();
+    let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{arguments:?}: {text}");
+}
+
 #[test]
 #[ignore = "needs prometheus"]
 fn the_alerts_are_valid_and_fire_when_they_should() {
-    for arguments in [["check", "config", "prometheus.yml"], ["test", "rules", "alerts_test.yml"]] {
-        let told = Command::new(installed("/usr/bin/promtool"))
-            .args(arguments)
-            .current_dir("deploy/prometheus")
-            .output()
-            .unwrap();
-        let words = String::from_utf8_lossy(&told.stdout) + String::from_utf8_lossy(&told.stderr);
-        assert!(told.status.success(), "{arguments:?}: {words}");
+    promtool(["check", "config", "prometheus.yml"]);
+    promtool(["test", "rules", "alerts_test.yml"]);
+}
+
+#[test]
+fn the_runbook_has_a_section_for_each_problem_and_each_alert_and_no_other() {
+    let runbook = read("deploy/runbook.md");
+    let headings = runbook.lines().filter_map(|line| line.strip_prefix("## ").or(line.strip_prefix("### ")));
+    let sections: BTreeSet<String> = headings.map(str::to_lowercase).collect();
+
+    let mut expected = BTreeSet::from(ProblemCode::ALL.map(|code| code.as_str().to_lowercase()));
+    for rule in read("deploy/prometheus/alerts.yml").split("- alert: ").skip(1) {
+        let (_, rest) = rule.split_once("/runbook.md#").expect("a link to the runbook");
+        // A template stands for the code of a problem.
+        expected.extend(rest.lines().next().filter(|anchor| !anchor.starts_with("{{")).map(str::to_owned));
     }
+    assert_eq!(sections, expected);
 }
 
 #[test]
-fn the_runbook_has_a_section_for_each_alert_and_no_other() {
-    let names = |file: &str, begins: &str| -> Vec<String> {
-        let text = fs::read_to_string(file).unwrap();
-        let mut names: Vec<String> =
-            text.lines().filter_map(|line| line.trim_start().strip_prefix(begins).map(str::to_owned)).collect();
-        names.sort();
-        names
-    };
-    let alerts = names("deploy/prometheus/alerts.yml", "- alert: ");
-    assert!(alerts.len() > 15, "{alerts:?}");
-    assert_eq!(names("deploy/runbook.md", "## "), alerts);
-}
-
-/// The problems that tell the same as each critical rule. A rule without any is one that only an outside monitor can see.
-const CRITICAL_RULES: [(&str, &[ProblemCode]); 11] = [
-    // No process is left to tell. An uptime monitor gets no answer from `/problems`.
-    ("PostriderDown", &[]),
-    ("PostriderDatabaseAway", &[ProblemCode::DatabaseUnavailable]),
-    ("PostriderDatabaseTakesNoMail", &[ProblemCode::DatabaseUnavailable, ProblemCode::NoPartition]),
-    ("PostriderCallsFail", &[ProblemCode::CallsFailing]),
-    ("PostriderMailLate", &[ProblemCode::LaneDelayed, ProblemCode::NothingSent]),
-    ("PostriderNoDispatcher", &[ProblemCode::NothingSent]),
-    ("PostriderProviderDemoted", &[ProblemCode::ProviderDemoted]),
-    ("PostriderLastDay", &[ProblemCode::FewPartitions]),
-    ("PostriderContentNotRead", &[ProblemCode::ContentStoreFailing]),
-    ("PostriderSlotBroken", &[ProblemCode::SqlIntakeFailing]),
-    ("PostriderSourceNotRead", &[ProblemCode::SqlIntakeFailing]),
-];
-
-#[test]
-fn each_critical_rule_has_a_problem_or_needs_an_outside_monitor() {
-    let text = fs::read_to_string("deploy/prometheus/alerts.yml").unwrap();
-    let critical = text.split("- alert: ").filter(|rule| rule.contains("severity: critical"));
-    let names: Vec<&str> = critical.map(|rule| rule.lines().next().unwrap()).collect();
-    assert_eq!(names, CRITICAL_RULES.map(|(name, _)| name));
-    let outside: Vec<&str> = CRITICAL_RULES.iter().filter(|(_, codes)| codes.is_empty()).map(|rule| rule.0).collect();
-    assert_eq!(outside, ["PostriderDown"]);
+#[ignore = "needs prometheus"]
+fn every_problem_fires_one_alert_of_its_severity() {
+    let mut tests = Vec::new();
+    for code in ProblemCode::ALL.map(ProblemCode::as_str) {
+        for severity in ["critical", "warning"] {
+            let series = format!(r#"postrider_problems{{job="postrider", code="{code}", severity="{severity}"}}"#);
+            let firing = format!(r#"count(ALERTS{{alertstate="firing", code="{code}", severity="{severity}"}})"#);
+            tests.push(json!({
+                "name": format!("{severity} {code}"),
+                "interval": "5m",
+                "input_series": [{ "series": series, "values": "1x60" }],
+                "promql_expr_test": [{ "expr": firing, "eval_time": "5h", "exp_samples": [{ "value": 1 }] }],
+            }));
+        }
+    }
+    let rules = repository("deploy/prometheus/alerts.yml");
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, json!({ "rule_files": [rules], "evaluation_interval": "5m", "tests": tests }).to_string())
+        .unwrap();
+    promtool(["test", "rules", file.path().to_str().unwrap()]);
 }
 
 /// Every query of the dashboards, by where it stands, with the labels that its legend shows.
@@ -152,9 +151,6 @@ async fn every_query_of_the_dashboards_gives_data_and_an_alert_fires() {
     // Messages on the express path are never claimed.
     let traffic = Traffic::with_content_store(|setup| setup.set("dispatch.express", false)).await;
     let prometheus = Prometheus::start(traffic.web.url.trim_start_matches("http://")).await;
-    // An alert on growth needs an earlier value.
-    let before = r#"postrider_outbox_messages{status="FAILED_OUTCOME_UNKNOWN"} == 0"#;
-    until("it has been scraped", || async { !prometheus.query(before).await.is_empty() }).await;
 
     let (mut open, deadline) = (queries(), Instant::now() + PATIENCE);
     assert!(open.len() > 50);
@@ -175,8 +171,8 @@ async fn every_query_of_the_dashboards_gives_data_and_an_alert_fires() {
         }
         assert!(Instant::now() < deadline, "no data: {open:#?}");
     }
-    let firing = prometheus.query(r#"ALERTS{alertname="PostriderMessagesHeld", alertstate="firing"}"#).await;
-    assert_eq!(firing.len(), 1, "a message needs manual action");
+    let held = r#"ALERTS{alertname="PostriderMessagesHeld", alertstate="firing"}"#;
+    until("a message needs manual action", || async { !prometheus.query(held).await.is_empty() }).await;
     traffic.service.kill().await;
 }
 

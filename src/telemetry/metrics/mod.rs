@@ -16,6 +16,7 @@ mod delivery;
 mod events;
 mod intake;
 mod outbox;
+mod problems;
 mod settings;
 mod webhooks;
 
@@ -52,6 +53,7 @@ pub(crate) use intake::{
 };
 pub use outbox::OutboxGauges;
 pub(crate) use outbox::{PoolUsage, UnreportedMessages, observe_connections, observe_database, record_statement};
+pub(crate) use problems::{ProblemGauges, ProblemLabels, observe_problems};
 pub(crate) use settings::{count_reload, observe_reloads, record_provider_added, record_provider_removed};
 pub(crate) use webhooks::{WebhookBacklog, WebhookGauges, count_webhook_attempts};
 

@@ -9,7 +9,7 @@ use opentelemetry::{KeyValue, metrics::Counter};
 use parking_lot::Mutex;
 use prometheus::proto::{LabelPair, MetricFamily};
 
-use super::{counter, gauge};
+use super::{counter, gauge, problems};
 use crate::delivery::ProviderName;
 
 static RELOADS: LazyLock<Counter<u64>> =
@@ -49,7 +49,10 @@ pub(super) fn drop_removed_providers(families: &mut Vec<MetricFamily>) {
     // The label `by` names a provider too: the one that accepted a message in a failover.
     let is_removed = |label: &LabelPair| matches!(label.name(), "provider" | "by") && removed.contains(label.value());
     families.retain_mut(|family| {
-        family.mut_metric().retain(|series| !series.get_label().iter().any(is_removed));
+        // A removed provider can leave problems behind, such as failed messages.
+        if family.name() != problems::EXPORTED_NAME {
+            family.mut_metric().retain(|series| !series.get_label().iter().any(is_removed));
+        }
         !family.get_metric().is_empty()
     });
 }

@@ -1,0 +1,85 @@
+//! Keeps the list of problems up to date for metrics.
+//!
+//! An export never waits for the database: it gets the last list, and asks for the next one. So a process whose metrics
+//! nobody collects reads no list.
+
+use std::{sync::Arc, time::Duration};
+
+use parking_lot::Mutex;
+use tokio::{
+    sync::Notify,
+    time::{Instant, sleep},
+};
+
+use crate::{
+    operator::Operator,
+    problem::{Problem, ProblemCode},
+    telemetry::{self, ProblemGauges, ProblemLabels},
+};
+
+/// An older list is not exported. Prometheus, too, drops a sample at this age.
+const MAX_AGE: Duration = Duration::from_mins(5);
+
+/// Runs until dropped. It waits at least `interval` between two lists.
+pub(super) async fn run(operator: &Operator, interval: Duration) {
+    let last = Arc::new(Mutex::new((Instant::now(), ProblemGauges::default())));
+    let wanted = Arc::new(Notify::new());
+    let (exported, request) = (last.clone(), wanted.clone());
+    telemetry::observe_problems(move || {
+        request.notify_one();
+        let (read_at, gauges) = exported.lock().clone();
+        if read_at.elapsed() < MAX_AGE { gauges } else { ProblemGauges::default() }
+    });
+    loop {
+        wanted.notified().await;
+        let problems = Box::pin(operator.problems()).await;
+        *last.lock() = (Instant::now(), gauges(&problems));
+        sleep(interval).await;
+    }
+}
+
+fn gauges(problems: &[Problem]) -> ProblemGauges {
+    let is_complete = !problems.iter().any(|problem| problem.code.makes_list_incomplete());
+    let mut gauges = ProblemGauges { is_complete, ..ProblemGauges::default() };
+    for problem in problems {
+        *gauges.counts.entry(labels(problem)).or_default() += 1;
+    }
+    gauges
+}
+
+/// Leaves out what has no limit of values: domains, which anybody can choose, and the end time of a demotion.
+fn labels(problem: &Problem) -> ProblemLabels {
+    let subject = &problem.subject;
+    let name = subject.name.clone().filter(|_| problem.code != ProblemCode::EmailsNotDelivered);
+    [
+        ("severity", problem.severity.as_str().to_lowercase()),
+        ("code", problem.code.as_str().to_owned()),
+        ("provider", subject.provider.clone().unwrap_or_default()),
+        ("chain", subject.chain.clone().unwrap_or_default()),
+        ("client", subject.client.clone().unwrap_or_default()),
+        ("priority", subject.priority.clone().unwrap_or_default()),
+        ("status", subject.status.clone().unwrap_or_default()),
+        ("name", name.unwrap_or_default()),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::problem::{ProblemSubject, Severity};
+
+    #[test]
+    fn domains_and_times_make_no_series() {
+        let problem = |index: u32| Problem {
+            subject: ProblemSubject {
+                recipient_domain: Some(format!("to-{index}.example")),
+                sender_domain: Some(format!("from-{index}.example")),
+                name: Some(index.to_string()),
+                ..ProblemSubject::provider("relay")
+            },
+            ..Problem::new(ProblemCode::EmailsNotDelivered, Severity::Warning, "They are lost", "Look.")
+        };
+        let problems: Vec<Problem> = (0..50).map(problem).collect();
+        assert_eq!(Vec::from_iter(gauges(&problems).counts.into_values()), [50]);
+    }
+}
