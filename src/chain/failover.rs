@@ -276,11 +276,22 @@ impl FailoverRound {
                 |attempt: &Attempt| attempt.used_provider(provider.name()) && attempt.outcome.is_unconfirmed_refusal();
             refusals.extend(self.round.attempts.iter().rposition(is_refusal).map(|index| (provider, index)));
         }
-        for &(provider, index) in &refusals {
+        let is_only_refusal = refusals.len() == 1;
+        for (provider, index) in refusals {
+            let is_taken =
+                |later: &Attempt| later.has_class(OutcomeClass::Accepted) && !later.used_provider(provider.name());
+            let has_failed_over = is_only_refusal && self.round.attempts[index..].iter().any(is_taken);
             let attempt = &mut self.round.attempts[index];
-            attempt.outcome =
-                provider.health.judge_refusal(&self.offer.message, attempt.outcome.clone(), refusals.len());
-            self.offer.attempt_log.after_judgment(attempt);
+            for (_, verdict) in &mut attempt.outcome.verdicts {
+                verdict.is_unconfirmed = false;
+            }
+            let judgment = provider.health.judge_refusal(&self.offer.message, attempt.outcome.clone(), has_failed_over);
+            // Operators see what may be a fault of the account, even before it is believed.
+            let is_believed = judgment.outcome.signal != ProviderSignal::Refusing;
+            if is_believed || (is_only_refusal && !judgment.is_message_specific) {
+                self.offer.attempt_log.after_judgment(attempt);
+            }
+            attempt.outcome = judgment.outcome;
         }
     }
 

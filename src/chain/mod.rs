@@ -206,7 +206,7 @@ pub trait AttemptLog: Send + Sync {
     /// Called after each attempt, with all finished attempts of this round.
     fn after_attempt(&self, finished: &[Attempt]);
 
-    /// Called at the end of the round for each attempt that was an unconfirmed refusal, with its final outcome.
+    /// Called at the end of the round for each unconfirmed refusal that counts as a failure of its provider.
     fn after_judgment(&self, _attempt: &Attempt) {}
 
     /// Records the message as the trial of a demoted provider. `scope` identifies the demotion by the emails that it

@@ -2,7 +2,7 @@
 //! How the provider treats other messages shows which it is.
 
 use std::{
-    collections::VecDeque,
+    collections::{BTreeSet, VecDeque},
     hash::{DefaultHasher, Hash, Hasher},
 };
 
@@ -22,13 +22,19 @@ const MAX_REMEMBERED: usize = 1000;
 pub(super) struct UnclearRefusals {
     /// The messages that were refused since the provider last accepted one. The cause is not known yet.
     undecided: VecDeque<MessageId>,
-    /// The refused emails that count toward [`MISCONFIGURED_THRESHOLD`], one for each [`similarity_hash`].
+    /// The refused emails that count toward [`MISCONFIGURED_THRESHOLD`], one for each hash.
     streak: VecDeque<RefusedEmail>,
     /// Messages that the provider refused, after which it accepted others. The cause therefore lies in the refused
     /// messages.
     message_specific: VecDeque<MessageId>,
-    /// The messages whose last unconfirmed refusal was believed.
-    believed: VecDeque<MessageId>,
+}
+
+/// The decision about an unconfirmed refusal.
+pub(in crate::chain) struct Judgment {
+    /// It has the signal `Refusing` unless the refusal is believed.
+    pub(in crate::chain) outcome: Outcome,
+    /// Whether the provider has accepted other messages since it first refused this one.
+    pub(in crate::chain) is_message_specific: bool,
 }
 
 #[derive(Debug)]
@@ -52,12 +58,7 @@ impl UnclearRefusals {
         if self.message_specific.contains(&message.id) {
             return scope_to_message(outcome);
         }
-        if !self.undecided.contains(&message.id) {
-            self.undecided.push_back(message.id);
-        }
-        if self.undecided.len() > MAX_REMEMBERED {
-            self.undecided.pop_front();
-        }
+        self.add_undecided(message.id);
 
         // A sandbox (a restricted account at the provider) refuses only the recipients that are not approved, and still
         // sends to others. So its refusal does not show that the account is misconfigured.
@@ -78,30 +79,28 @@ impl UnclearRefusals {
         }
     }
 
-    /// Decides about a refusal that blames us in words that may be a receiver's. If it has followed the message to
-    /// several `providers`, it is ambiguous: it keeps its signal only after enough refusals of different emails.
-    pub(super) fn judge(&mut self, message: &Message, mut outcome: Outcome, providers: usize) -> Outcome {
-        for (_, verdict) in &mut outcome.verdicts {
-            verdict.is_unconfirmed = false;
-        }
-        if providers == 1 && self.believes(message.id) {
-            return outcome;
-        }
-        let signal = outcome.signal;
-        let outcome = self.classify(message, Outcome { signal: ProviderSignal::Refusing, ..outcome });
-        if outcome.signal == ProviderSignal::Refusing { outcome } else { Outcome { signal, ..outcome } }
+    /// Decides about a refusal that blames us in words that may be a receiver's. It is believed if another provider
+    /// took the message, so that no email has to wait, or after enough refusals of different recipients in a row.
+    pub(super) fn judge(&mut self, message: &Message, outcome: Outcome, has_failed_over: bool) -> Judgment {
+        let is_message_specific = self.message_specific.contains(&message.id);
+        // While the provider accepts nothing, the account may be at fault after all. No round is used up then.
+        let counts_as_round = is_message_specific && !self.undecided.contains(&message.id);
+        self.add_undecided(message.id);
+
+        let is_believed = !is_message_specific
+            && (has_failed_over || self.is_about_account(recipients_hash(&message.email, &outcome)));
+        let outcome = if is_believed { outcome } else { Outcome { signal: ProviderSignal::Refusing, ..outcome } };
+        let outcome = if counts_as_round { scope_to_message(outcome) } else { outcome };
+        Judgment { outcome, is_message_specific }
     }
 
-    /// Whether to believe a refusal that only this provider gave. The same message is not believed twice in a row, so
-    /// that other messages are tried before it causes the next cooldown.
-    fn believes(&mut self, message: MessageId) -> bool {
-        if self.message_specific.contains(&message) || self.believed.contains(&message) {
-            self.believed.retain(|believed| *believed != message);
-            return false;
+    fn add_undecided(&mut self, message: MessageId) {
+        if !self.undecided.contains(&message) {
+            self.undecided.push_back(message);
         }
-        self.believed.push_front(message);
-        self.believed.truncate(MAX_REMEMBERED);
-        true
+        if self.undecided.len() > MAX_REMEMBERED {
+            self.undecided.pop_front();
+        }
     }
 
     /// Forgets the current streak of refusals, because an operator has re-enabled the provider.
@@ -156,6 +155,16 @@ fn similarity_hash(email: &Email, outcome: &Outcome) -> u64 {
     } else {
         named_recipients.hash(&mut hasher);
     }
+    hasher.finish()
+}
+
+/// A hash of the recipients whose refusal blames us. Any number of emails to them count as one.
+fn recipients_hash(email: &Email, outcome: &Outcome) -> u64 {
+    let refused = outcome.verdicts.iter().filter(|(_, verdict)| !verdict.class.counts_as_round());
+    let mailboxes = refused.filter_map(|(index, _)| email.recipient(*index));
+    let recipients: BTreeSet<String> = mailboxes.map(|mailbox| mailbox.address.key()).collect();
+    let mut hasher = DefaultHasher::new();
+    recipients.hash(&mut hasher);
     hasher.finish()
 }
 
@@ -249,21 +258,20 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn words_that_may_be_a_receivers_do_not_stop_the_only_provider_again_and_again() {
+    async fn words_that_may_be_a_receivers_use_up_a_round_only_after_another_email_was_accepted() {
         let test = TestChain::with_names(["a"]);
         let verdict = Verdict::new(OutcomeClass::QuotaUsedUp, OutcomeScope::Account, "550", "");
         let verdict = Verdict { is_unconfirmed: true, ..verdict };
         let outcome = Outcome::uniform(&[RecipientIndex(0)], &verdict, ProviderSignal::Cooldown { retry_after: None });
         let bad = distinct_offer();
-        for (is_believed, counts) in [(true, false), (false, false), (false, true), (false, true)] {
-            test.mock("a").will([MockAnswer::Exactly(outcome.clone())]);
-            let round = test.send(bad.clone()).await;
-            assert_eq!((round.block_reason.is_some(), round.counts()), (is_believed, counts));
-            if is_believed {
-                advance(Duration::from_secs(300)).await;
-            } else {
+        for (follows_acceptance, counts) in [(false, false), (false, false), (true, true), (false, false), (true, true)]
+        {
+            if follows_acceptance {
                 assert_eq!(summary(&test.send(distinct_offer()).await), "a:ACCEPTED");
             }
+            test.mock("a").will([MockAnswer::Exactly(outcome.clone())]);
+            let round = test.send(bad.clone()).await;
+            assert_eq!((round.block_reason.is_some(), round.counts()), (false, counts));
         }
     }
 

@@ -132,11 +132,7 @@ fn classify_reply(stage: Stage, reply: &Reply) -> ClassifiedReply {
     };
     let mut general = ClassifiedReply::new(classification, &reply.code_text(), &reply.text());
     // A relay that asks the receiver during the session may pass its refusal on as its own.
-    let may_be_passed_on = if reply.is_temporary() {
-        stage == Stage::Rcpt && reply.code != 421
-    } else {
-        matches!(stage, Stage::Rcpt | Stage::FinalDot)
-    };
+    let may_be_passed_on = matches!(stage, Stage::Rcpt | Stage::FinalDot);
     general.verdict.is_unconfirmed = may_be_passed_on && Blame::from(general.signal) == Blame::Certain;
     // The enhanced code x.7.1 means "delivery not authorized, message refused".
     let is_spam =

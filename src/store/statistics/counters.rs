@@ -71,7 +71,7 @@ impl StatisticsStore {
         });
     }
 
-    /// Records the final outcome of an attempt that was counted while its refusal was unconfirmed.
+    /// Records the failure of an attempt that was counted while its refusal was unconfirmed.
     pub(crate) fn record_judged_refusal(&self, message: MessageId, attempt: &Attempt) {
         let Some(provider) = &attempt.provider else { return };
         self.counters.update(minute_of(self.database.clock.now()), |minute| {

@@ -9,6 +9,7 @@ use crate::{
     chain::managed_provider::{
         circuit_breaker::{BreakerCall, CallResult},
         cooldown::{CallReport, CooldownCall},
+        unclear_refusals::Judgment,
     },
     delivery::{HealthCause, Outcome},
     message::{Message, MessageId},
@@ -109,24 +110,28 @@ impl HealthPermit {
 }
 
 impl HealthTracker {
-    /// Decides whether an unconfirmed refusal is about us, and starts its cooldown if it is. `providers` is the number
-    /// of providers that have refused the message like this in the round. Returns the outcome, adjusted to the
-    /// decision.
-    pub(in crate::chain) fn judge_refusal(&self, message: &Message, outcome: Outcome, providers: usize) -> Outcome {
+    /// Decides whether an unconfirmed refusal is about us, and starts its cooldown if it is. `has_failed_over` says
+    /// that no other provider gave such a refusal, and that one took the message.
+    pub(in crate::chain) fn judge_refusal(
+        &self,
+        message: &Message,
+        outcome: Outcome,
+        has_failed_over: bool,
+    ) -> Judgment {
         let domain = message.email.from.address.domain().to_owned();
         let mut state = self.shared.state.lock();
         if state.unconfirmed_refusals.len() > MAX_SENDER_DOMAINS {
             state.unconfirmed_refusals.clear();
         }
         let refusals = state.unconfirmed_refusals.entry(domain.clone()).or_default();
-        let outcome = refusals.judge(message, outcome, providers);
+        let judgment = refusals.judge(message, outcome, has_failed_over);
         let call = state.cooldowns.past_call();
         drop(state);
 
-        let report = CallReport::from_outcome(&outcome, &self.shared.settings, self.shared.context.random);
+        let report = CallReport::from_outcome(&judgment.outcome, &self.shared.settings, self.shared.context.random);
         let mut permit = HealthPermit { health: self.clone(), domain, breaker: None, cooldowns: Some(call) };
-        permit.report(CallResult::Neutral, Some(report), outcome.health_cause());
-        outcome
+        permit.report(CallResult::Neutral, Some(report), judgment.outcome.health_cause());
+        judgment
     }
 }
 
