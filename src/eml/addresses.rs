@@ -42,7 +42,7 @@ pub(super) fn entries(mut list: &[u8]) -> impl Iterator<Item = Entry> {
     all.filter(|entry| !entry.is_empty())
 }
 
-/// Rewrites the address headers in which an address is inside an encoded word, or a name has a comma and no quotes.
+/// Rewrites the address headers in which an address is inside an encoded word, or a name lacks its quotes.
 /// Returns all headers, or `None` if none is changed.
 pub(super) fn repair_lists(section: &HeaderSection<'_>, decoder: &Decoder<'_>) -> Option<Vec<u8>> {
     let (mut headers, mut is_changed) = (Vec::new(), false);
@@ -62,8 +62,21 @@ fn repair_list(name: &str, list: &[u8], decoder: &Decoder<'_>) -> Option<String>
     if is_left {
         return None;
     }
-    let mailboxes = mailboxes(list, decoder).or_else(|| mailboxes(decoder.text(list).as_bytes(), decoder))?;
+    let mailboxes = mailboxes(list, decoder)
+        .or_else(|| mailboxes(decoder.text(list).as_bytes(), decoder))
+        .or_else(|| Some(vec![mailbox_with_unclosed_name(list, decoder)?]))?;
     mime::address_header(name, &mailboxes).ok()
+}
+
+/// Reads a single mailbox whose name opens a comment or a quotation and does not close it: `Shop (EU <a@b.example>`.
+fn mailbox_with_unclosed_name(value: &[u8], decoder: &Decoder<'_>) -> Option<Mailbox> {
+    let (name, address) = value.split_at(memchr::memchr(b'<', value)?);
+    if name.contains(&b'@') || !Entry::single(name).is_malformed || entries(address).count() > 1 {
+        return None;
+    }
+    let phrase = name.iter().copied().filter(|byte| !b"\"\r\n".contains(byte)).collect();
+    let entry = Entry { phrase, ..Entry::single(address) };
+    Some(Mailbox { address: entry.address()?, name: entry.name(decoder) })
 }
 
 /// Reads a list whose names may have commas. Returns `None` if it is empty, or has text that is in no mailbox.

@@ -3,7 +3,10 @@
 
 use memchr::memmem;
 
-use super::fields::{self, HeaderSection, NonHeaderLine};
+use super::{
+    addresses::entries,
+    fields::{self, HeaderSection, NonHeaderLine},
+};
 use crate::{
     message::Repair,
     policy::{Violation, own_headers},
@@ -68,11 +71,14 @@ fn rejoin_broken_header(section: &HeaderSection<'_>) -> Option<Vec<u8>> {
     // A header shows that the lines before it are cut off if it is rare in text, and only headers follow it. A header
     // for Postrider always does, since it must not be overlooked, and so does a Bcc after it.
     let (mut last_header, mut last_certain) = (None, None);
-    for (index, line) in cut_off_lines(section).enumerate() {
+    for (index, (line, is_in_bcc)) in mark_bcc_lines(section).enumerate() {
         if starts_with_ignore_case(line, own_headers::PREFIX) || (last_certain.is_some() && is_bcc(line)) {
             (last_header, last_certain) = (Some(index), Some(index));
         } else if is_bcc(line) || is_header(line, "MIME-Version") || missing.iter().any(|name| is_header(line, name)) {
             last_header = Some(index);
+        } else if is_in_bcc {
+            last_header = Some(index + 1);
+            last_certain = last_certain.and(last_header);
         } else if fields::name(line).is_none() && !is_continuation(line) {
             last_header = last_certain;
         }
@@ -93,14 +99,40 @@ fn rejoin_broken_header(section: &HeaderSection<'_>) -> Option<Vec<u8>> {
     Some(email)
 }
 
-/// Whether the cut-off lines are the second line of the subject, and then the Content-Type of a body.
+/// Whether the cut-off lines are the second line of the subject, and then a Content-Type that the body proves right.
 fn has_broken_subject(section: &HeaderSection<'_>) -> bool {
     let mut lines = cut_off_lines(section);
     let is_sentence = lines.next().is_some_and(|line| matches!(line.trim_ascii_end().last(), Some(b':' | b'.' | b',')));
+    let body = &section.body()[cut_off_lines(section).map(<[u8]>::len).sum::<usize>()..];
+    let is_type_of_body = |line: &[u8]| {
+        (starts_with_ignore_case(line, "Content-Type: text/html") && body.trim_ascii_start().starts_with(b"<"))
+            || (starts_with_ignore_case(line, "Content-Type: multipart/") && memmem::find(body, b"\n--").is_some())
+    };
     let mut headers = lines.take_while(|line| fields::name(line).is_some() || is_continuation(line));
-    let types = ["Content-Type: text/", "Content-Type: multipart/"];
-    let has_type = headers.any(|line| types.iter().any(|start| starts_with_ignore_case(line, start)));
+    let has_type = headers.find(|line| is_header(line, "Content-Type")).is_some_and(is_type_of_body);
     has_type && !is_sentence && section.fields.last().is_some_and(|field| field.is("Subject"))
+}
+
+/// Returns the cut-off lines, and for each whether it belongs to a Bcc header.
+fn mark_bcc_lines<'a>(section: &HeaderSection<'a>) -> impl Iterator<Item = (&'a [u8], bool)> {
+    let mut previous_in_bcc = section.fields.last().map(|field| field.bytes).filter(|field| is_bcc(field));
+    cut_off_lines(section).map(move |line| {
+        let is_in_bcc = is_bcc(line) || previous_in_bcc.is_some_and(|previous| continues_list(previous, line));
+        previous_in_bcc = is_in_bcc.then_some(line);
+        (line, is_in_bcc)
+    })
+}
+
+/// Whether a line continues a list of addresses, even if it is not indented. A sentence can look like a name and an
+/// address, so a name counts only if the previous line is unfinished.
+fn continues_list(previous: &[u8], line: &[u8]) -> bool {
+    let is_unfinished = matches!(previous.trim_ascii_end().last(), Some(b',' | b';' | b':'));
+    let is_address = if is_unfinished {
+        entries(line).last().is_some_and(|entry| entry.address().is_some())
+    } else {
+        line.contains(&b'@') && entries(line).all(|entry| entry.address().is_some() && !entry.is_bracketed())
+    };
+    is_continuation(line) || (is_address && fields::name(line).is_none())
 }
 
 fn is_continuation(line: &[u8]) -> bool {
@@ -118,13 +150,12 @@ fn is_header(line: &[u8], wanted: &str) -> bool {
 /// Removes Bcc from the cut-off lines. Those lines are sent as the body, so recipients would see the Bcc addresses.
 /// Returns `None` if there is no Bcc.
 fn without_bcc(section: &HeaderSection<'_>) -> Option<Vec<u8>> {
-    if !cut_off_lines(section).any(is_bcc) {
+    if !mark_bcc_lines(section).any(|(_, is_in_bcc)| is_in_bcc) {
         return None;
     }
     let mut email: Vec<u8> = section.fields.iter().flat_map(|field| field.bytes).chain(b"\r\n").copied().collect();
-    let (mut read_bytes, mut is_in_bcc) = (0, false);
-    for line in cut_off_lines(section) {
-        is_in_bcc = is_bcc(line) || (is_in_bcc && is_continuation(line));
+    let mut read_bytes = 0;
+    for (line, is_in_bcc) in mark_bcc_lines(section) {
         if !is_in_bcc {
             email.extend_from_slice(line);
         }

@@ -59,7 +59,10 @@ impl<'a> PartHeaders<'a> {
 
         let names: Vec<&str> =
             encodings.iter().map(|value| encoding_name(&self.decoder.text(value))).collect::<Option<_>>()?;
-        if names.iter().any(|name| *name != names[0]) {
+        // A text body gets its first encoding. For a file, the wrong choice would damage it unnoticed.
+        let is_file = dispositions.iter().any(|value| contains(value, "attachment") || contains(value, "name"));
+        let is_text_body = !is_file && types.iter().all(|value| is_body_type(value));
+        if !is_text_body && names.iter().any(|name| *name != names[0]) {
             return None;
         }
         match names.first().copied() {
@@ -85,8 +88,7 @@ impl<'a> PartHeaders<'a> {
         });
         let Some((value, essence, boundary)) = multiparts.next() else {
             // As a body, a file would be shown as garbled text.
-            let is_body = |value: &&Vec<u8>| contains(value, "text/") && !contains(value, "name");
-            match types.iter().filter(|value| !contains(value, "multipart/")).min_by_key(is_body) {
+            match types.iter().filter(|value| !contains(value, "multipart/")).min_by_key(|value| is_body_type(value)) {
                 Some(value) => self.set(TYPE, value),
                 None if types.is_empty() => {}
                 None if types.iter().any(|value| contains(value, "boundary")) => return None,
@@ -143,6 +145,10 @@ impl<'a> PartHeaders<'a> {
         let section = HeaderSection::read(&self.bytes, NonHeaderLine::BeginsBody);
         section.iter().flat_map(|section| section.all(name)).map(|value| value.trim_ascii().to_vec()).collect()
     }
+}
+
+fn is_body_type(value: &[u8]) -> bool {
+    contains(value, "text/") && !contains(value, "name")
 }
 
 /// The transfer encoding that a value means, however it is spelled. It is empty for content without an encoding, and

@@ -16,7 +16,7 @@ use super::{
     headers::Decoder,
     mime_email::requirement,
     part_headers::PartHeaders,
-    structure::{MAX_DEPTH, MAX_PARTS, Pieces, has_content_headers, is_encoded},
+    structure::{MAX_DEPTH, MAX_PARTS, Pieces, has_content_headers, is_base64, is_encoded},
     transfer_encoding::{decode, uudecode},
 };
 use crate::message::{EMAIL_TYPE, Repair, Repairs, Requirement, mime};
@@ -131,7 +131,7 @@ impl<'a> Repairer<'a> {
         }
     }
 
-    /// Encodes a file whose line ends are data, and any content that the provider cannot send.
+    /// Encodes a file whose line ends are data or that has a footer, and any content that the provider cannot send.
     fn encode_if_needed(
         &mut self,
         body: &[u8],
@@ -148,6 +148,12 @@ impl<'a> Repairer<'a> {
             && is_data(submitted, line_end, read)
         {
             return Some(encode_as_base64(submitted, headers));
+        }
+        if read.is_file
+            && read.encoding == Encoding::Base64
+            && let Some(encoded) = without_footer(body)
+        {
+            return Some(encode_as_base64(&decode(encoded, Encoding::Base64)?, headers));
         }
         match read.encoding {
             _ if self.supports(body) => None,
@@ -183,6 +189,16 @@ fn repair_multipart(body: &[u8], read: &ContentHeaders, headers: &mut PartHeader
         headers.set("Content-Type", "text/plain");
     }
     None
+}
+
+/// Cuts off a text that follows the padding of a file in base64. Some mail clients ignore it, and others decode it into
+/// the file. Returns `None` if there is none, or if it may be more of this file or another one.
+fn without_footer(body: &[u8]) -> Option<&[u8]> {
+    let padding = memchr::memchr(b'=', body)?;
+    let (encoded, footer) = body.split_at(padding + memchr::memchr(b'\n', &body[padding..])?);
+    let first_line = footer.trim_ascii_start().split(|byte| *byte == b'\n').next()?;
+    let is_text = !is_base64(first_line) && !has_content_headers(footer) && !may_have_file(footer);
+    (is_text && encoded.trim_ascii_end().ends_with(b"=")).then_some(encoded)
 }
 
 /// Whether a text that is in no part seems to have a file, which would not arrive as one.

@@ -378,7 +378,7 @@ fn text_after_base64(body: &[u8]) -> Vec<u8> {
     base64_decode(encoded).map_or_else(|| body.to_vec(), |decoded| [&decoded, text].concat())
 }
 
-fn is_base64(line: &[u8]) -> bool {
+pub(super) fn is_base64(line: &[u8]) -> bool {
     line.trim_ascii().iter().all(|byte| byte.is_ascii_alphanumeric() || b"+/=".contains(byte))
 }
 

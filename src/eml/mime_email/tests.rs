@@ -238,7 +238,7 @@ fn a_subject_is_read_in_any_charset() {
         (b"Subject: Gr\xc3\xbc\xc3\x9fe f\xc3", "Grüße f\u{fffd}"),
         (b"Subject: =?UTF-8?B?R3LDvMOfZSBhdXMgS8M=?=", "Grüße aus K\u{fffd}"),
         (b"Subject: \x84Gru\xdf\x93 f\xfcr", "„Gruß“ für"),
-        (b"Subject: Disk\nfull\nContent-Type: text/html\n\na", "Disk full"),
+        (b"Subject: Disk\nfull\nContent-Type: text/html\n\n<p>a", "Disk full"),
         (b"Content-Type: text/plain\nSubject: Disk\nfull\nContent-Type: text/html\n\na", "Disk"),
         (b"To: ada@example.com", ""),
     ] {

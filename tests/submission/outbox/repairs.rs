@@ -78,6 +78,7 @@ async fn mistakes_in_the_structure_are_repaired_and_hide_no_program() {
         (MIXED.to_owned(), parts(&encoded("quoted-printable;"), "%PDF=2D1.4")),
         (MIXED.to_owned(), parts(&encoded("Quoted Printable"), "%PDF=2D1.4")),
         (MIXED.to_owned(), parts(&encoded("base64 (a file)"), "JVBERi0xLjQ=")),
+        (MIXED.to_owned(), parts(&encoded("base64"), "JVBERi0xLjQ=\r\n\r\nfooter added")),
         (MIXED.to_owned(), parts(&encoded("x-uuencode"), "begin 644 a\r\n()5!$1BTQ+C0\r\n`\r\nend")),
     ] {
         let data = format!("{HEADERS}{headers}\r\n\r\n{body}");
@@ -149,6 +150,9 @@ async fn a_first_paragraph_that_quotes_a_header_arrives_as_text() {
         "The upload failed\nContent-Type: application/json\n\nPlease try again.",
         "The server answered:\nContent-Type: text/html\n\n<p>Not found</p>",
         "Hello Ada\nthe header\nContent-Type: text/csv\nis missing.",
+        "Your upload failed with\nContent-Type: text/html\n\nBye <ada>",
+        "Your upload failed with\nContent-Type: text/plain\n\nBye",
+        "Your upload failed with\nContent-Type: multipart/form-data\n\nBye",
         "Hello Ada\nMIME-Version: 1.0\nis missing.",
     ] {
         assert_eq!(text(&system.relayed(format!("{HEADERS}{body}")).await), body);
@@ -193,5 +197,43 @@ async fn data_files_in_plain_text_pass_under_their_own_types() {
             assert!(system.client().await.try_send(FROM, &[ADA], data(other)).await.starts_with("554 "), "{essence}");
         }
     }
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_bcc_that_goes_on_without_indentation_does_not_become_text() {
+    let system = System::start(|setup| setup).await;
+    for (rest, expected) in [
+        ("Bcc: cy@example.org,\neve@example.org\n\nHello", "Hello"),
+        ("Bcc: cy@example.org\nbob@example.org,\nL., Eve <eve@example.org>\nX-Mailer: PHP\n\nHello", "Hello"),
+        ("Bcc:\neve@example.org\nHello", "Hello"),
+        ("Hello\nBcc: cy@example.org,\neve@example.org\nand goodbye", "Hello\nand goodbye"),
+        ("Bcc: eve@example.org\nWrite to <help@example.com>", "Write to <help@example.com>"),
+        ("Bcc: eve@example.org,\nHello ada@example.org,\nwelcome", "Hello ada@example.org,\nwelcome"),
+    ] {
+        let email = system.relayed(format!("{HEADERS}{rest}")).await;
+        assert_eq!((email.subject(), text(&email).as_str()), (Some("Order"), expected));
+        assert!(!String::from_utf8_lossy(&email.raw_message).contains("eve@"), "{rest}");
+    }
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_text_with_two_encodings_is_read_in_the_first() {
+    let system = System::start(|setup| setup).await;
+    for (first, second, expected) in [("7bit", "base64", "aGVsbG8="), ("base64", "7bit", "hello")] {
+        let encodings = format!("Content-Transfer-Encoding: {first}\r\nContent-Transfer-Encoding: {second}");
+        let email = system.relayed(format!("{HEADERS}Content-Type: text/plain\r\n{encodings}\r\n\r\naGVsbG8=")).await;
+        assert_eq!(text(&email), expected);
+    }
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_name_with_an_unclosed_comment_or_quotation_is_kept() {
+    let system = System::start(|setup| setup).await;
+    let email = system.relayed("From: Shop (EU <shop@example.com>\nReply-To: \"Help <help@example.com>\n\nHello").await;
+    assert_eq!(mailboxes(email.from()), ["Shop (EU|shop@example.com"]);
+    assert_eq!(mailboxes(email.reply_to()), ["Help|help@example.com"]);
     system.app.finish().await;
 }
