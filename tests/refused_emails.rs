@@ -229,13 +229,13 @@ async fn an_erasure_deletes_the_refusals_with_the_address() {
     }
     system.stored(3).await;
     let output = system.run(&["erase", "--dry-run", "ada@example.org"]).await;
-    assert!(output.err.contains("2 refused emails"), "{output:?}");
+    assert!(output.out == "0 would be erased (and 2 refused emails)\n", "{output:?}");
     assert_eq!(system.list(&[]).await.len(), 3);
 
     // This one may not be stored yet.
     system.refuse(invalid("ada@example.org", "Reminder")).await;
     let output = system.run(&["erase", "ada@example.org"]).await;
-    assert!(output.code == 0 && output.err.contains("3 refused emails"), "{output:?}");
+    assert!(output.code == 0 && output.out == "0 were erased (and 3 refused emails)\n", "{output:?}");
     assert_eq!(system.find("Invoice").await["recipients"], json!(["canada@example.org"]));
     system.service.finish().await;
     assert_eq!(system.database.count("refused_email").await, 1);

@@ -211,6 +211,14 @@ fn erased_text(count: u64) -> String {
     counted(count, "was erased", "were erased")
 }
 
+/// What follows the number of messages if an erasure covers refused emails too.
+fn and_refused(count: u64) -> String {
+    if count == 0 {
+        return String::new();
+    }
+    format!(" (and {})", counted(count, "refused email", "refused emails"))
+}
+
 /// The exit code for one message. With several messages, the command exits with the highest code.
 fn exit_status(status: v1::Status) -> ExitStatus {
     match status {
@@ -261,7 +269,7 @@ impl Erase {
         if !self.dry_run && self.confirmation.is_needed() {
             let found = self.erase(&mut client, Pass::Count).await?;
             let details = sender_warning(found.as_sender).map(|warning| warning + "\n").unwrap_or_default();
-            let messages = counted(found.count, "message", "messages");
+            let messages = counted(found.count, "message", "messages") + &and_refused(found.refused_emails);
             confirmation::ask(&details, &format!("Erase {messages} with this address, of every client?"))?;
         }
         let mode = if self.dry_run { Pass::Count } else { Pass::Erase };
@@ -272,13 +280,10 @@ impl Erase {
             "count": count,
             "as_sender": as_sender,
             "still_on_their_way": still_on_their_way,
+            "refused_emails": refused_emails,
             "dry_run": self.dry_run,
         });
-        self.format.print_line(&json, &format!("{summary}\n"))?;
-        if refused_emails > 0 {
-            let emails = counted(refused_emails, "refused email", "refused emails");
-            output::print_note(&format!("the erasure also covers {emails}"))?;
-        }
+        self.format.print_line(&json, &format!("{summary}{}\n", and_refused(refused_emails)))?;
         if let Some(warning) = sender_warning(as_sender) {
             output::print_note(&warning)?;
         }

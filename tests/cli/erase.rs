@@ -22,7 +22,8 @@ async fn erase_removes_personal_data_and_reports_the_counts() {
     let output = program.run(["erase", "--json", "Anna@example.com"]).await;
     assert_eq!(output.code, 10, "one is still to be sent: {output:?}");
     let told: Value = serde_json::from_str(&output.out).expect("JSON");
-    assert_eq!(told, json!({"count": 1, "as_sender": 0, "still_on_their_way": 1, "dry_run": false}));
+    let expected = json!({"count": 1, "as_sender": 0, "still_on_their_way": 1, "refused_emails": 0, "dry_run": false});
+    assert_eq!(told, expected);
     assert!(output.err.contains("1 more is still to be sent: cancel it (postrider cancel --recipient"), "{output:?}");
     assert_eq!(program.run(["cancel", "--recipient", "anna@example.com"]).await.expect_success(), "1 was canceled\n");
     assert_eq!(program.run(["erase", "anna@example.com"]).await.expect_success(), "1 was erased\n");
