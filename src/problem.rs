@@ -303,6 +303,13 @@ impl Problem {
         }
     }
 
+    /// A provider is slow to answer. Dispatchers see that in their calls, and every process in the statistics.
+    pub(crate) fn slow_provider(name: &str, since: OffsetDateTime, detail: String) -> Self {
+        let summary = format!("Provider {name} is slow to answer");
+        let problem = Self::new(ProblemCode::ProviderSlow, Severity::Warning, summary, "Check its status page.");
+        Self { subject: ProblemSubject::provider(name), since: Some(since), detail, ..problem }
+    }
+
     /// Returns the code and the subject, such as `PROVIDER_FAILING provider=backup`. The key stays the same while the
     /// problem lasts, and is unique within a list.
     pub fn key(&self) -> String {

@@ -26,7 +26,7 @@ use crate::{
     config::{Role, Settings},
     content_store::ContentStore,
     delivery::RetryPolicy,
-    dispatcher::{Dispatcher, ExpressPath, ExpressReceiver, Trials, UnreadableContent},
+    dispatcher::{Dispatcher, ExpressPath, ExpressReceiver, Trials},
     intake::Intake,
     net::MemoryBudget,
     notice::NoticeSender,
@@ -160,10 +160,9 @@ impl<'a> Services<'a> {
             longest_wait: self.settings.retry.longest_wait,
             suppresses_refusals: self.settings.suppression.refusals.unwrap_or(self.settings.events.listen.is_some()),
             notifier: self.notifier.clone(),
-            unreadable: UnreadableContent::default(),
+            problems: self.problems.clone(),
             fault: self.claim_error.clone(),
         };
-        self.problems.add(Arc::new(dispatcher.unreadable.clone()));
         (Some(express), with_background(dispatcher.run(receiver, stop.clone()), watching).boxed())
     }
 

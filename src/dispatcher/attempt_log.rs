@@ -124,9 +124,11 @@ impl AttemptLog for LeasedAttemptLog {
         Box::pin(async move {
             match self.record_attempt_start(finished, open, next).await {
                 Ok(()) => {
+                    let started_at = self.outbox.clock().now();
+                    *self.lease.call.lock() = Some((next.clone(), started_at));
                     self.progress.0.lock().in_flight = Some(AttemptInFlight {
                         provider: next.clone(),
-                        started_at: self.outbox.clock().now(),
+                        started_at,
                         offered: offered_recipients(finished, open),
                         skipped: skipped.to_vec(),
                     });
@@ -141,6 +143,7 @@ impl AttemptLog for LeasedAttemptLog {
     }
 
     fn after_attempt(&self, finished: &[Attempt]) {
+        *self.lease.call.lock() = None;
         // Wake the claim loop: the provider has capacity again, even if this message goes on to the next provider.
         self.slots.notify();
         if let Some(attempt) = finished.last() {

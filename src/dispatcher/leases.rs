@@ -15,6 +15,7 @@ use time::OffsetDateTime;
 use tokio::{sync::Notify, task::JoinHandle};
 
 use crate::{
+    delivery::ProviderName,
     store::{Lease, LeaseStatus, Outbox, StoreError},
     telemetry,
 };
@@ -34,6 +35,8 @@ pub(super) struct LeaseState {
     until: Mutex<OffsetDateTime>,
     lost: AtomicBool,
     cancel_requested: AtomicBool,
+    /// The provider whose answer the message waits for, and when the call began.
+    pub(super) call: Mutex<Option<(ProviderName, OffsetDateTime)>>,
 }
 
 impl LeaseState {
@@ -98,9 +101,15 @@ impl Leases {
             until: Mutex::new(until),
             lost: AtomicBool::new(false),
             cancel_requested: AtomicBool::new(false),
+            call: Mutex::default(),
         });
         self.held.lock().insert(lease, state.clone());
         RenewalGuard { leases: self.clone(), state }
+    }
+
+    /// The calls to providers that are in progress, each with its start.
+    pub(super) fn calls(&self) -> Vec<(ProviderName, OffsetDateTime)> {
+        self.held.lock().values().filter_map(|state| state.call.lock().clone()).collect()
     }
 
     /// Returns whether the lease has enough time left to start a send. If it does not, this first tries to renew it.

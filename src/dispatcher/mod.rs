@@ -10,6 +10,7 @@ mod claim_loop;
 mod claim_plan;
 mod content_wait;
 mod express;
+mod hanging_calls;
 mod lane_index;
 mod leases;
 mod poll_schedule;
@@ -31,6 +32,7 @@ use crate::{
     config::{self, Reloadable},
     delivery::RetryPolicy,
     policy::Policies,
+    problem::ProblemSources,
     store::{Notifier, Outbox, StatisticsStore, StoreError, SuppressionList},
     telemetry,
 };
@@ -38,13 +40,14 @@ use crate::{
 pub(crate) use self::express::ExpressSlot;
 pub use self::express::{ExpressPath, ExpressReceiver};
 pub(crate) use self::trials::Trials;
-pub(crate) use self::unreadable_content::UnreadableContent;
 use self::{
     block_reasons::BlockReasonTracker,
     claim_loop::ClaimLoop,
+    hanging_calls::HangingCalls,
     leases::{DatabaseOutage, Leases},
     send::Sender,
     settler::Settler,
+    unreadable_content::UnreadableContent,
 };
 
 /// The minimum time allowed for writing the last outcomes, even if the drain limit (how long a shutdown waits for
@@ -74,8 +77,8 @@ pub struct Dispatcher {
     pub suppresses_refusals: bool,
     /// Notifies the dispatcher of accepted messages, so that it need not poll for them.
     pub notifier: Notifier,
-    /// Reports a problem while the bodies of messages cannot be read.
-    pub unreadable: UnreadableContent,
+    /// Where hanging calls, and bodies that cannot be read, are reported.
+    pub problems: ProblemSources,
     /// The error that prevents claiming, while there is one.
     pub fault: watch::Sender<Option<StoreError>>,
 }
@@ -89,6 +92,9 @@ impl Dispatcher {
         let outage = DatabaseOutage::default();
         let leases = Leases::new(self.outbox.clone(), outage.clone(), self.settings.lease);
         let renewal = leases.clone().spawn_renewal(self.settings.lease_renewal);
+        let unreadable = UnreadableContent::default();
+        self.problems.add(Arc::new(unreadable.clone()));
+        self.problems.add(Arc::new(HangingCalls(leases.clone())));
 
         // Sending also stops if the settler, the task that writes results to the outbox, ends. Without it, all outcomes
         // would be lost, and sent messages would be sent again.
@@ -110,7 +116,7 @@ impl Dispatcher {
             suppressions: self.suppressions.clone(),
             statistics: self.statistics.clone(),
             trials: Arc::new(self.trials.clone()),
-            unreadable: self.unreadable.clone(),
+            unreadable,
             chains: self.chains.clone(),
             policies: self.policies.clone(),
             retry: self.retry.clone(),

@@ -23,7 +23,7 @@ const NEXT_STEP: &str = "Run `postrider check-config --connect`. If the store wo
 
 /// The messages that this process has postponed lately. Clones share them.
 #[derive(Clone, Default)]
-pub struct UnreadableContent(Arc<Mutex<Option<WaitingMessages>>>);
+pub(super) struct UnreadableContent(Arc<Mutex<Option<WaitingMessages>>>);
 
 struct WaitingMessages {
     since: OffsetDateTime,

@@ -1,6 +1,9 @@
 //! What the overview and the lanes report.
 
-use std::time::{Duration, SystemTime};
+use std::{
+    cell::Cell,
+    time::{Duration, SystemTime},
+};
 
 use postrider::proto::v1::{Priority, SendEmailRequest, Status};
 
@@ -97,10 +100,14 @@ async fn a_call_that_hangs_is_reported() {
     let system = gateway_first().await;
     system.backup.set_fault("hold".parse().unwrap()).unwrap();
     system.app.send(email_to("a@example.net")).await;
-    until("the call", || async { system.count("pending where begun_at is not null").await == 1 }).await;
-    system.app.database.execute("update pending set begun_at = begun_at - interval '1 minute'").await;
-    let overview = Visitor::signed_in(&system.app, KEY).await.get("").await;
-    overview.assert(200, "Provider backup is slow to answer 1 message in process. Since");
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    let slow = "Provider backup is slow to answer A call has had no answer for more than 30 s.";
+    let ahead = Cell::new(time::Duration::ZERO);
+    until(slow, || async {
+        system.app.set_clock_ahead(ahead.replace(ahead.get() + time::Duration::SECOND));
+        visitor.get("").await.text().contains(slow)
+    })
+    .await;
     system.backup.set_fault("none".parse().unwrap()).unwrap();
     system.app.finish().await;
 }

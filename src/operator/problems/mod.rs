@@ -141,7 +141,8 @@ impl Operator {
         // The statistics of one hour, and the cached counts of waiting and failed messages.
         let last_hour = store.statistics.read(1).await?;
         let backlog = self.backlog.get().await?;
-        problems.extend(providers::slow_or_failing_often(&snapshot, &backlog, &last_hour));
+        problems.extend(providers::slow_or_failing_often(&snapshot, &last_hour));
+        providers::advise_on_slow(self, &snapshot, problems);
         let mut lanes = lanes::find(&snapshot, &backlog);
         if has_dispatcher {
             chains::merge_delayed_lanes(problems, &mut lanes);

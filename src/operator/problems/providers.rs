@@ -9,12 +9,9 @@ use crate::{
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
     provider_health::{Assessment, Condition},
     rfc3339,
-    store::{Backlog, CallsInProgress, RecentBounces, Statistics, StoreError},
+    store::{RecentBounces, Statistics, StoreError},
     wording,
 };
-
-/// A provider is slow if a call to it has been running for longer than this.
-const LONG_CALL: Duration = Duration::seconds(30);
 
 /// A provider is slow if its median attempt takes longer than this.
 const SLOW_MEDIAN: Duration = Duration::seconds(10);
@@ -72,19 +69,39 @@ pub(super) fn near_daily_limit(view: &ProviderView) -> Option<Problem> {
     })
 }
 
-pub(super) fn slow_or_failing_often(snapshot: &Snapshot, backlog: &Backlog, last_hour: &Statistics) -> Vec<Problem> {
+pub(super) fn slow_or_failing_often(snapshot: &Snapshot, last_hour: &Statistics) -> Vec<Problem> {
     let mut problems = Vec::new();
     for view in &snapshot.providers {
         let name = &view.provider.name;
-        let slow_since = slow_since(name, last_hour);
-        // If no dispatcher is running, calls that seem to be in progress belong to a process that has died. They say
-        // nothing about their provider.
-        let calls = backlog.calls.get(name).filter(|_| snapshot.has_dispatcher);
-        let hanging = calls.filter(|calls| backlog.counted_at - calls.since > LONG_CALL);
-        problems.extend(slow_provider(name, slow_since, hanging));
+        if let Some((since, median)) = slow_since(name, last_hour) {
+            let detail = format!("The median attempt takes {}.", wording::duration(median));
+            problems.push(Problem::slow_provider(name, since, detail));
+        }
         problems.extend(high_failure_rate(name, last_hour).filter(|_| view.state.takes_messages()));
     }
     problems
+}
+
+/// Completes the problems of slow providers. Draining is suggested only if each of the provider's chains has another
+/// one that works and is not slow. Otherwise it would stop or delay the emails.
+pub(super) fn advise_on_slow(operator: &Operator, snapshot: &Snapshot, problems: &mut [Problem]) {
+    let slow = Vec::from_iter(problems.iter_mut().filter(|problem| problem.code == ProblemCode::ProviderSlow));
+    let slow_names = Vec::from_iter(slow.iter().filter_map(|problem| problem.subject.provider.clone()));
+    let available = snapshot.providers.iter().filter(|view| view.state == Availability::Available);
+    let fast = Vec::from_iter(available.map(|view| &view.provider.name).filter(|name| !slow_names.contains(name)));
+    let chains = operator.chains(snapshot.providers.iter().map(|view| &view.provider));
+    for problem in slow {
+        let Some(name) = &problem.subject.provider else { continue };
+        let mut own_chains = chains.iter().filter(|chain| {
+            chain.working.contains(name) || chain.failing.contains(name) || chain.unknown.contains(name)
+        });
+        problem.next_step += &if own_chains.all(|chain| chain.working.iter().any(|other| fast.contains(&other))) {
+            format!(" `postrider providers set {name} drain` moves emails away.")
+        } else {
+            " Leave it on: no other provider is known to be faster.".to_owned()
+        };
+        problem.messages = Some(AffectedMessages::matching(&[("status", Status::InProcess.as_str())]));
+    }
 }
 
 pub(super) async fn many_bounces(operator: &Operator, last_hour: &Statistics) -> Result<Vec<Problem>, StoreError> {
@@ -177,29 +194,6 @@ fn slow_since(provider: &str, last_hour: &Statistics) -> Option<(OffsetDateTime,
     let attempts: u64 = minutes[first..].iter().map(|minute| minute.sent + minute.failures).sum();
     let is_slow = latest + RECENT_MINUTES >= minutes.len() && attempts >= MIN_ATTEMPTS_FOR_MEDIAN;
     is_slow.then(|| (last_hour.start + last_hour.step * first as u32, median))
-}
-
-/// Reports a slow provider. A call that hangs does not appear in the statistics until it ends, so long calls that are
-/// still running (`hanging`) count too.
-fn slow_provider(
-    provider: &str,
-    slow_since: Option<(OffsetDateTime, std::time::Duration)>,
-    hanging: Option<&CallsInProgress>,
-) -> Option<Problem> {
-    let (since, detail) = match slow_since {
-        Some((since, median)) => (since, format!("The median attempt takes {}.", wording::duration(median))),
-        None => (hanging?.since, format!("{} in process.", wording::count(hanging?.count, "message"))),
-    };
-    let messages = AffectedMessages::matching(&[("status", Status::InProcess.as_str())]);
-    let summary = format!("Provider {provider} is slow to answer");
-    let next_step = format!("Check its status page. `postrider providers set {provider} drain` moves emails away.");
-    Some(Problem {
-        subject: ProblemSubject::provider(provider),
-        since: Some(since),
-        detail,
-        messages: Some(messages),
-        ..Problem::new(ProblemCode::ProviderSlow, Severity::Warning, summary, next_step)
-    })
 }
 
 /// Reports a high bounce rate. Bounced messages keep the status `SUCCESS_SENT`, so no other problem shows them.

@@ -46,7 +46,7 @@ pub use lanes::{LaneDue, LaneMode};
 pub(crate) use manage::acceptance::Acceptance;
 #[cfg(test)]
 pub(crate) use manage::backlog::OldestWaiting;
-pub(crate) use manage::backlog::{Backlog, BacklogCache, CallsInProgress, FailedGroup, LaneBacklog, WrongAddresses};
+pub(crate) use manage::backlog::{Backlog, BacklogCache, FailedGroup, LaneBacklog, WrongAddresses};
 pub(crate) use manage::erase::ERASED_ADDRESS;
 pub use manage::erase::ErasureMode;
 pub use manage::list::{DeliveryFilter, Filter, LastProvider, ListQuery};

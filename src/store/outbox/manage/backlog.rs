@@ -30,8 +30,6 @@ const COUNT_WAIT: Duration = Duration::from_secs(2);
 pub(crate) struct Backlog {
     pub counted_at: OffsetDateTime,
     lanes: HashMap<LaneId, LaneBacklog>,
-    /// The calls in progress, keyed by provider name.
-    pub calls: HashMap<String, CallsInProgress>,
     /// The failed messages other than those in `wrong_addresses`, the largest group first.
     pub failed: Vec<FailedGroup>,
     pub wrong_addresses: Vec<WrongAddresses>,
@@ -49,14 +47,6 @@ pub(crate) struct LaneBacklog {
     /// Like `oldest`, but ignores messages that were deferred (by greylisting, for example) and wait for their next
     /// attempt.
     pub oldest_not_deferred: Option<OldestWaiting>,
-}
-
-/// The messages that are in process at a provider: they wait for its answer, or for one of its connections.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct CallsInProgress {
-    pub count: u64,
-    /// When the sending of the oldest one began.
-    pub since: OffsetDateTime,
 }
 
 /// The message that has waited longest.
@@ -107,8 +97,6 @@ struct BacklogRow {
     failed_status: Option<String>,
     last_provider: Option<String>,
     last_class: Option<String>,
-    called_provider: Option<String>,
-    begun_at: Option<OffsetDateTime>,
     count: i64,
     retryable: i64,
     last_hour: i64,
@@ -136,11 +124,6 @@ impl Backlog {
     fn add(&mut self, row: BacklogRow, longest_wait: Duration) {
         let lane = self.lanes.entry(LaneId::new(row.lane)).or_default();
         let count = row.count.unsigned_abs();
-        if let Some((provider, since)) = row.called_provider.clone().zip(row.begun_at) {
-            let calls = self.calls.entry(provider).or_insert(CallsInProgress { count: 0, since });
-            *calls = CallsInProgress { count: calls.count + count, since: calls.since.min(since) };
-        }
-
         if let (Some(status), Some(since)) = (row.failed_status.as_deref().and_then(Status::parse), row.failed_at) {
             lane.failed += count;
             let last_outcome = row.last_class.as_deref().and_then(OutcomeClass::parse);
@@ -304,13 +287,8 @@ impl BacklogCache {
                 .fetch_all(slow_query_pool)
         };
         let rows: Vec<BacklogRow> = slow_query_pool.with_retries("backlog", statement).await?;
-        let mut backlog = Backlog {
-            counted_at: clock.now(),
-            lanes: HashMap::new(),
-            calls: HashMap::new(),
-            failed: Vec::new(),
-            wrong_addresses: Vec::new(),
-        };
+        let mut backlog =
+            Backlog { counted_at: clock.now(), lanes: HashMap::new(), failed: Vec::new(), wrong_addresses: Vec::new() };
         let longest_wait = self.outbox.longest_wait.unwrap_or_default();
         for row in rows {
             backlog.add(row, longest_wait);

@@ -1,5 +1,5 @@
 -- Counts the unfinished messages of each lane: waiting, scheduled and failed. Failed messages are grouped by status and
--- last attempt. Messages that are being sent are grouped by provider. It scans all of `pending`.
+-- last attempt. It scans all of `pending`.
 --
 --  $1, $2  the lowest possible id of yesterday, and the lowest possible id of the day 6 days ago
 with counted as (
@@ -15,7 +15,6 @@ with counted as (
         case when failed_at is not null then status end as failed_status,
         case when failed_at is not null then last_provider end as last_provider,
         case when failed_at is not null then last_class end as last_class,
-        case when begun_at is not null then provider end as called_provider,
         count(*) as count,
         -- This count is used only for failed messages. It has the conditions of `retry.sql`.
         count(*) filter (where not cancel_requested and (expire_at is null or expire_at > now())) as retryable,
@@ -23,7 +22,6 @@ with counted as (
         count(*) filter (where failed_at > now() - interval '1 hour') as last_hour,
         count(*) filter (where id >= $1) as since_yesterday,
         count(*) filter (where id >= $2) as last_week,
-        min(begun_at) as begun_at,
         min(failed_at) as failed_at,
         max(failed_at) as last_failed_at,
         min(give_up_at) as give_up_at,
@@ -31,7 +29,7 @@ with counted as (
         -- pairs (time, id), both as bytes. For times after the year 2000, the bytes sort in time order.
         min(array[timestamptz_send(give_up_at), uuid_send(id)]) filter (where failed_at is null) as oldest
     from pending
-    group by 1, 2, 3, 4, 5, 6, 7
+    group by 1, 2, 3, 4, 5, 6
 )
 select
     lane.id as "lane!",
@@ -39,7 +37,7 @@ select
     counted.failed_status::text as "failed_status?",
     counted.last_provider as "last_provider?",
     counted.last_class::text as "last_class?",
-    counted.called_provider as "called_provider?", counted.begun_at as "begun_at?", counted.count as "count!",
+    counted.count as "count!",
     counted.retryable as "retryable!", counted.failed_at as "failed_at?", counted.last_failed_at as "last_failed_at?",
     counted.last_hour as "last_hour!", counted.since_yesterday as "since_yesterday!", counted.last_week as "last_week!",
     counted.give_up_at as "give_up_at!",
