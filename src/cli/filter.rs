@@ -37,6 +37,9 @@ pub(super) struct FilterArgs {
     /// Whose last attempt was at this provider.
     #[arg(long, value_name = "NAME", value_parser = not_blank)]
     provider: Option<String>,
+    /// With a failed attempt at this provider, even if another one has sent it.
+    #[arg(long, value_name = "NAME", value_parser = not_blank)]
+    failed_provider: Option<String>,
     /// With this address among the recipients.
     #[arg(long, value_name = "ADDRESS", value_parser = not_blank)]
     recipient: Option<String>,
@@ -117,6 +120,7 @@ impl FilterArgs {
             statuses,
             client: self.of_client.clone().unwrap_or_default(),
             provider: self.provider.clone().unwrap_or_default(),
+            failed_provider: self.failed_provider.clone().unwrap_or_default(),
             recipient: self.recipient.clone().unwrap_or_default(),
             tag: self.tag.clone().unwrap_or_default(),
             correlation_id: self.correlation_id.clone().unwrap_or_default(),
@@ -143,6 +147,10 @@ pub(super) fn ensure_filters_applied(
         return Err(CommandError::other(
             "the service is too old for --recipient-domain, --cause or this use of --delivery",
         ));
+    }
+    if request.filter.as_ref().is_some_and(|filter| !filter.failed_provider.is_empty()) && !page.failed_provider_applied
+    {
+        return Err(CommandError::other("the service is too old for --failed-provider"));
     }
     Ok(())
 }

@@ -36,6 +36,7 @@ const ANY_CLIENT: &str = "any client";
 pub(crate) struct FilterText {
     pub client: String,
     pub provider: String,
+    pub failed_provider: String,
     pub recipient: String,
     pub recipient_domain: String,
     pub tag: String,
@@ -147,6 +148,7 @@ impl FilterText {
         });
         for (name, term) in [
             ("provider", &self.provider),
+            ("failed_provider", &self.failed_provider),
             ("tag", &self.tag),
             ("correlation_id", &self.correlation_id),
             ("document_type", &self.document_type),
@@ -158,6 +160,7 @@ impl FilterText {
         Filter {
             client: non_empty(self.client).map(|name| ClientId::new(&name)),
             provider: non_empty(self.provider).map(|name| LastProvider::Named(ProviderName::new(&name))),
+            failed_provider: non_empty(self.failed_provider).map(|name| ProviderName::new(&name)),
             recipient: recipient.and_then(Result::ok).map(|address| address.as_str().to_owned()),
             recipient_domain,
             tag: non_empty(self.tag),

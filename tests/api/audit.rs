@@ -91,6 +91,7 @@ async fn a_filter_is_described_without_its_addresses_and_tags() {
         statuses: vec![pb::Status::NotYetSent.into(), pb::Status::RequiredResend.into()],
         client: "shop".into(),
         provider: "primary".into(),
+        failed_provider: "backup".into(),
         recipient: "Ada@example.com".into(),
         tag: "overdue".into(),
         correlation_id: "for-bob@example.com".into(),
@@ -104,7 +105,7 @@ async fn a_filter_is_described_without_its_addresses_and_tags() {
     };
     operator(&service).await.cancel_messages(cancel(filter)).await.unwrap();
     let expected = "CANCEL_MESSAGES | messages: status NOT_YET_SENT or REQUIRED_RESEND, client shop, provider primary, \
-        one recipient, one recipient domain, one tag, one correlation ID, document type INVOICE, \
+        failed provider backup, one recipient, one recipient domain, one tag, one correlation ID, document type INVOICE, \
         last outcome OUTCOME_UNKNOWN, delivery BLOCKED, cause IP, \
         accepted since 2026-01-01T00:00:00Z, accepted before 2026-01-02T00:00:00Z \
         | ada@example.com, recipient domain example.com, tag overdue, correlation ID for-bob@example.com | 0 canceled";

@@ -154,9 +154,16 @@ fn read_filter(path: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, 
         statuses.extend(violations.take(status));
     }
 
-    let pb::MessageFilter { client, provider, recipient, recipient_domain, tag, correlation_id, document_type, .. } =
-        filter;
-    let text = FilterText { client, provider, recipient, recipient_domain, tag, correlation_id, document_type };
+    let text = FilterText {
+        client: filter.client,
+        provider: filter.provider,
+        failed_provider: filter.failed_provider,
+        recipient: filter.recipient,
+        recipient_domain: filter.recipient_domain,
+        tag: filter.tag,
+        correlation_id: filter.correlation_id,
+        document_type: filter.document_type,
+    };
     let text = text.read(path, &mut violations);
     let accepted_after = time(&format!("{path}.accepted_after"), filter.accepted_after);
     let accepted_before = time(&format!("{path}.accepted_before"), filter.accepted_before);

@@ -66,6 +66,7 @@ impl OperatorService for OperatorApi {
             searched_since: page.searched_since.map(to_proto::timestamp),
             search_applied: query.search.is_some() || request.delivery != 0,
             recipient_filter_applied: request.filter.as_ref().is_some_and(from_proto::has_recipient_filter),
+            failed_provider_applied: query.filter.failed_provider.is_some(),
         })
     }
 

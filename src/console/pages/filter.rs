@@ -23,7 +23,7 @@ use crate::{
 
 /// The name and label of each parameter, and the access needed to use it. Searching for an address needs `Inspect`,
 /// because the result shows whether that address got email.
-const FIELDS: [(&str, &str, Access); 14] = [
+const FIELDS: [(&str, &str, Access); 15] = [
     ("search", "Search", Access::Inspect),
     ("status", "Status", Access::Monitor),
     ("delivery", "Delivery", Access::Monitor),
@@ -32,6 +32,7 @@ const FIELDS: [(&str, &str, Access); 14] = [
     ("recipient_domain", "Recipient domain", Access::Monitor),
     ("client", "Client", Access::Monitor),
     ("provider", "Last provider", Access::Monitor),
+    ("failed_provider", "Failed provider", Access::Monitor),
     ("last_outcome", "Last outcome", Access::Monitor),
     ("correlation_id", "Correlation ID", Access::Monitor),
     ("tag", "Tag", Access::Inspect),
@@ -110,6 +111,7 @@ async fn read(context: &PageContext, parameters: &Parameters) -> Result<Filter, 
     let text = FilterText {
         client: parameters.get("client").to_owned(),
         provider: parameters.get("provider").to_owned(),
+        failed_provider: parameters.get("failed_provider").to_owned(),
         recipient: parameters.get("recipient").to_owned(),
         recipient_domain: parameters.get("recipient_domain").to_owned(),
         tag: parameters.get("tag").to_owned(),

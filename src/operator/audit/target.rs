@@ -28,6 +28,7 @@ pub(in crate::operator) fn messages(filter: &Filter) -> AuditTarget {
         statuses,
         client,
         provider,
+        failed_provider,
         recipient,
         tag,
         correlation_id,
@@ -48,6 +49,7 @@ pub(in crate::operator) fn messages(filter: &Filter) -> AuditTarget {
         .public("status", (!statuses.is_empty()).then(|| statuses.join(" or ")))
         .public("client", client.as_ref())
         .free_text("provider", provider.as_ref().map(LastProvider::label))
+        .free_text("failed provider", failed_provider.as_ref().map(|name| name.as_str()))
         .address("recipient", recipient.as_deref().and_then(|text| EmailAddress::parse(text).ok()))
         .private("recipient domain", recipient_domain.as_deref())
         .private("tag", tag.as_deref())

@@ -198,6 +198,7 @@ fn command(verb: &str, messages: &AffectedMessages) -> String {
             "lane" => continue,
             "provider" if value == LastProvider::NotCalled.label() => continue,
             "client" => "of-client",
+            "failed_provider" => "failed-provider",
             "last_outcome" => "outcome",
             "recipient_domain" => "recipient-domain",
             "accepted_after" => "since",

@@ -228,7 +228,7 @@ fn high_failure_rate(provider: &str, last_hour: &Statistics) -> Option<Problem> 
     if failures < MANY_FAILURES || failures * 100 < attempts * FAILURE_PERCENT {
         return None;
     }
-    let messages = AffectedMessages::matching(&[("provider", provider)]);
+    let messages = AffectedMessages::matching(&[("failed_provider", provider)]);
     let summary = format!("Many attempts have failed at provider {provider}");
     let next_step = format!("Read its replies in the history of the messages: {}.", command("list", &messages));
     let [failures, attempts] = [failures, attempts].map(wording::number);

@@ -24,6 +24,8 @@ pub struct Filter {
     /// the provider that reported the recipient's latest event. For NONE, it means the provider that accepted the
     /// recipient.
     pub provider: Option<LastProvider>,
+    /// A provider at which an attempt had no recipient accepted.
+    pub failed_provider: Option<ProviderName>,
     /// An address among its recipients, in upper or lower case.
     pub recipient: Option<String>,
     /// One of its tags.
@@ -122,9 +124,9 @@ impl LastProvider {
 }
 
 impl Filter {
-    /// Whether it has a condition on delivery events.
+    /// Whether it has a condition on delivery events or on the history.
     pub(crate) fn needs_events(&self) -> bool {
-        self.delivery.is_some() || self.cause.is_some()
+        self.delivery.is_some() || self.cause.is_some() || self.failed_provider.is_some()
     }
 
     /// Whether it has only conditions that a refused email can meet: client, recipient, correlation ID and time.

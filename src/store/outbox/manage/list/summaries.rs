@@ -192,7 +192,8 @@ async fn read_matching(
         filter.recipient_domain.as_deref(),
         filter.cause.map(EventCause::as_str),
         filter.recipient_provider().map(LastProvider::stored),
-        filter.includes_sent_later
+        filter.includes_sent_later,
+        filter.failed_provider.as_ref().map(ProviderName::as_str)
     )
     .fetch_all(tx)
     .await

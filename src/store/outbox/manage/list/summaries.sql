@@ -9,6 +9,7 @@
 --            this statement considers exact would be missing from both phases of a search
 --  $22 … $24 the domain, the cause and the provider of a recipient; null matches anything
 --  $25       whether an earlier message matches too, if a provider accepted it in the period from $10 to $11
+--  $26       a provider at which an attempt had no recipient accepted; null matches anything
 --
 -- `status::matching_recipients` has the same conditions for recipients.
 select
@@ -91,6 +92,20 @@ cross join lateral (
                     and event.at >= $10
                     and ($11 is null or event.at < $11)
                     and (event.class = 'ACCEPTED' or event.verdicts @> '[{"class": "ACCEPTED"}]')
+                limit 1
+            )
+        )
+        and (
+            $26::text is null
+            or (
+                select true
+                from event
+                where event.message_id = examined.id
+                    and event.message_id >= $2
+                    and event.message_id <= $3
+                    and event.provider = $26
+                    and event.class <> 'ACCEPTED'
+                    and (event.verdicts @> '[{"class": "ACCEPTED"}]') is not true
                 limit 1
             )
         )
