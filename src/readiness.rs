@@ -15,6 +15,8 @@ pub enum DatabaseState {
     Unreachable,
     /// It has reached its limit of connections.
     OutOfConnections,
+    /// It answers, but statements time out because a table is locked.
+    Locked,
     /// It is read-only, for instance because it is a standby.
     ReadOnly,
     /// Its disk is full.
@@ -24,15 +26,15 @@ pub enum DatabaseState {
 }
 
 impl DatabaseState {
-    /// The unhealthy states, one for each distinct value of [`as_str`](Self::as_str). `OutOfConnections` is left out,
-    /// because it has the same value as `Unreachable`.
+    /// The unhealthy states, one for each distinct value of [`as_str`](Self::as_str). `OutOfConnections` and `Locked`
+    /// are left out, because they have the same value as `Unreachable`.
     pub(crate) const FAULTS: [Self; 4] = [Self::Unreachable, Self::ReadOnly, Self::DiskFull, Self::Refuses];
 
     /// The word used in logs and metrics.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Healthy => "WELL",
-            Self::Unreachable | Self::OutOfConnections => "AWAY",
+            Self::Unreachable | Self::OutOfConnections | Self::Locked => "AWAY",
             Self::ReadOnly => "READ_ONLY",
             Self::DiskFull => "DISK_FULL",
             Self::Refuses => "REFUSES",
@@ -51,6 +53,7 @@ impl fmt::Display for DatabaseState {
             Self::Healthy => "the database works",
             Self::Unreachable => "the database does not answer",
             Self::OutOfConnections => "the database has no free connections",
+            Self::Locked => "a table of the database is locked",
             Self::ReadOnly => "the database is read-only",
             Self::DiskFull => "the database's disk is full",
             Self::Refuses => "the database refuses to store an email",

@@ -129,7 +129,7 @@ async fn a_locked_table_is_reported_while_queries_are_answered() {
     let mut lock = operator.begin().await.expect("a transaction");
     execute(&mut lock, "lock table postrider.message in exclusive mode").await;
     process.try_send(email_to("ada@example.net")).await.expect_err("it cannot be stored");
-    let told = (503, "not ready\n- the database does not answer\n".to_owned());
+    let told = (503, "not ready\n- a table of the database is locked\n".to_owned());
     until("it is not ready for that reason", || async { web.get("/readyz").await == told }).await;
 
     lock.rollback().await.expect("the lock is given back");

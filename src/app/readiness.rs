@@ -140,7 +140,7 @@ impl DatabaseMonitor {
             let is_healthy = *self.database.borrow() == DatabaseState::Healthy;
             let proven_fault = if is_healthy { self.wait_until_test_due().await } else { None };
             match proven_fault {
-                Some(error) => self.set_state(Some(error)),
+                Some(error) => self.set_state(Some(error)).await,
                 None => self.check().await,
             }
         }
@@ -157,13 +157,13 @@ impl DatabaseMonitor {
                 // Only today's partition is missing, which is no fault of the database. Wake maintenance, which can
                 // create it.
                 self.partition_missing.notify_one();
-                self.set_state(claim_error);
+                self.set_state(claim_error).await;
             }
-            (Err(error), _) => self.set_state(Some(error)),
+            (Err(error), _) => self.set_state(Some(error)).await,
             // An existing fault ends only when the pending outcomes have been written and claims succeed.
             (Ok(()), Some(_)) if *self.database.borrow() != DatabaseState::Healthy => {}
             (Ok(()), Some(_)) if self.claims_fail_since.is_some_and(|at| at.elapsed() < CLAIM_GRACE_PERIOD) => {}
-            (Ok(()), claim_error) => self.set_state(claim_error),
+            (Ok(()), claim_error) => self.set_state(claim_error).await,
         }
     }
 
@@ -203,8 +203,12 @@ impl DatabaseMonitor {
     }
 
     /// Updates the state, and logs a change.
-    fn set_state(&self, error: Option<StoreError>) {
-        let state = error.as_ref().map_or(DatabaseState::Healthy, state_for_error);
+    async fn set_state(&self, error: Option<StoreError>) {
+        let mut state = error.as_ref().map_or(DatabaseState::Healthy, state_for_error);
+        let has_timed_out = error.as_ref().and_then(StoreError::database_fault) == Some(FaultKind::TimedOut);
+        if has_timed_out && self.outbox.database().has_locked_table().await {
+            state = DatabaseState::Locked;
+        }
         if self.database.send_replace(state) == state {
             return;
         }

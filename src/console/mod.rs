@@ -112,7 +112,7 @@ impl Console {
         }
         // The database is also reported as `Unreachable` when only commits hang. Pages can still be shown then, so test
         // it with a read before giving up.
-        if process.readiness.database == DatabaseState::Unreachable {
+        if matches!(process.readiness.database, DatabaseState::Unreachable | DatabaseState::Locked) {
             timeout(TEST_QUERY_TIMEOUT, self.store().cluster.dispatchers())
                 .await
                 .map_err(|_| PageError::DatabaseUnavailable)??;

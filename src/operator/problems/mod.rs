@@ -30,8 +30,9 @@ use tokio::time::timeout;
 use super::{Operator, ProviderView};
 use crate::{
     problem::{AffectedMessages, Problem, ProblemCode, merge, without_replaced},
+    readiness::DatabaseState,
     rfc3339,
-    store::{Dispatchers, LaneDue, LastProvider},
+    store::{Dispatchers, FaultKind, LaneDue, LastProvider},
 };
 pub(super) use demotions::ResolvedDemotions;
 pub(crate) use process::database_problem;
@@ -88,10 +89,20 @@ impl Operator {
     /// the error text for the log.
     async fn read_problems(&self, problems: &mut Vec<Problem>) -> Result<(), (Box<Problem>, String)> {
         let dispatchers = match timeout(FIRST_QUERY_TIMEOUT, self.store.cluster.dispatchers()).await {
-            Ok(result) => result.map_err(|error| error.to_string()),
-            Err(_) => Err(format!("the database did not answer within {FIRST_QUERY_TIMEOUT:?}")),
+            Ok(result) => result.map_err(|error| (error.database_fault(), error.to_string())),
+            Err(_) => {
+                Err((Some(FaultKind::TimedOut), format!("the database did not answer within {FIRST_QUERY_TIMEOUT:?}")))
+            }
         };
-        let dispatchers = dispatchers.map_err(|error| (Box::new(process::database_not_read()), error))?;
+        let dispatchers = match dispatchers {
+            Ok(dispatchers) => dispatchers,
+            Err((fault, error)) => {
+                let is_unexplained = fault == Some(FaultKind::TimedOut) && !has_database_problem(problems);
+                let is_locked = is_unexplained && self.store.database.has_locked_table().await;
+                let state = if is_locked { DatabaseState::Locked } else { DatabaseState::Unreachable };
+                return Err((Box::new(process::database_not_read(state)), error));
+            }
+        };
 
         let (cause, error) = match timeout(READ_TIMEOUT, self.find_problems(dispatchers, problems)).await {
             Ok(Ok(())) => return Ok(()),

@@ -22,6 +22,11 @@ pub(crate) fn database_problem(state: DatabaseState, since: OffsetDateTime) -> O
 fn problem_for_state(state: DatabaseState) -> Problem {
     let next_step = match state {
         DatabaseState::OutOfConnections => "Close other connections to PostgreSQL, or raise its max_connections.",
+        DatabaseState::Locked => {
+            "PostgreSQL is running, and a transaction holds the lock. Find it among the oldest, in psql: `select pid, \
+             xact_start, query from pg_stat_activity where datname = current_database() order by xact_start limit 5`. \
+             Let it finish, or end it with pg_terminate_backend."
+        }
         DatabaseState::ReadOnly => "Promote the standby, or point database.url at the primary.",
         DatabaseState::DiskFull => "Give the database more disk space.",
         DatabaseState::Refuses => "Look for the database's error in the log.",
@@ -34,8 +39,8 @@ fn problem_for_state(state: DatabaseState) -> Problem {
 
 /// The problem to report if the first query for the list of problems fails. That query can notice an outage before the
 /// readiness check does.
-pub(super) fn database_not_read() -> Problem {
-    problem_for_state(DatabaseState::Unreachable)
+pub(super) fn database_not_read(state: DatabaseState) -> Problem {
+    problem_for_state(state)
 }
 
 pub(super) fn list_incomplete(cause: &str) -> Problem {

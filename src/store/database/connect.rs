@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use secrecy::SecretString;
 use sqlx::{
-    Connection, PgConnection,
+    Connection, Executor as _, PgConnection, Row as _,
     migrate::{Migrate, MigrateError, Migrator},
 };
 use time::OffsetDateTime;
@@ -18,6 +18,9 @@ use crate::{
     store::{DatabaseFault, FaultKind, StoreError, error::has_code},
     telemetry,
 };
+
+/// The search for a lock delays the report of a database that hangs, so it gets little time.
+const LOCK_QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The log target of earlier releases, kept so that operators' log filters still match.
 const LOG_TARGET: &str = "postrider::outbox::database::connect";
@@ -256,6 +259,28 @@ impl Database {
     pub async fn ping(&self) -> Result<(), StoreError> {
         sqlx::query_scalar!(r#"select true as "is_there!""#).fetch_one(&self.general_pool).await?;
         Ok(())
+    }
+
+    /// Whether a session holds or awaits a lock that stops writes to a table of the schema. `false` if the database
+    /// does not answer. It opens a connection of its own, because those of the pool may all wait for that lock.
+    pub(crate) async fn has_locked_table(&self) -> bool {
+        let statement = "select exists (
+                select
+                from pg_locks
+                join pg_database on pg_database.oid = pg_locks.database
+                where datname = current_database()
+                    and locktype = 'relation'
+                    and pg_table_is_visible(relation)
+                    and mode in ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
+            );
+            commit";
+        let query = async {
+            let mut connection = self.general_pool.dedicated_connection().await?;
+            let rows = connection.fetch_all(sqlx::raw_sql(self.general_pool.begin_sql(statement))).await?;
+            close_connection(connection).await;
+            rows.first().map_or(Ok(false), |row| row.try_get::<bool, _>(0))
+        };
+        within(LOCK_QUERY_TIMEOUT, Box::pin(query)).await.unwrap_or(false)
     }
 
     /// Exports the number of connections as metrics.
