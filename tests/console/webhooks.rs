@@ -38,7 +38,9 @@ async fn one_failed_webhook_is_retried_and_then_all_of_its_client() {
     let (system, _endpoint, id) = three_given_up().await;
     let browser = system.browser(Scripts::Off, "").await;
     browser.use_phone().await;
-    browser.press_near("3 webhooks failed 3 given up, 0 still being retried. Since", "Show webhooks").await;
+    browser
+        .press_near("3 webhooks of client default failed 3 given up, 0 still being retried. Since", "Show webhooks")
+        .await;
     assert_eq!(column(&browser, "Last error").await, ["HTTP 500"; 3]);
     check_page(&browser).await;
     browser.press_near(&short(&id), "Retry").await;
@@ -66,7 +68,10 @@ async fn failed_webhooks_are_shown_by_scope_and_bad_input_retries_none() {
     let (reader, monitor) =
         (Visitor::signed_in(&beside, "inspect").await, Visitor::signed_in(&beside, "monitor").await);
     let overview = monitor.get("").await.text();
-    assert!(overview.contains("3 webhooks failed") && !overview.contains("Show webhooks"), "{overview}");
+    assert!(
+        overview.contains("3 webhooks of client default failed") && !overview.contains("Show webhooks"),
+        "{overview}"
+    );
     monitor.get("webhooks").await.assert(403, "scope inspect");
     let list = reader.get("webhooks").await.text();
     assert!(list.matches("HTTP 500 1 20").count() == 3 && !list.contains("Retry"), "{list}");

@@ -5,10 +5,11 @@
 
 use time::{Date, Duration, OffsetDateTime};
 
-use super::{command, filter_time};
+use super::{client_names, command, filter_time};
 use crate::{
     delivery::{OutcomeClass, Status},
     operator::Operator,
+    plural,
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
     store::{Backlog, FailedGroup, FailedWebhookCount, LastProvider, Statistics, StoreError, WrongAddresses},
     wording,
@@ -56,8 +57,17 @@ pub(super) async fn find(
 
 pub(super) fn failed_webhooks(failed: &FailedWebhookCount) -> Problem {
     let count = wording::count(failed.count, "webhook");
-    let summary = if failed.has_more { format!("At least {count} failed") } else { format!("{count} failed") };
-    let next_step = "See their errors with `postrider webhooks`. Repair the endpoint, and retry them.";
+    let at_least = if failed.has_more { "At least " } else { "" };
+    let noun = plural::form(failed.clients.len() as u64, "client", "clients");
+    let summary =
+        format!("{at_least}{count} of {noun} {} failed", client_names(failed.clients.iter().map(String::as_str)));
+    let next_step = match failed.clients.as_slice() {
+        [client] => format!(
+            "See their errors with `postrider webhooks --of-client {client}`. Once the endpoint is repaired, run \
+             `postrider webhooks retry {client}`."
+        ),
+        _ => "See their errors with `postrider webhooks`. Repair the endpoints, and retry them.".to_owned(),
+    };
     let given_up = wording::number(failed.given_up);
     let retried = wording::number(failed.count - failed.given_up);
     Problem {

@@ -188,12 +188,20 @@ impl Snapshot {
     fn affected_clients(&self, chain: &str) -> String {
         let lanes = self.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == chain);
         let clients: BTreeSet<&str> = lanes.map(|lane| lane.client.as_str()).collect();
-        let names = clients.iter().copied().take(MAX_NAMED_CLIENTS).collect::<Vec<_>>().join(", ");
-        match clients.len() {
-            0 => String::new(),
-            1..=MAX_NAMED_CLIENTS => format!(" Affected clients: {names}."),
-            count => format!(" Affected clients: {names} and {} more.", count - MAX_NAMED_CLIENTS),
+        if clients.is_empty() {
+            String::new()
+        } else {
+            format!(" Affected clients: {}.", client_names(clients.into_iter()))
         }
+    }
+}
+
+/// The first few clients by name, and the number of the others.
+fn client_names<'a>(mut clients: impl Iterator<Item = &'a str>) -> String {
+    let names = clients.by_ref().take(MAX_NAMED_CLIENTS).collect::<Vec<_>>().join(", ");
+    match clients.count() {
+        0 => names,
+        others => format!("{names} and {others} more"),
     }
 }
 

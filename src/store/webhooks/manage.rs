@@ -35,8 +35,10 @@ pub(crate) struct FailedWebhook {
 const MAX_COUNTED: i64 = 10_000;
 
 /// How many webhooks have failed.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct FailedWebhookCount {
+    /// The clients of the counted webhooks, sorted.
+    pub clients: Vec<String>,
     pub count: u64,
     /// Whether the count has stopped at its limit.
     pub has_more: bool,
@@ -55,9 +57,11 @@ impl WebhookQueue {
         let statement = || {
             sqlx::query!(
                 r#"
-                select count(*) as "count!", count(*) - count(due_at) as "given_up!", min(queued_at) as "since?"
+                select
+                    count(*) as "count!", count(*) - count(due_at) as "given_up!", min(queued_at) as "since?",
+                    array_agg(distinct client order by client) as "clients?"
                 from (
-                    select due_at, queued_at
+                    select due_at, queued_at, split_part(client, ' ', 1) as client
                     from webhook_queue
                     where last_error is not null
                         and ($1::text is null or client = any (array[$1, status_log($1)]))
@@ -71,6 +75,7 @@ impl WebhookQueue {
         };
         let row = self.database.general_pool.with_retries("webhook_list", statement).await?;
         Ok(row.since.map(|since| FailedWebhookCount {
+            clients: row.clients.unwrap_or_default(),
             count: row.count.unsigned_abs(),
             has_more: row.count == MAX_COUNTED,
             given_up: row.given_up.unsigned_abs(),
