@@ -271,7 +271,7 @@ impl MailLoop {
                 "If it is a loop, stop it with `policy.emails_per_recipient_per_hour`, and cancel the emails that wait.",
             )
         };
-        let hint = self.example.map(|id| format!("`postrider status {id}` shows the address. ")).unwrap_or_default();
+        let hint = self.example.map(|id| format!("`postrider show {id}` shows the address. ")).unwrap_or_default();
         Problem {
             subject: ProblemSubject { client: Some(client.to_string()), ..ProblemSubject::default() },
             since: Some(*self.since.get_or_insert(now - self.began_at.elapsed())),

@@ -6,7 +6,7 @@ use time::{Duration, OffsetDateTime};
 
 use super::Snapshot;
 use crate::{
-    message::Priority,
+    message::{MessageId, Priority},
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
     store::{Backlog, Lane, LaneBacklog, LaneDue},
     wording,
@@ -36,8 +36,11 @@ pub(super) fn find(snapshot: &Snapshot, backlog: &Backlog) -> Vec<Problem> {
 
 fn lane_problem(due: &LaneDue, backlog: LaneBacklog, now: OffsetDateTime) -> Option<Problem> {
     let lane = &due.lane;
-    let problem =
-        if lane.paused { paused_problem(lane) } else { delayed_problem(lane, delay_severity(due, backlog, now)?) };
+    let problem = if lane.paused {
+        paused_problem(lane)
+    } else {
+        delayed_problem(lane, delay_severity(due, backlog, now)?, backlog.oldest?.id)
+    };
     let subject = ProblemSubject {
         chain: Some(lane.chain.clone()),
         client: Some(lane.client.to_string()),
@@ -82,12 +85,8 @@ fn paused_problem(lane: &Lane) -> Problem {
     Problem::new(ProblemCode::LanePaused, Severity::Warning, format!("The lane of {lane} is paused"), next_step)
 }
 
-fn delayed_problem(lane: &Lane, severity: Severity) -> Problem {
-    let next_step = format!(
-        "Find a waiting message with `postrider list --status queued --of-client {}`. `postrider show` says what it \
-         waits for.",
-        lane.client
-    );
+fn delayed_problem(lane: &Lane, severity: Severity, oldest: MessageId) -> Problem {
+    let next_step = format!("`postrider show {oldest}` says what the oldest message waits for.");
     Problem::new(ProblemCode::LaneDelayed, severity, format!("The lane of {lane} is delayed"), next_step)
 }
 
@@ -95,7 +94,7 @@ fn delayed_problem(lane: &Lane, severity: Severity) -> Problem {
 mod tests {
     use super::*;
     use crate::{
-        message::{ClientId, MessageId},
+        message::ClientId,
         store::{LaneId, OldestWaiting},
     };
 
