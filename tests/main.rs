@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::print_stderr)]
 
 mod access;
+mod advice;
 mod alert_channels;
 mod alert_job;
 mod alerts;

@@ -4,7 +4,7 @@ mod access;
 mod compression;
 mod copies;
 mod faults;
-mod faulty_store;
+pub mod faulty_store;
 mod operating;
 mod outages;
 mod problems;

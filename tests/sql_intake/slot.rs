@@ -8,6 +8,7 @@ use tokio::process::Command;
 use crate::support::{
     caller::until,
     intake_source::{ORDER, Shop, reports, reports_nothing},
+    problems::{commands, listed},
     process::Process,
 };
 
@@ -29,6 +30,8 @@ async fn waits_for_resume(shop: &Shop, process: &Process, reason: &str) {
     assert_eq!(shop.orders_become_messages().await, 2);
     assert!(!process.log().contains("this process reads the log"));
 
+    let problem = listed(process, "SQL_INTAKE_FAILING", |problem| problem.detail.starts_with(reason)).await;
+    assert_eq!(commands(&problem), ["postrider intake resume shop"]);
     assert!(shop.command("resume").await.expect_success().contains("Requests committed since 2"));
     process.wrote("this process reads the log").await;
     shop.execute(ORDER).await;

@@ -16,6 +16,14 @@ pub async fn not_listed(caller: &Caller, code: &str) {
     wait(caller, code, <[Problem]>::is_empty).await;
 }
 
+/// The commands that a problem suggests, for the program or for psql. There must be exactly `N`.
+pub fn commands<const N: usize>(problem: &Problem) -> [String; N] {
+    let quoted = problem.next_step.split('`').skip(1).step_by(2);
+    let commands = quoted.filter(|text| text.starts_with("postrider ") || text.starts_with("select "));
+    let commands = Vec::from_iter(commands.map(str::to_owned));
+    commands.try_into().unwrap_or_else(|_| panic!("{N} commands were expected: {problem:#?}"))
+}
+
 /// The whole list.
 pub async fn problems(caller: &Caller) -> Vec<Problem> {
     let answer = OperatorServiceClient::new(caller.channel()).list_problems(ListProblemsRequest {}).await;

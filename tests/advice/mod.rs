@@ -1,0 +1,152 @@
+//! The commands that problems suggest. Each case raises a problem, takes the commands from its next step, runs them with
+//! the real program, and checks that they show or mend what the problem is about.
+
+mod clients;
+mod messages;
+mod process;
+mod providers;
+
+use postrider::{
+    problem::ProblemCode,
+    proto::v1::{Problem, Status},
+    sandbox::smtp::{SmtpOptions, SmtpServer},
+};
+use secrecy::ExposeSecret;
+
+use crate::support::{
+    app::TestApp,
+    caller::emails,
+    problems::{commands, listed},
+    program::{CommandOutput, postrider, run},
+    setup::Setup,
+};
+
+/// Makes a test of each case, which is called with its code.
+macro_rules! cases {
+    ($($code:literal => $module:ident::$case:ident,)*) => {
+        const WITH_CASE: &[&str] = &[$($code),*];
+        $(
+            #[tokio::test]
+            async fn $case() {
+                $module::$case($code).await;
+            }
+        )*
+    };
+}
+
+cases! {
+    "DATABASE_UNAVAILABLE" => process::the_session_that_stops_writes_is_shown,
+    "DATABASE_UNAVAILABLE" => process::the_session_that_stops_the_list_is_shown,
+    "NO_PARTITION" => process::the_table_for_today_is_created,
+    "FEW_PARTITIONS" => process::the_tables_for_the_coming_days_are_created,
+    "CONTENT_STORE_FAILING" => process::the_fault_of_the_content_store_is_shown,
+    "SQL_INTAKE_FAILING" => process::a_source_is_installed,
+    "RELOAD_FAILED" => process::the_wrong_setting_is_shown,
+    "ALERT_CHANNEL_FAILING" => process::the_refusal_of_a_notice_is_shown,
+    "NOTHING_SENT" => providers::both_stopped_providers_are_shown,
+    "NO_SECOND_PROVIDER" => providers::the_stopped_backup_is_shown,
+    "PROVIDER_OFF" => providers::a_provider_is_turned_on,
+    "PROVIDER_FAILING" => providers::a_failing_provider_is_tested_and_put_back,
+    "PROVIDER_SLOW" => providers::draining_moves_emails_to_a_faster_provider,
+    "PROVIDER_SLOW" => providers::a_slow_backup_is_not_blamed_on_the_first_provider,
+    "MANY_ATTEMPTS_FAILED" => providers::emails_that_failed_over_are_listed,
+    "PROVIDER_DEMOTED" => providers::the_emails_of_a_demotion_are_listed_and_counted,
+    "PROVIDER_DEMOTED" => providers::a_suspended_provider_is_put_back,
+    "EMAILS_NOT_DELIVERED" => providers::the_emails_of_an_ended_demotion_are_counted,
+    "MANY_BOUNCES" => messages::bounced_emails_are_listed,
+    "MESSAGES_FAILED" => messages::failed_messages_are_listed,
+    "MANY_WRONG_ADDRESSES" => messages::wrong_addresses_are_listed,
+    "MESSAGES_EXPIRED" => messages::expired_messages_are_listed,
+    "LANE_PAUSED" => messages::a_lane_is_resumed,
+    "LANE_DELAYED" => messages::the_oldest_message_says_what_it_waits_for,
+    "EMAILS_REFUSED" => clients::many_refused_emails_are_listed,
+    "EMAILS_REFUSED" => clients::a_caller_without_a_key_gets_one,
+    "RECENT_REFUSALS" => clients::one_refused_email_is_listed,
+    "MANY_EMAILS_TO_ONE_ADDRESS" => clients::the_address_of_a_loop_is_shown,
+    "WEBHOOKS_FAILED" => clients::failed_webhooks_are_listed_and_retried,
+}
+
+/// The codes that have no case here, each with the reason.
+const WITHOUT_CASE: &[(&str, &str)] = &[
+    ("GOOD_ADDRESSES_SUPPRESSED", "`events::suppression::outage` runs its command"),
+    ("LIST_INCOMPLETE", "no command: the log has the cause"),
+    ("CONTENT_STORE_NOT_SWEPT", "no command: a process has to start, or the store needs a repair"),
+    ("CERTIFICATE_EXPIRING", "no command: a file has to be replaced"),
+    ("CALLS_FAILING", "no command: the log has the cause"),
+    ("RECEIVER_SLOW", "no command: only the receiver can help"),
+    ("EVENTS_MISSING", "no command: the webhook is set up at the provider"),
+    ("PROVIDER_DAILY_LIMIT", "no command: a setting has to change"),
+];
+
+#[test]
+fn every_code_has_a_case_or_a_reason() {
+    let mut codes = ProblemCode::ALL.map(ProblemCode::as_str).to_vec();
+    codes.retain(|code| WITH_CASE.contains(code) == WITHOUT_CASE.iter().any(|(other, _)| other == code));
+    assert!(codes.is_empty(), "{codes:?} must be either in `cases!` or in `WITHOUT_CASE`");
+}
+
+/// A service with two providers that are known to work.
+struct System {
+    app: TestApp,
+    setup: Setup,
+    primary: SmtpServer,
+    backup: SmtpServer,
+}
+
+impl System {
+    async fn start() -> Self {
+        Self::start_with(|setup| setup).await
+    }
+
+    async fn start_with(change: impl FnOnce(Setup) -> Setup) -> Self {
+        let primary = SmtpServer::start(SmtpOptions::default()).await.unwrap();
+        let backup = SmtpServer::start(SmtpOptions::default()).await.unwrap();
+        let setup = Setup::new().smtp("primary", primary.address()).smtp("backup", backup.address());
+        let setup = change(setup.set("database.acquire_timeout", "30s").set("retry.pause", "30m"));
+        let app = TestApp::start(&setup).await;
+        let passed = "insert into provider_check (provider, passed_at) values ('primary', now()), ('backup', now())
+            on conflict (provider) do update set passed_at = now()";
+        app.database.execute(passed).await;
+        Self { app, setup, primary, backup }
+    }
+
+    /// Sends so many emails, waits until they have the status, and returns their IDs.
+    async fn send(&self, name: &str, count: usize, status: Status) -> Vec<String> {
+        let ids = self.app.send_all(emails(name, count)).await;
+        self.app.wait_for_all(&ids, status).await;
+        ids
+    }
+
+    /// Waits for the problem, and returns its commands.
+    async fn advice<const N: usize>(&self, code: &str) -> [String; N] {
+        commands(&self.problem(code).await)
+    }
+
+    async fn problem(&self, code: &str) -> Problem {
+        listed(&self.app, code, |_| true).await
+    }
+
+    /// Runs a command as an operator who has the service's settings file.
+    async fn run(&self, command: &str) -> CommandOutput {
+        let folder = tempfile::tempdir().unwrap();
+        self.setup.write(self.app.database.url.expose_secret(), &folder.path().join("postrider.toml"));
+        let mut command = postrider(arguments(command));
+        command.current_dir(folder.path()).env("POSTRIDER_ADDRESS", self.app.url());
+        run(command).await
+    }
+
+    /// Checks that a command lists these messages, and no others.
+    async fn assert_lists(&self, command: &str, ids: &[String]) {
+        let list = self.run(command).await;
+        let rows = list.expect_success().lines().skip(1).count();
+        assert!(rows == ids.len() && ids.iter().all(|id| list.out.contains(id)), "{command}: {list:#?}");
+    }
+}
+
+fn arguments(command: &str) -> impl Iterator<Item = &str> {
+    command.strip_prefix("postrider ").expect("a command of the program").split(' ')
+}
+
+fn set_fault(provider: &SmtpServer, fault: &str) {
+    provider.set_fault(fault.parse().unwrap()).unwrap();
+}

@@ -1,0 +1,205 @@
+//! Problems of providers and chains.
+
+use postrider::{
+    delivery::{EventCause, ProviderName},
+    proto::v1::{ProviderMode, Status},
+    provider_health::{Demotion, DemotionReason, DemotionScope},
+};
+use time::{Duration, OffsetDateTime};
+
+use super::{System, set_fault};
+use crate::support::{
+    app::TestApp,
+    caller::{email_to, emails, history, until},
+    problems::{listed, not_listed, problems},
+    slow_provider::{Protocol, SlowProvider},
+};
+
+/// A fault that sends emails on to the next provider.
+const OUTAGE: &str = "status:mail:451 4.3.0 mail system full";
+
+pub async fn both_stopped_providers_are_shown(code: &str) {
+    assert_shown_as_off(code, &["backup", "primary"]).await;
+}
+
+pub async fn the_stopped_backup_is_shown(code: &str) {
+    assert_shown_as_off(code, &["backup"]).await;
+}
+
+async fn assert_shown_as_off(code: &str, names: &[&str]) {
+    let system = System::start().await;
+    for name in names {
+        system.app.set_provider_mode(name, ProviderMode::Off).await.unwrap();
+    }
+    let [show] = system.advice(code).await;
+    let shown = system.run(&show).await;
+    let off = shown.expect_success().lines().filter(|row| row.contains(" off "));
+    let mut off = Vec::from_iter(off.filter_map(|row| row.split(' ').next()));
+    off.sort_unstable();
+    assert_eq!(off, names, "{shown:#?}");
+    system.app.finish().await;
+}
+
+pub async fn a_provider_is_turned_on(code: &str) {
+    let system = System::start().await;
+    system.app.set_provider_mode("primary", ProviderMode::Drain).await.unwrap();
+    let [turn_on] = system.advice(code).await;
+    system.run(&turn_on).await.expect_success();
+    not_listed(&system.app, code).await;
+    system.app.finish().await;
+}
+
+pub async fn a_failing_provider_is_tested_and_put_back(code: &str) {
+    let system = System::start_with(|setup| setup.set("providers.primary.breaker.consecutive_failures", 2)).await;
+    set_fault(&system.primary, "status:banner:421 4.3.2 down for repairs");
+    system.send("failed-over", 3, Status::SuccessSent).await;
+    let [test, put_back] = system.advice(code).await;
+    let tested = system.run(&test).await;
+    assert!(tested.code == 1 && tested.out.contains("down for repairs"), "{tested:#?}");
+    set_fault(&system.primary, "none");
+    system.run(&put_back).await.expect_success();
+    not_listed(&system.app, code).await;
+    system.app.finish().await;
+}
+
+pub async fn draining_moves_emails_to_a_faster_provider(code: &str) {
+    let system = System::start().await;
+    // Ten attempts of about 17 s, two minutes ago.
+    let make_slow = async |provider: &str| {
+        let insert = format!(
+            "insert into statistics_provider
+            select 1, floor(extract(epoch from now()) / 60) - 2, '{provider}', 10, 0,
+                array_fill(0::bigint, array[69]) || 10::bigint"
+        );
+        system.app.database.execute(&insert).await;
+    };
+    make_slow("primary").await;
+    let [drain] = system.advice(code).await;
+
+    // Without a faster provider, draining would stop or delay the emails.
+    system.app.set_provider_mode("backup", ProviderMode::Off).await.unwrap();
+    let [] = system.advice(code).await;
+    system.app.set_provider_mode("backup", ProviderMode::On).await.unwrap();
+    make_slow("backup").await;
+    let slow = Vec::from_iter(problems(&system.app).await.into_iter().filter(|problem| problem.code == code));
+    assert!(slow.len() == 2 && slow.iter().all(|problem| !problem.next_step.contains("drain")), "{slow:#?}");
+
+    system.run(&drain).await.expect_success();
+    until("it is draining", || async { system.app.mode_is("primary", "drain") }).await;
+    until("the backup is on", || async { system.app.mode_is("backup", "on") }).await;
+    let ids = system.send("moved", 1, Status::SuccessSent).await;
+    assert!(history(&system.app.status(&ids[0]).await).contains(&"1 ATTEMPT backup ACCEPTED".to_owned()));
+    system.app.finish().await;
+}
+
+pub async fn a_slow_backup_is_not_blamed_on_the_first_provider(code: &str) {
+    let slow = SlowProvider::start(Protocol::Smtp).await;
+    slow.hold_answers();
+    let system = System::start_with(|setup| {
+        let setup = setup.set("providers.backup.port", slow.address.port()).set("providers.backup.concurrency", 1);
+        setup.set("dispatch.lease", "5m")
+    })
+    .await;
+    // The first provider answers immediately. One email then hangs at the backup, and the others wait for its slot.
+    set_fault(&system.primary, OUTAGE);
+    let ids = system.app.send_all(emails("failed-over", 3)).await;
+    slow.takes_mail_of(|_| true).await;
+    let failures = "statistics_provider where provider = 'primary' and step = 1 having sum(failures) = 3";
+    until("all have failed over", || async {
+        system.app.database.scalar::<bool>(&format!("select exists (select from {failures})")).await
+    })
+    .await;
+    system.app.database.execute("update pending set begun_at = begun_at - interval '1 minute'").await;
+
+    let reader =
+        TestApp::start_on(system.app.database.clone(), &system.setup.clone().set("process.roles", vec!["api"])).await;
+    until("the call hangs", || async {
+        // Maintenance corrects the clock from time to time.
+        system.app.set_clock_ahead(Duration::seconds(31));
+        problems(&reader).await.iter().any(|problem| problem.code == code)
+    })
+    .await;
+    assert_eq!(listed(&reader, code, |_| true).await.subject["provider"], "backup");
+    slow.release_answers();
+    system.app.wait_for_all(&ids, Status::SuccessSent).await;
+    not_listed(&reader, code).await;
+    reader.finish().await;
+    system.app.finish().await;
+}
+
+pub async fn emails_that_failed_over_are_listed(code: &str) {
+    let system = System::start().await;
+    set_fault(&system.primary, OUTAGE);
+    let mut ids = system.send("failed-over", 20, Status::SuccessSent).await;
+    set_fault(&system.backup, "reject:*");
+    ids.extend(system.send("failed", 1, Status::FailedNotRetryable).await);
+    set_fault(&system.primary, "none");
+    system.send("sent", 1, Status::SuccessSent).await;
+    let [list] = system.advice(code).await;
+    system.assert_lists(&list, &ids).await;
+    assert!(system.run(&format!("postrider show {}", ids[0])).await.out.contains("mail system full"));
+
+    // The condition holds for changes too.
+    set_fault(&system.primary, "reject:*");
+    let other = system.send("rejected", 1, Status::FailedNotRetryable).await;
+    system.run("postrider cancel --failed-provider backup").await.expect_success();
+    assert_eq!(system.app.status(&ids[20]).await.status(), Status::Canceled);
+    assert_eq!(system.app.status(&other[0]).await.status(), Status::FailedNotRetryable);
+    system.app.finish().await;
+}
+
+/// A system whose first provider has reported on none of its emails. Returns the two that its demotion is about.
+async fn with_silent_provider() -> (System, Demotion, Vec<String>) {
+    let system = System::start().await;
+    system.app.wait_for(&system.app.send(email_to("earlier@example.net")).await, Status::SuccessSent).await;
+    let since: OffsetDateTime = system.app.database.scalar("select now() from pg_sleep(0.002)").await;
+    let ids = system.send("held", 2, Status::SuccessSent).await;
+    let trial_delay = std::time::Duration::from_hours(1);
+    let started =
+        Demotion::new(DemotionScope::default(), DemotionReason::Silent, OffsetDateTime::now_utc(), trial_delay);
+    (system, Demotion { since, affected: 2, examined: 2, is_confirmed: true, ..started }, ids)
+}
+
+async fn set_demotions(system: &System, demotions: &[Demotion]) {
+    let cluster = &system.app.database.store.cluster;
+    cluster.change_demotions(&ProviderName::new("primary"), |stored| *stored = demotions.to_vec()).await.unwrap();
+}
+
+/// Checks that the command counts the two emails, and sends nothing.
+async fn assert_two_are_counted(system: &System, count: &str) {
+    let counted = system.run(&format!("{count} --output json")).await;
+    let counted: serde_json::Value = serde_json::from_str(counted.expect_success()).unwrap();
+    assert_eq!(counted["count"], 2, "{counted}");
+    assert_eq!(system.app.database.count("message").await, 3);
+}
+
+pub async fn the_emails_of_a_demotion_are_listed_and_counted(code: &str) {
+    let (system, confirmed, ids) = with_silent_provider().await;
+    set_demotions(&system, &[Demotion { is_confirmed: false, ..confirmed.clone() }]).await;
+    let [list] = system.advice(code).await;
+    system.assert_lists(&list, &ids).await;
+    set_demotions(&system, &[confirmed]).await;
+    let [count] = system.advice(code).await;
+    assert_two_are_counted(&system, &count).await;
+    system.app.finish().await;
+}
+
+pub async fn a_suspended_provider_is_put_back(code: &str) {
+    let (system, silent, _) = with_silent_provider().await;
+    set_demotions(&system, &[Demotion { reason: DemotionReason::Cause(EventCause::Account), affected: 0, ..silent }])
+        .await;
+    let [put_back, count] = system.advice(code).await;
+    assert_two_are_counted(&system, &count).await;
+    system.run(&put_back).await.expect_success();
+    not_listed(&system.app, code).await;
+    system.app.finish().await;
+}
+
+pub async fn the_emails_of_an_ended_demotion_are_counted(code: &str) {
+    let (system, demotion, _) = with_silent_provider().await;
+    set_demotions(&system, &[demotion]).await;
+    set_demotions(&system, &[]).await;
+    let [count] = system.advice(code).await;
+    assert_two_are_counted(&system, &count).await;
+    system.app.finish().await;
+}
