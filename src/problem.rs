@@ -60,6 +60,8 @@ named_enum! {
         ManyAttemptsFailed = "MANY_ATTEMPTS_FAILED",
         /// Many emails of a client bounce at a provider.
         ManyBounces = "MANY_BOUNCES",
+        /// Many recipients mark the emails of a provider as spam.
+        ManyComplaints = "MANY_COMPLAINTS",
         /// A domain has rejected many addresses as unknown that had deliveries, and they are on the suppression list.
         GoodAddressesSuppressed = "GOOD_ADDRESSES_SUPPRESSED",
         /// A client's emails are being refused.

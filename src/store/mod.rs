@@ -65,6 +65,7 @@ pub(crate) use statistics::{
 };
 pub use statistics::{ClientCounts, DeliveryCounts, ProviderTotals, StatisticsWriter, UnfinishedCounts};
 pub use suppressions::SuppressionFilter;
+pub(crate) use suppressions::complaints::RecentComplaints;
 pub(crate) use suppressions::read_suppressed;
 pub(crate) use suppressions::{BounceBurst, SuppressionCursor, SuppressionList};
 pub(crate) use webhooks::manage::FailedWebhook;

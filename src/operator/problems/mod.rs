@@ -8,6 +8,7 @@
 
 mod alert_channels;
 mod chains;
+mod complaints;
 mod demotions;
 mod lanes;
 mod messages;
@@ -161,6 +162,7 @@ impl Operator {
         problems.extend(lanes);
         problems.extend(messages::find(self, snapshot.now, &backlog, &last_hour).await?);
         problems.extend(providers::many_bounces(self, &last_hour).await?);
+        problems.extend(complaints::find(self).await?);
         problems.extend(suppressions::find(self).await?);
         problems.extend(alert_channels::find(self).await?);
         problems.extend(demotions::ended(self, &snapshot).await?);

@@ -4,6 +4,8 @@
 //! statement that stores a message for the express path, and the statement that reads a message's content, also look up
 //! its recipients in the list.
 
+pub(super) mod complaints;
+
 use std::{sync::Arc, time::Duration};
 
 use time::OffsetDateTime;
