@@ -28,6 +28,8 @@ named_enum! {
         ContentStoreFailing = "CONTENT_STORE_FAILING",
         /// Bodies that are not needed any more are not being deleted from the content store.
         ContentStoreNotSwept = "CONTENT_STORE_NOT_SWEPT",
+        /// Data that is past its retention is not being removed.
+        RetentionFailing = "RETENTION_FAILING",
         /// A source of the SQL intake has a problem.
         SqlIntakeFailing = "SQL_INTAKE_FAILING",
         /// A certificate of the server expires soon, or has expired.

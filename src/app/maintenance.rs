@@ -7,14 +7,19 @@
 
 use std::{sync::Arc, time::Duration};
 
-use futures_util::{TryFutureExt as _, future::join};
+use futures_util::{FutureExt as _, TryFutureExt as _, future::join};
 use time::OffsetDateTime;
 use tokio::{
     sync::{Notify, watch},
     time::timeout,
 };
 
-use super::{faults::JobFailures, problem_metrics, problem_sources::SweepFailures, readiness::MIN_DAYS_AHEAD};
+use super::{
+    faults::JobFailures,
+    problem_metrics,
+    problem_sources::{CleanupFailures, SweepFailures},
+    readiness::MIN_DAYS_AHEAD,
+};
 use crate::{
     config::{Events, Reloadable, Retention, Role, Roles, SentContent, Settings},
     operator::{Operator, resending_clients},
@@ -66,6 +71,8 @@ pub(super) struct Maintenance {
     pub(super) faults: JobFailures,
     /// Records missed sweeps of the content store, so that they are reported as a problem.
     pub(super) sweeps: Arc<SweepFailures>,
+    /// Does the same for the jobs that remove old data.
+    pub(super) cleanups: Arc<CleanupFailures>,
 }
 
 impl Maintenance {
@@ -231,16 +238,17 @@ impl Maintenance {
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
-            self.log_failure("remove old entries of the audit log", audit_log.run_once()).await;
-            self.log_failure("remove old requests to test a provider", self.checks.remove_abandoned_requests()).await;
-            self.log_failure("remove old demotions", self.event_log.remove_old_demotions()).await;
+            self.clean_up("remove old entries of the audit log", audit_log.run_once()).await;
+            self.clean_up("remove old requests to test a provider", self.checks.remove_abandoned_requests()).await;
+            self.clean_up("remove old demotions", self.event_log.remove_old_demotions()).await;
             let refused_emails = self.outbox.refused_emails();
-            self.log_failure("remove old refused emails", refused_emails.remove_old(self.retention.finished)).await;
+            self.clean_up("remove old refused emails", refused_emails.remove_old(self.retention.finished)).await;
 
             let remove = retention.run_once().inspect_err(|error| self.sweeps.record_failed(error));
-            let Some(removed) = self.log_failure("remove old messages", remove).await else {
+            let Some(removed) = self.clean_up("remove old messages", remove).await else {
                 continue;
             };
+            self.cleanups.record_locked_days(removed.days_locked, self.outbox.clock().now());
             self.gauges.set_days_postponed(removed.days_postponed);
             if let Some(RetentionBacklog { overdue, oldest }) =
                 self.log_failure("count messages past their retention", retention.backlog()).await
@@ -253,7 +261,7 @@ impl Maintenance {
                 tracing::info!(messages = removed.finished, "messages past their retention were removed");
             }
 
-            self.log_failure("remove old delivery events", events.run_once()).await;
+            self.clean_up("remove old delivery events", events.run_once()).await;
             self.sweep(&mut retention).await;
         }
     }
@@ -286,9 +294,9 @@ impl Maintenance {
     async fn remove_content(&self) {
         let mut content = ContentPurge::new(self.outbox.clone(), self.retention.batch);
         loop {
-            self.log_failure("remove the bodies of sensitive emails", content.remove_sensitive_bodies()).await;
+            self.clean_up("remove the bodies of sensitive emails", content.remove_sensitive_bodies()).await;
             if self.retention.content_after_success != SentContent::Keep {
-                self.log_failure("remove the content of sent messages", content.remove_sent_content()).await;
+                self.clean_up("remove the content of sent messages", content.remove_sent_content()).await;
             }
             tokio::time::sleep(self.retention.interval).await;
         }
@@ -302,6 +310,17 @@ impl Maintenance {
             let compacted = self.log_failure("fold the tally", self.outbox.compact_tally()).await.unwrap_or(0);
             delay = if compacted > 0 { MIN_COMPACTION_DELAY } else { MAX_COMPACTION_DELAY };
         }
+    }
+
+    /// Runs a job that removes old data. If it keeps failing, that is reported as a problem.
+    fn clean_up<T>(
+        &self,
+        job: &'static str,
+        work: impl Future<Output = Result<T, StoreError>>,
+    ) -> impl Future<Output = Option<T>> {
+        let clock = self.outbox.clock();
+        let work = work.inspect(move |result| self.cleanups.record_run(job, result.as_ref().err(), clock.now()));
+        self.log_failure(job, work)
     }
 
     /// Runs a job and logs its failure. Nothing is lost by waiting for the next run.

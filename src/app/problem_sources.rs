@@ -1,10 +1,11 @@
 //! Reports problems that readiness and maintenance detect: missing daily partitions of the outbox's tables, failing
-//! calls to send email, and missed sweeps. A sweep deletes from the content store the objects that no message needs.
+//! calls to send email, failing cleanups, and missed sweeps. A sweep deletes from the content store the objects that no
+//! message needs.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use parking_lot::Mutex;
-use time::OffsetDateTime;
+use time::{Duration, OffsetDateTime};
 use tokio::sync::watch;
 
 use super::{
@@ -19,8 +20,11 @@ use crate::{
     store::{Outbox, PartitionStatus, StoreError},
 };
 
-/// A failed sweep is retried at the next run, so a single failure is not reported.
-const MIN_MISSED_SWEEPS: u32 = 2;
+/// A failed job is retried at the next run, so a single failure is not reported.
+const MIN_MISSED_RUNS: u32 = 2;
+
+/// How long other sessions may keep retention from removing a day. A backup with `pg_dump` can take hours.
+const MAX_BLOCKED: Duration = Duration::hours(6);
 
 /// Reports missing partitions, as maintenance last saw them.
 pub(super) struct MissingPartitions(pub(super) watch::Receiver<PartitionStatus>);
@@ -67,17 +71,74 @@ impl ProblemSource for UnexplainedCallFailures {
     }
 }
 
-/// Reports when the retention runs of this process repeatedly fail to sweep the content store.
-pub(super) struct SweepFailures {
-    outbox: Outbox,
-    missed: Mutex<Option<MissedSweeps>>,
-}
-
-/// The retention runs that have missed their sweep since the last successful one.
-struct MissedSweeps {
+/// The runs of a job that have failed since the last successful one.
+struct MissedRuns {
     count: u32,
     since: OffsetDateTime,
     last_cause: String,
+}
+
+impl MissedRuns {
+    fn after(earlier: Option<Self>, last_cause: String, now: OffsetDateTime) -> Self {
+        let (count, since) = earlier.map_or((0, now), |earlier| (earlier.count, earlier.since));
+        Self { count: count.saturating_add(1), since, last_cause }
+    }
+}
+
+/// Reports when this process does not remove the data that is past its retention.
+#[derive(Default)]
+pub(super) struct CleanupFailures {
+    /// By the name of the job.
+    missed: Mutex<BTreeMap<&'static str, MissedRuns>>,
+    /// Since when other sessions have kept a day from being removed.
+    blocked_since: Mutex<Option<OffsetDateTime>>,
+}
+
+impl CleanupFailures {
+    /// Records the run of a job. A run during an outage of the database does not count: that is a separate problem.
+    pub(super) fn record_run(&self, job: &'static str, error: Option<&StoreError>, now: OffsetDateTime) {
+        if error.is_some_and(affects_all_statements) {
+            return;
+        }
+        let mut missed = self.missed.lock();
+        let earlier = missed.remove(job);
+        if let Some(error) = error {
+            missed.insert(job, MissedRuns::after(earlier, error.to_string(), now));
+        }
+    }
+
+    pub(super) fn record_locked_days(&self, days: usize, now: OffsetDateTime) {
+        let mut since = self.blocked_since.lock();
+        *since = (days > 0).then(|| since.unwrap_or(now));
+    }
+}
+
+impl ProblemSource for CleanupFailures {
+    fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
+        let problem = |since, detail, next_step: &str| {
+            let summary = "Old data is not removed, so the database grows and keeps personal data too long";
+            let problem = Problem::new(ProblemCode::RetentionFailing, Severity::Warning, summary, next_step);
+            Problem { since: Some(since), detail, ..problem }
+        };
+        let mut problems = Vec::new();
+        for (job, missed) in self.missed.lock().iter().filter(|(_, missed)| missed.count >= MIN_MISSED_RUNS) {
+            let detail = format!("The job \"{job}\" fails: {}.", missed.last_cause);
+            problems.push(problem(missed.since, detail, "Remove the cause. The next cleanup then catches up."));
+        }
+        if let Some(since) = self.blocked_since.lock().filter(|since| now - *since >= MAX_BLOCKED) {
+            let detail = "Another session of the database is using the tables of an old day.".to_owned();
+            let next_step = "End the long transaction. In psql, `select pid, usename, xact_start from \
+                pg_stat_activity where xact_start is not null order by xact_start` shows the oldest first.";
+            problems.push(problem(since, detail, next_step));
+        }
+        problems
+    }
+}
+
+/// Reports when the retention runs of this process repeatedly fail to sweep the content store.
+pub(super) struct SweepFailures {
+    outbox: Outbox,
+    missed: Mutex<Option<MissedRuns>>,
 }
 
 impl SweepFailures {
@@ -99,8 +160,7 @@ impl SweepFailures {
 
     pub(super) fn record_missed(&self, last_cause: String) {
         let mut missed = self.missed.lock();
-        let (count, since) = missed.take().map_or((0, self.outbox.clock().now()), |old| (old.count, old.since));
-        *missed = Some(MissedSweeps { count: count.saturating_add(1), since, last_cause });
+        *missed = Some(MissedRuns::after(missed.take(), last_cause, self.outbox.clock().now()));
     }
 
     fn is_store_up(&self) -> bool {
@@ -111,7 +171,7 @@ impl SweepFailures {
 impl ProblemSource for SweepFailures {
     fn problems(&self, _: OffsetDateTime) -> Vec<Problem> {
         let missed = self.missed.lock();
-        let Some(missed) = missed.as_ref().filter(|missed| missed.count >= MIN_MISSED_SWEEPS) else {
+        let Some(missed) = missed.as_ref().filter(|missed| missed.count >= MIN_MISSED_RUNS) else {
             return Vec::new();
         };
         let summary = "The content store is not swept, so it keeps bodies that are not needed";

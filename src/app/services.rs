@@ -13,7 +13,7 @@ use super::{
     cluster::{ClusterMember, ProviderSync},
     faults::JobFailures,
     maintenance::Maintenance,
-    problem_sources::{MissingPartitions, SweepFailures, UnexplainedCallFailures},
+    problem_sources::{CleanupFailures, MissingPartitions, SweepFailures, UnexplainedCallFailures},
     providers,
     readiness::{self, DatabaseMonitor, ReadinessInputs},
     reloadable::ReloadableParts,
@@ -226,9 +226,11 @@ impl<'a> Services<'a> {
 
     pub(super) fn maintenance(&self) -> Maintenance {
         let sweeps = Arc::new(SweepFailures::new(self.store.outbox.clone()));
+        let cleanups = Arc::new(CleanupFailures::default());
         // Assume that no partition is missing, until maintenance has looked.
         let partitions = watch::Sender::new(PartitionStatus { is_ready_for_intake: true, ahead: u32::MAX });
         self.problems.add(sweeps.clone());
+        self.problems.add(cleanups.clone());
         self.problems.add(Arc::new(MissingPartitions(partitions.subscribe())));
         Maintenance {
             outbox: self.store.outbox.clone(),
@@ -245,6 +247,7 @@ impl<'a> Services<'a> {
             partition_missing: Arc::default(),
             faults: JobFailures::default(),
             sweeps,
+            cleanups,
         }
     }
 
