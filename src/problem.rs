@@ -36,6 +36,8 @@ named_enum! {
         CertificateExpiring = "CERTIFICATE_EXPIRING",
         /// A process could not reload its settings.
         ReloadFailed = "RELOAD_FAILED",
+        /// No process has the role `maintain`, or the last one with the role `api` has stopped.
+        RoleMissing = "ROLE_MISSING",
         /// Many API calls with which clients send emails fail, although the database works.
         CallsFailing = "CALLS_FAILING",
         /// No email is being sent.

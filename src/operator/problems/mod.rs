@@ -131,8 +131,13 @@ impl Operator {
         let reports = store.cluster.process_reports().await?;
         problems.extend(merge(reports.problems));
         // Only a process with the role `maintain` deletes unused objects from the content store.
-        if reports.lacks_maintainer && self.settings().content_store.bucket.is_some() {
+        if reports.without_maintainer_since.is_some() && self.settings().content_store.bucket.is_some() {
             problems.push(process::no_sweeper());
+        }
+        if !has_database_problem(problems) {
+            let now = store.outbox.clock().now();
+            problems.extend(reports.without_api_since.map(process::no_api));
+            problems.extend(reports.without_maintainer_since.and_then(|since| process::no_maintainer(since, now)));
         }
 
         let mut providers = self.provider_views().await?;

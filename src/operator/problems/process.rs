@@ -1,13 +1,17 @@
 //! Describes the problems of the database and of the processes.
 
-use time::OffsetDateTime;
+use time::{Duration, OffsetDateTime};
 
 use crate::{
-    problem::{Problem, ProblemCode, Severity},
+    config::Role,
+    problem::{Problem, ProblemCode, ProblemSubject, Severity},
     readiness::{DatabaseState, ProcessState},
     store::ReloadFailure,
     wording::capitalized,
 };
+
+/// The role `maintain` may be missing for this long, as it is during a restart.
+const MAINTAINER_GRACE_PERIOD: Duration = Duration::MINUTE;
 
 /// Returns the database problem that this process's readiness check has found, if any. It runs no query.
 pub(super) fn find(process: ProcessState) -> Option<Problem> {
@@ -56,6 +60,30 @@ pub(super) fn no_dispatcher(since: Option<OffsetDateTime>) -> Problem {
     let summary = "Nothing is sent: no process with the role dispatch is running";
     let next_step = "Start a process with that role. If one has stopped, its log says why.";
     Problem { since, ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, next_step) }
+}
+
+pub(super) fn no_api(since: OffsetDateTime) -> Problem {
+    let detail = "If it was stopped on purpose, this problem ends a day later.";
+    missing_role(Role::Api, Severity::Critical, since, "No email is accepted", detail)
+}
+
+pub(super) fn no_maintainer(since: OffsetDateTime, now: OffsetDateTime) -> Option<Problem> {
+    let detail = "A provider that stops delivering is not demoted. Old data and the bodies of sensitive emails are not \
+        removed. No tables are created, so emails are refused once the last one is used.";
+    (now - since >= MAINTAINER_GRACE_PERIOD)
+        .then(|| missing_role(Role::Maintain, Severity::Warning, since, "Demotion and cleanup are off", detail))
+}
+
+fn missing_role(role: Role, severity: Severity, since: OffsetDateTime, effect: &str, detail: &str) -> Problem {
+    let role = role.as_str();
+    let summary = format!("{effect}: no process with the role {role} is running");
+    let next_step = format!("Start one: `postrider serve --roles {role}`. If one has stopped, its log says why.");
+    Problem {
+        subject: ProblemSubject { name: Some(role.to_owned()), ..ProblemSubject::default() },
+        since: Some(since),
+        detail: detail.to_owned(),
+        ..Problem::new(ProblemCode::RoleMissing, severity, summary, next_step)
+    }
 }
 
 /// The problem to report if no process deletes unused objects from the content store, which is called sweeping.

@@ -31,6 +31,9 @@ deleted as (
     delete from dispatcher
     where seen_at < now() - $8::interval
         and id <> $1
+        -- The row of a stopped process is the only evidence that the role `api` is missing. So it stays for a day,
+        -- unless this process has that role.
+        and ('api' <> all (roles) or 'api' = any ($3::text[]) or seen_at < now() - interval '1 day')
 ),
 new_providers as (
     insert into provider_state (provider, kind)

@@ -29,7 +29,7 @@ pub(super) const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(30);
 /// For this long after the last heartbeat, the chains of a process still count as configured.
 pub(super) const CHAIN_GRACE_PERIOD: Duration = Duration::from_secs(10 * 60);
 
-/// After this long without a heartbeat the row of a process is deleted.
+/// After this long without a heartbeat the row of a process is deleted. `heartbeat.sql` has an exception.
 const DELETED_AFTER: Duration = Duration::from_secs(60 * 60);
 
 /// A process, as it registers itself.

@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use time::OffsetDateTime;
 
 use super::{Cluster, HEARTBEAT_TIMEOUT, demotions::StoredTime};
 use crate::{
+    config::Role,
     problem::{Problem, ProblemCode, ProblemSubject, Severity},
     store::{StoreError, error::interval},
 };
@@ -19,20 +21,21 @@ const MAX_TEXT_CHARS: usize = 1_000;
 pub(crate) struct ProcessReports {
     /// The problems of the oldest process come first. Several processes may report the same problem.
     pub problems: Vec<Problem>,
-    /// Whether processes are running, and none has the role `maintain`.
-    pub lacks_maintainer: bool,
+    /// Since when no process has had the role `maintain`. `None` if one has it, or if no process is running.
+    pub without_maintainer_since: Option<OffsetDateTime>,
+    /// The same for the role `api`. It is `None` too if no process with that role is on record.
+    pub without_api_since: Option<OffsetDateTime>,
 }
 
 impl Cluster {
-    /// Reads the problems that the running processes have reported. Problems with a code that only a newer version
-    /// knows are left out. Runs one SQL statement.
+    /// Reads the problems that the running processes have reported, and which roles they lack. Problems with a code
+    /// that only a newer version knows are left out. Runs one SQL statement.
     pub(crate) async fn process_reports(&self) -> Result<ProcessReports, StoreError> {
         let statement = || {
             sqlx::query!(
                 r#"
-                select problems, 'maintain' = any (roles) as "maintains!"
+                select problems, roles, started_at, seen_at, seen_at > now() - $1::interval as "is_running!"
                 from dispatcher
-                where seen_at > now() - $1::interval
                 order by id
                 "#,
                 interval(HEARTBEAT_TIMEOUT)
@@ -40,10 +43,26 @@ impl Cluster {
             .fetch_all(&self.database.general_pool)
         };
         let rows = self.database.general_pool.with_retries("dispatchers", statement).await?;
-        Ok(ProcessReports {
-            problems: rows.iter().filter_map(|row| row.problems.as_ref()).flat_map(from_json).collect(),
-            lacks_maintainer: !rows.is_empty() && !rows.iter().any(|row| row.maintains),
-        })
+        let running = || rows.iter().filter(|row| row.is_running);
+        let mut reports = ProcessReports {
+            problems: running().filter_map(|row| row.problems.as_ref()).flat_map(from_json).collect(),
+            without_maintainer_since: None,
+            without_api_since: None,
+        };
+        // Without any heartbeat, the database may just be refusing writes.
+        let Some(first_start) = running().map(|row| row.started_at).min() else { return Ok(reports) };
+        let last_with = |role: Role| {
+            let with_role = rows.iter().filter(|row| row.roles.iter().any(|name| name == role.as_str()));
+            with_role.max_by_key(|row| row.seen_at)
+        };
+        reports.without_maintainer_since = match last_with(Role::Maintain) {
+            Some(last) if last.is_running => None,
+            Some(last) => Some(last.seen_at + HEARTBEAT_TIMEOUT),
+            None => Some(first_start),
+        };
+        let stopped_api = last_with(Role::Api).filter(|last| !last.is_running);
+        reports.without_api_since = stopped_api.map(|last| last.seen_at + HEARTBEAT_TIMEOUT);
+        Ok(reports)
     }
 }
 
