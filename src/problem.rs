@@ -46,6 +46,8 @@ named_enum! {
         ProviderDemoted = "PROVIDER_DEMOTED",
         /// A receiver is slow to take emails from every provider.
         ReceiverSlow = "RECEIVER_SLOW",
+        /// Postrider refuses the posts to a provider's event endpoint, and no event arrives.
+        EventsRefused = "EVENTS_REFUSED",
         /// A provider has settings for events, takes emails, and reports on none.
         EventsMissing = "EVENTS_MISSING",
         /// A demotion has ended, and some of its emails were neither delivered nor sent again.

@@ -117,6 +117,7 @@ fn is_about_providers(code: ProblemCode) -> bool {
         ProblemCode::ProviderFailing
             | ProblemCode::ProviderOff
             | ProblemCode::NoSecondProvider
+            | ProblemCode::EventsRefused
             | ProblemCode::EventsMissing
             | ProblemCode::ProviderDailyLimit
     )

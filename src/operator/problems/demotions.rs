@@ -92,13 +92,27 @@ pub(super) fn missing_events(snapshot: &Snapshot) -> Vec<Problem> {
     problems
 }
 
+/// Returns the problem of a provider whose event posts Postrider refuses.
+pub(super) fn refused_events(view: &ProviderView) -> Option<Problem> {
+    let name = view.provider.watch.are_events_refused.then_some(view.provider.name.as_str())?;
+    let messages = AffectedMessages::matching(&[("provider", name), ("delivery", DeliveryFilter::None.as_str())]);
+    let summary = format!("Postrider refuses the event posts of provider {name}");
+    let next_step = format!("{REPAIR_WEBHOOK} {} shows the emails without an event.", command("list", &messages));
+    Some(Problem {
+        subject: ProblemSubject::provider(name),
+        detail: "Its emails may be arriving, but their deliveries, bounces and complaints are not recorded.".to_owned(),
+        messages: Some(messages),
+        ..Problem::new(ProblemCode::EventsRefused, Severity::Warning, summary, next_step)
+    })
+}
+
 /// Finds the ended demotions that have left undelivered emails behind.
 pub(super) async fn ended(operator: &Operator, snapshot: &Snapshot) -> Result<Vec<Problem>, ReadError> {
     let resolved = &operator.resolved_demotions;
     let mut problems = Vec::new();
     resolved.lock().retain(|_, searched_at| searched_at.elapsed() < RESOLVED_CACHE_TTL);
     for ended in operator.store.cluster.ended_demotions(MAX_ENDED_DEMOTIONS).await? {
-        let problem = undelivered_problem(&ended, snapshot.now);
+        let problem = undelivered_problem(&ended, snapshot);
         if is_covered_by_current_demotion(&ended, &snapshot.providers) || resolved.lock().contains_key(&problem.key()) {
             continue;
         }
@@ -208,23 +222,32 @@ fn title(name: &str, demotion: &Demotion) -> String {
     }
 }
 
-fn undelivered_problem(ended: &EndedDemotion, now: OffsetDateTime) -> Problem {
+fn undelivered_problem(ended: &EndedDemotion, snapshot: &Snapshot) -> Problem {
     let EndedDemotion { provider, demotion, ended_at } = ended;
     let messages = affected_messages(provider, demotion, Some(*ended_at), is_confirmed(demotion));
-    let is_certain = messages.should_resend || demotion.strength() == DemotionStrength::Blocked;
+    let view = snapshot.providers.iter().find(|view| view.provider.name == *provider);
+    let refused_at = view.and_then(|view| view.provider.watch.last_refusal_at);
+    let may_have_arrived =
+        demotion.reason == DemotionReason::Silent && refused_at.is_some_and(|at| at >= demotion.since);
+    let is_certain = !may_have_arrived && (messages.should_resend || demotion.strength() == DemotionStrength::Blocked);
     let verb = if is_certain { "were not delivered" } else { "were not reported as delivered" };
     let summary = format!("{} {verb} by provider {provider}", describe_emails(demotion));
     let next_step = emails_step(&messages);
+    let mut detail = format!(
+        "It was demoted until {} ago: {}. Some emails of that time were neither reported as delivered nor sent again. \
+         Sensitive and expired emails, and those to suppressed addresses, cannot be sent again.",
+        wording::age(*ended_at, snapshot.now),
+        demotion.evidence()
+    );
+    if may_have_arrived {
+        detail += " Postrider has refused posts to the provider's event endpoint, so the emails may have arrived. Look \
+            some of them up at the provider first.";
+    }
     Problem {
         // The end time keeps the key unique: a provider can be demoted for the same scope several times a day.
         subject: ProblemSubject { name: Some(filter_time(*ended_at)), ..subject(provider, demotion) },
         since: Some(demotion.since),
-        detail: format!(
-            "It was demoted until {} ago: {}. Some emails of that time were neither reported as delivered nor sent \
-             again. Sensitive and expired emails, and those to suppressed addresses, cannot be sent again.",
-            wording::age(*ended_at, now),
-            demotion.evidence()
-        ),
+        detail,
         messages: Some(messages),
         ..Problem::new(ProblemCode::EmailsNotDelivered, Severity::Warning, summary, next_step)
     }

@@ -150,6 +150,7 @@ impl Operator {
         };
         problems.extend(chains::find(self, &snapshot));
         problems.extend(demotions::current(self, &snapshot));
+        problems.extend(snapshot.providers.iter().filter_map(demotions::refused_events));
         problems.extend(demotions::missing_events(&snapshot));
         problems.extend(providers::impaired(self, &snapshot));
         problems.extend(snapshot.providers.iter().filter_map(providers::near_daily_limit));
