@@ -79,8 +79,8 @@ pub struct Operator {
     checker: Option<Checker>,
     notice_sender: Option<NoticeSender>,
     process: SharedProcessState,
-    /// A cache of the ended demotions that have left no email to send again.
-    resolved_demotions: problems::ResolvedDemotions,
+    /// Remembers which ended demotions have left emails to send again.
+    demotion_searches: problems::DemotionSearches,
     /// Logs why the list of problems could not be read, at most once a minute.
     read_failures: problems::ReadFailureLog,
     /// The longest time that a retried message may wait (`retry.longest_wait`).
@@ -119,7 +119,7 @@ impl Operator {
             checker: None,
             notice_sender: None,
             process: SharedProcessState::default(),
-            resolved_demotions: problems::ResolvedDemotions::default(),
+            demotion_searches: problems::DemotionSearches::default(),
             read_failures: problems::ReadFailureLog::default(),
         }
     }

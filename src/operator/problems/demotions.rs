@@ -3,7 +3,11 @@
 //!
 //! Only a confirmed demotion suggests a resend, and only a confirmed outage is critical.
 
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use parking_lot::Mutex;
 use time::OffsetDateTime;
@@ -19,8 +23,8 @@ use crate::{
     wording,
 };
 
-/// How many ended demotions are searched for undelivered emails.
-const MAX_ENDED_DEMOTIONS: u32 = 5;
+/// One list starts no further search of an ended demotion after this time. The next list continues with the others.
+const ALL_SEARCHES_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The time limit and the page size of each search for an undelivered email that has not been resent.
 const SEARCH_TIMEOUT: Duration = Duration::from_millis(300);
@@ -30,8 +34,14 @@ const SEARCH_PAGE_SIZE: usize = 200;
 /// later, and its email then needs to be resent after all.
 const RESOLVED_CACHE_TTL: Duration = Duration::from_mins(1);
 
-/// The problem keys of ended demotions that have no email left to resend, each with the time when that was checked.
-pub(crate) type ResolvedDemotions = Arc<Mutex<HashMap<String, Instant>>>;
+/// The last search of each ended demotion, by the key of its problem.
+pub(crate) type DemotionSearches = Arc<Mutex<HashMap<String, DemotionSearch>>>;
+
+#[derive(Clone, Copy)]
+pub(crate) struct DemotionSearch {
+    at: Instant,
+    has_email_to_resend: bool,
+}
 
 const REFUSED_POSTS: &str = "Postrider refuses the posts to its event endpoint, so the emails may have arrived.";
 const REPAIR_WEBHOOK: &str = "Compare the provider's webhook with its settings for events. The log has the reason, \
@@ -106,23 +116,35 @@ pub(super) fn refused_events(view: &ProviderView) -> Option<Problem> {
     })
 }
 
-/// Finds the ended demotions that have left undelivered emails behind.
+/// Finds the ended demotions that have left undelivered emails behind. If there are too many to search them all, those
+/// that have waited longest are searched, and the others keep their last result.
 pub(super) async fn ended(operator: &Operator, snapshot: &Snapshot) -> Result<Vec<Problem>, ReadError> {
-    let resolved = &operator.resolved_demotions;
-    let mut problems = Vec::new();
-    resolved.lock().retain(|_, searched_at| searched_at.elapsed() < RESOLVED_CACHE_TTL);
-    for ended in operator.store.cluster.ended_demotions(MAX_ENDED_DEMOTIONS).await? {
-        let problem = undelivered_problem(&ended, snapshot);
-        if is_covered_by_current_demotion(&ended, &snapshot.providers) || resolved.lock().contains_key(&problem.key()) {
-            continue;
-        }
-        if has_email_to_resend(operator, &ended).await? {
-            problems.push(problem);
-        } else {
-            resolved.lock().insert(problem.key(), Instant::now());
+    let searches = &operator.demotion_searches;
+    let mut candidates = Vec::new();
+    for ended in operator.store.cluster.ended_demotions().await? {
+        if !is_covered_by_current_demotion(&ended, &snapshot.providers) {
+            candidates.push((undelivered_problem(&ended, snapshot), ended));
         }
     }
-    Ok(problems)
+    let keys: HashSet<String> = candidates.iter().map(|(problem, _)| problem.key()).collect();
+    searches.lock().retain(|key, _| keys.contains(key));
+    let last_search = |problem: &Problem| searches.lock().get(&problem.key()).copied();
+
+    let is_resolved = |search: DemotionSearch| !search.has_email_to_resend && search.at.elapsed() < RESOLVED_CACHE_TTL;
+    let mut due: Vec<_> = candidates.iter().collect();
+    due.retain(|(problem, _)| !last_search(problem).is_some_and(is_resolved));
+    // Those that were never searched sort first.
+    due.sort_by_cached_key(|(problem, _)| last_search(problem).map(|search| search.at));
+    let started_at = Instant::now();
+    for (problem, ended) in due {
+        let has_email_to_resend = has_email_to_resend(operator, ended).await?;
+        searches.lock().insert(problem.key(), DemotionSearch { at: Instant::now(), has_email_to_resend });
+        if started_at.elapsed() > ALL_SEARCHES_TIMEOUT {
+            break;
+        }
+    }
+    let problems = candidates.into_iter().map(|(problem, _)| problem);
+    Ok(problems.filter(|problem| last_search(problem).is_some_and(|search| search.has_email_to_resend)).collect())
 }
 
 /// For each other provider that shares a chain with this one and is not off: its demotion for the same emails, if it

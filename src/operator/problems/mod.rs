@@ -35,7 +35,7 @@ use crate::{
     rfc3339,
     store::{Dispatchers, FaultKind, LaneDue, LastProvider},
 };
-pub(super) use demotions::ResolvedDemotions;
+pub(super) use demotions::DemotionSearches;
 pub(crate) use process::database_problem;
 
 /// The database counts as unavailable if it does not answer the first query in this time.

@@ -13,8 +13,8 @@ pub(crate) struct EndedDemotion {
 }
 
 impl Cluster {
-    /// Returns up to `max` demotions that ended in the last 24 hours, newest first. Runs one SQL statement.
-    pub(crate) async fn ended_demotions(&self, max: u32) -> Result<Vec<EndedDemotion>, StoreError> {
+    /// Returns the demotions that ended in the last 24 hours, newest first. Runs one SQL statement.
+    pub(crate) async fn ended_demotions(&self) -> Result<Vec<EndedDemotion>, StoreError> {
         let statement = || {
             sqlx::query!(
                 "
@@ -22,9 +22,7 @@ impl Cluster {
                 from ended_demotion
                 where ended_at > now() - interval '1 day'
                 order by ended_at desc, provider, demotion
-                limit $1
-                ",
-                i64::from(max)
+                "
             )
             .fetch_all(&self.database.general_pool)
         };
