@@ -20,6 +20,7 @@ mod problem_list;
 mod problems;
 mod proxy;
 mod search;
+mod silent_faults;
 mod task;
 mod time_zones;
 pub mod visitor;

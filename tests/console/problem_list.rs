@@ -16,7 +16,7 @@ use super::{KEY, System, visitor::Visitor};
 use crate::support::{caller::emails, postgres::Database, statements::StatementCounter};
 
 /// The operator of a process with these settings.
-fn operator(store: Store, settings: Settings) -> Operator {
+pub(super) fn operator(store: Store, settings: Settings) -> Operator {
     let notifier = Notifier::new(store.database.clock().clone());
     let statuses = StatusLookup::new(store.outbox.clone(), ProviderRegistry::default(), &settings.retention);
     let rules = Reloadable::new(IntakeRules::new(&settings, Chains::new()));

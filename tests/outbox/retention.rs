@@ -1,5 +1,7 @@
 //! Messages are removed after their retention time, and nothing else is.
 
+use std::{cell::Cell, sync::Arc};
+
 use postrider::{
     config::Retention,
     delivery::{OutcomeClass, Status},
@@ -9,7 +11,13 @@ use postrider::{
 use sqlx::Connection;
 
 use super::{DAY, Draft, HOUR, attempt, claim, let_delays_pass, settlement};
-use crate::support::postgres::Database;
+use crate::support::{
+    app::TestApp,
+    caller::until,
+    postgres::Database,
+    problems::{listed, problems},
+    setup::Setup,
+};
 
 /// Creates the partitions of a day in the past.
 pub(super) async fn make_day(db: &Database, days_ago: u64) {
@@ -199,6 +207,28 @@ async fn a_reader_postpones_the_drop_of_empty_partitions_and_blocks_nobody() {
     open.commit().await.unwrap();
     turn(&db.outbox).await;
     assert_eq!(days(&db).await, before, "an interrupted cleanup is finished");
+}
+
+#[tokio::test]
+async fn a_transaction_that_blocks_retention_for_hours_is_a_problem() {
+    let db = Arc::new(Database::new().await);
+    make_day(&db, 10).await;
+    aged(&db, &Draft::default(), 10, Some(OutcomeClass::Accepted)).await;
+    let mut open = db.sql.begin().await.unwrap();
+    let reader: i32 = sqlx::query_scalar("select pg_backend_pid() from outbox").fetch_one(&mut *open).await.unwrap();
+
+    let app = TestApp::start_on(db.clone(), &Setup::new().set("process.roles", ["api", "maintain"])).await;
+    let hours = Cell::new(0);
+    until("it is listed", || async {
+        app.set_clock_ahead(time::Duration::hours(hours.replace(hours.get() + 1)));
+        problems(&app).await.iter().any(|problem| problem.code == "RETENTION_FAILING")
+    })
+    .await;
+    let problem = listed(&app, "RETENTION_FAILING", |_| true).await;
+    let advice = problem.next_step.split('`').nth(1).unwrap();
+    assert_eq!(db.count(&format!("({advice}) as shown where pid = {reader}")).await, 1);
+    open.commit().await.unwrap();
+    app.finish().await;
 }
 
 #[tokio::test]
