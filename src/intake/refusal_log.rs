@@ -3,7 +3,13 @@
 //! Many programs ignore a refusal, so this may be the only trace of a lost email. Each server calls
 //! [`RefusalLog::record`] where it answers, so an email that is refused before it reaches the intake is included.
 
-use std::{collections::HashMap, net::IpAddr, sync::Arc, time::Duration};
+use std::{
+    collections::HashMap,
+    hash::{DefaultHasher, Hash as _, Hasher as _},
+    net::IpAddr,
+    sync::Arc,
+    time::Duration,
+};
 
 use parking_lot::Mutex;
 use time::OffsetDateTime;
@@ -86,7 +92,7 @@ impl RefusalLog {
     pub(crate) fn record(&self, call: RefusedCall<'_>, emails: Vec<EmailSummary>) {
         let RefusedCall { from, protocol, reason, .. } = call;
         let detail = mask_addresses(call.detail);
-        self.clients.lock().add_refused(&RefusedCall { detail: &detail, ..call });
+        self.clients.lock().add_refused(&RefusedCall { detail: &detail, ..call }, fingerprint(reason, &emails));
         let client = call.client.cloned().unwrap_or_else(|| ClientId::new(UNKNOWN_CLIENT));
         let ids = emails.iter().filter_map(id_for_log).take(MAX_IDS).collect();
         let line = Line { detail, from, count: 1, ids };
@@ -206,6 +212,18 @@ fn store(outbox: &Outbox, call: RefusedCall<'_>, emails: Vec<EmailSummary>) {
             email,
         });
     }
+}
+
+/// A number that is the same for the retries of a request. A request that was refused unread cannot be recognized. It
+/// gets a number of its own, unless its content was the cause.
+fn fingerprint(reason: &str, emails: &[EmailSummary]) -> u64 {
+    let recipients = emails.first().map(|email| email.recipients.as_slice()).unwrap_or_default();
+    if recipients.is_empty() && !matches!(reason, "INVALID_REQUEST" | "REQUEST_TOO_LARGE") {
+        return rand::random();
+    }
+    let mut hasher = DefaultHasher::new();
+    recipients.hash(&mut hasher);
+    hasher.finish()
 }
 
 /// Returns the email's Message-ID or correlation ID. A Message-ID looks like an address, so only its part before the

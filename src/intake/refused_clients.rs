@@ -3,7 +3,11 @@
 //! An occasional mistyped address is not reported, and neither is a scanner on the SMTP port. A streak is a run of
 //! refusals with no accepted email between them.
 
-use std::{collections::BTreeMap, net::IpAddr, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
+    time::Duration,
+};
 
 use time::OffsetDateTime;
 use tokio::time::Instant;
@@ -16,6 +20,11 @@ use crate::{
 
 /// This many refusals in a row are a problem, until an email is accepted.
 const MIN_STREAK: u32 = 3;
+
+/// A streak is critical if it has this many different emails, and has lasted for `MIN_CRITICAL_SPAN`. So neither one
+/// request that is retried nor one batch wakes anybody.
+const MIN_CRITICAL_EMAILS: usize = 5;
+const MIN_CRITICAL_SPAN: Duration = Duration::from_secs(10);
 
 /// The longest time between the refusals of a streak. It covers an application that sends one email a day.
 const MAX_GAP: Duration = Duration::from_secs(25 * 60 * 60);
@@ -61,6 +70,8 @@ struct ClientResults {
     window: Option<CountWindow>,
     accepted_at: Option<Instant>,
     streak: Option<Streak>,
+    /// The fingerprints of the first different emails of the streak.
+    streak_emails: BTreeSet<u64>,
     /// When the refusals last reached the `MANY_REFUSALS` threshold.
     many_refusals_at: Option<Instant>,
     last: Option<LastRefusal>,
@@ -99,13 +110,13 @@ impl RefusedClients {
         results.streak = None;
     }
 
-    /// Addresses in the `detail` must be masked.
-    pub(super) fn add_refused(&mut self, refused: &RefusedCall<'_>) {
+    /// Addresses in the `detail` must be masked. `fingerprint` is the same for the retries of a request.
+    pub(super) fn add_refused(&mut self, refused: &RefusedCall<'_>, fingerprint: u64) {
         if refused.is_limit_or_fault() || refused.may_be_a_scanner() {
             return;
         }
         if let Some(results) = self.results(refused.client) {
-            results.add_refused(refused, Instant::now());
+            results.add_refused(refused, fingerprint, Instant::now());
         }
     }
 
@@ -152,11 +163,17 @@ impl ClientResults {
         self.window.get_or_insert(CountWindow { began_at: now, accepted: 0, refused: 0 })
     }
 
-    fn add_refused(&mut self, refused: &RefusedCall<'_>, now: Instant) {
+    fn add_refused(&mut self, refused: &RefusedCall<'_>, fingerprint: u64, now: Instant) {
         let is_in_accepted_call = self.accepted_at.is_some_and(|at| now - at < SAME_CALL_WINDOW);
         if !is_in_accepted_call {
             // Discard the streak if its last refusal is too long ago.
             self.streak.take_if(|streak| now - streak.last_at > MAX_GAP);
+            if self.streak.is_none() {
+                self.streak_emails.clear();
+            }
+            if self.streak_emails.len() < MIN_CRITICAL_EMAILS {
+                self.streak_emails.insert(fingerprint);
+            }
             let streak = self.streak.get_or_insert(Streak { first_at: now, last_at: now, count: 0 });
             streak.last_at = now;
             streak.count = streak.count.saturating_add(1);
@@ -178,6 +195,11 @@ impl ClientResults {
 
     fn had_many_refusals(&self, lifetime: Duration) -> bool {
         self.many_refusals_at.is_some_and(|at| at.elapsed() < lifetime)
+    }
+
+    fn are_all_refused(&self, lifetime: Duration) -> bool {
+        let Some(streak) = self.streak.filter(|streak| streak.is_problem(lifetime)) else { return false };
+        self.streak_emails.len() >= MIN_CRITICAL_EMAILS && streak.last_at - streak.first_at >= MIN_CRITICAL_SPAN
     }
 
     fn is_worth_keeping(&self, lifetime: Duration) -> bool {
@@ -207,12 +229,15 @@ impl ClientResults {
                     .to_owned(),
             ),
         };
+        // Anybody can call without a valid key, and must not be able to wake an operator.
+        let is_outage = client.is_some() && self.are_all_refused(lifetime);
+        let severity = if is_outage { Severity::Critical } else { Severity::Warning };
         let from = from.map(|from| format!(" from {from}")).unwrap_or_default();
         Some(Problem {
             subject: ProblemSubject { client: client.map(ClientId::to_string), ..ProblemSubject::default() },
             since: Some(*self.since.get_or_insert(now)),
             detail: format!("It came by {}{from}: {detail}.", protocol.as_str()),
-            ..Problem::new(ProblemCode::EmailsRefused, Severity::Warning, summary, next_step)
+            ..Problem::new(ProblemCode::EmailsRefused, severity, summary, next_step)
         })
     }
 }
@@ -267,7 +292,7 @@ mod tests {
             let count: u64 = count.parse().unwrap();
             match kind {
                 "a" => (0..count).for_each(|_| clients.add_accepted(&shop)),
-                "r" => (0..count).for_each(|_| clients.add_refused(&invalid(Some(&shop)))),
+                "r" => (0..count).for_each(|_| clients.add_refused(&invalid(Some(&shop)), 0)),
                 _ => advance(Duration::from_secs(count)).await,
             }
             problems(&mut clients);
@@ -298,6 +323,26 @@ mod tests {
         }
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn it_is_critical_only_while_all_emails_of_a_known_client_are_refused() {
+        let shop = ClientId::new("shop");
+        for (name, client, fingerprints, gap, expected) in [
+            ("different emails", Some(&shop), [1, 2, 3, 4, 5], 3, Severity::Critical),
+            ("retries", Some(&shop), [1, 1, 1, 2, 2], 3, Severity::Warning),
+            ("one batch", Some(&shop), [1, 2, 3, 4, 5], 0, Severity::Warning),
+            ("no valid key", None, [1, 2, 3, 4, 5], 3, Severity::Warning),
+        ] {
+            let mut clients = RefusedClients::default();
+            for fingerprint in fingerprints.repeat(2) {
+                advance(Duration::from_secs(gap)).await;
+                clients.add_refused(&invalid(client), fingerprint);
+            }
+            assert_eq!(problems(&mut clients)[0].severity, expected, "{name}");
+            clients.add_accepted(&shop);
+            assert_eq!(problems(&mut clients)[0].severity, Severity::Warning, "{name}");
+        }
+    }
+
     #[test]
     fn a_wrong_key_is_a_problem_and_scanners_and_temporary_reasons_are_not() {
         let shop = ClientId::new("shop");
@@ -314,7 +359,7 @@ mod tests {
         for (client, from, protocol, reason, expected) in cases {
             let mut clients = RefusedClients::default();
             let refused = RefusedCall { from: from.parse().ok(), protocol, reason, ..invalid(client) };
-            (0..20).for_each(|_| clients.add_refused(&refused));
+            (0..20).for_each(|_| clients.add_refused(&refused, 0));
             assert_eq!(problems(&mut clients).len(), usize::from(expected), "{from} {reason}");
         }
     }
@@ -322,10 +367,11 @@ mod tests {
     #[test]
     fn the_problem_has_the_last_reason_and_keeps_its_start() {
         let (mut clients, shop) = (RefusedClients::default(), ClientId::new("shop"));
-        (0..3).for_each(|_| clients.add_refused(&invalid(Some(&shop))));
+        (0..3).for_each(|_| clients.add_refused(&invalid(Some(&shop)), 0));
         let first = problems(&mut clients).remove(0);
         let from = "10.0.0.7".parse().ok();
-        clients.add_refused(&RefusedCall { from, reason: "SCOPE_MISSING", detail: "no scope", ..invalid(Some(&shop)) });
+        clients
+            .add_refused(&RefusedCall { from, reason: "SCOPE_MISSING", detail: "no scope", ..invalid(Some(&shop)) }, 0);
         let later = clients.problems(OffsetDateTime::now_utc(), PROBLEM_LIFETIME).remove(0);
         assert_eq!((later.key(), later.since), (first.key(), first.since));
         assert_eq!(later.summary, "Emails of client shop are being refused, the last one as SCOPE_MISSING");
@@ -336,7 +382,7 @@ mod tests {
     async fn names_that_callers_choose_take_bounded_memory() {
         let mut clients = RefusedClients::default();
         for index in 0..MAX_CLIENTS + 10 {
-            (0..3).for_each(|_| clients.add_refused(&invalid(Some(&ClientId::new(&index.to_string())))));
+            (0..3).for_each(|_| clients.add_refused(&invalid(Some(&ClientId::new(&index.to_string()))), 0));
         }
         assert_eq!((problems(&mut clients).len(), clients.0.len()), (MAX_PROBLEMS, MAX_CLIENTS));
         advance(MAX_GAP * 2).await;
