@@ -195,6 +195,27 @@ async fn a_process_that_starts_without_its_database_tells_of_that_and_of_the_end
 }
 
 #[tokio::test]
+async fn the_end_of_a_database_outage_is_told_across_a_restart() {
+    let (chat, database) = (Chat::start().await, Database::new().await);
+    let (mut relay, setup) = (DatabaseRelay::before(&database).await, chat.setup().set("alerts.after", "1s"));
+    let process = Process::start_at(relay.url().expose_secret(), &setup).await;
+    ledger_has(&database, "$.is_in_use ? (@ == true)").await;
+    relay.close();
+    chat.expect("DATABASE_UNAVAILABLE", &["BEGUN"]).await;
+    process.kill().await;
+
+    // The first start follows the outage. The second follows an orderly stop.
+    for _ in 0..2 {
+        database.execute("update alert_state set lease_until = now() - interval '1 hour'").await;
+        let process = Process::start(&database, &setup).await;
+        until("it polls", || async { database.count("alert_state where lease_until > now()").await == 1 }).await;
+        chat.expect("DATABASE_UNAVAILABLE", &["BEGUN", "ENDED"]).await;
+        process.finish().await;
+    }
+    chat.expect("DATABASE_UNAVAILABLE", &["BEGUN", "ENDED"]).await;
+}
+
+#[tokio::test]
 async fn a_reload_turns_alerts_on_and_until_then_nothing_is_written() {
     let (chat, database) = (Chat::start().await, Database::new().await);
     begin_problem(&database).await;
@@ -252,7 +273,7 @@ async fn a_list_that_cannot_be_read_is_a_fault_of_the_job_until_it_can() {
 }
 
 #[tokio::test]
-async fn the_cluster_makes_less_than_one_statement_a_second() {
+async fn a_poll_makes_few_statements_and_only_one_in_other_processes() {
     let (chat, database) = (Chat::start().await, Database::new().await);
     let settings = chat.setup().settings(&database);
     let (mut holder, mut other) = (job(&settings, &database), job(&settings, &database));
@@ -262,6 +283,6 @@ async fn the_cluster_makes_less_than_one_statement_a_second() {
     assert_eq!(other.poll().await, interval);
     let of_others = counter.take();
     eprintln!("{of_holder} and {of_others} statements in {interval:?}");
-    assert_eq!((interval, of_others), (Duration::from_secs(30), 1));
+    assert_eq!((interval, of_others), (Duration::from_secs(15), 1));
     assert!((5..30).contains(&(of_holder + of_others)), "{of_holder}");
 }

@@ -4,8 +4,9 @@
 //! it. A notice can be sent twice only if the second save is missed: the process is killed, it loses the database for
 //! longer than the lease, or it shuts down and the send takes longer than `dispatch.drain_limit`.
 
-use std::time::Duration;
+use std::{mem, time::Duration};
 
+use time::OffsetDateTime;
 use tokio::{
     sync::watch,
     time::{Instant, sleep_until, timeout},
@@ -14,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use super::{
+    OutageAlerts,
     ledger::{Ledger, Observation},
     timing::Timing,
     tracker::Tracker,
@@ -42,6 +44,8 @@ pub struct AlertJob {
     /// The ledger's JSON as last read from or saved to the database. `None` while this process does not hold the lease.
     saved_json: Option<String>,
     has_logged_failure: bool,
+    /// Whether the next poll is the first of a process that has not reported a database outage itself.
+    may_follow_outage: bool,
     /// The failure of the current poll, if any. It is published when the poll ends.
     fault: Option<Problem>,
     published_fault: watch::Sender<Option<Problem>>,
@@ -59,14 +63,20 @@ impl AlertJob {
             tracker,
             saved_json: None,
             has_logged_failure: false,
+            may_follow_outage: false,
             fault: None,
             published_fault: watch::Sender::new(None),
         }
     }
 
+    /// Makes the job report the end of an outage that only its predecessors saw, unless `outage` will report one.
+    pub(crate) fn after_start(self, outage: &OutageAlerts) -> Self {
+        Self { may_follow_outage: !outage.has_confirmed_problem(), ..self }
+    }
+
     /// Subscribes to the fault that kept the last poll from reading the problems or using the ledger. This job cannot
     /// send a notice about that fault, and the process's readiness may not show it. So
-    /// [`OutageAlerts`](super::OutageAlerts) subscribes, and sends the notice.
+    /// `OutageAlerts` subscribes, and sends the notice.
     pub fn fault(&self) -> watch::Receiver<Option<Problem>> {
         self.published_fault.subscribe()
     }
@@ -83,6 +93,7 @@ impl AlertJob {
             drop(timeout(SHUTDOWN_QUERY_TIMEOUT, self.save_ledger(limit + timing.lease_duration())).await);
             self.tracker.finish(timing, limit).await;
         }
+        self.tracker.ledger.is_in_use = false;
         // A duration of zero releases the lease. If this fails, the next process waits until the lease expires.
         drop(timeout(SHUTDOWN_QUERY_TIMEOUT, self.save_ledger(Duration::ZERO)).await);
     }
@@ -91,21 +102,35 @@ impl AlertJob {
     /// Returns the time until the next poll.
     pub async fn poll(&mut self) -> Duration {
         let timing = self.timing();
-        let mut delay = timing.poll_interval();
         self.fault = None;
         match self.operator.store.cluster.acquire_notice_lease(self.id, timing.lease_duration()).await {
-            Ok(NoticeLease::Acquired { ledger }) => {
+            Ok(NoticeLease::Acquired { ledger, previous_end }) => {
                 self.load_ledger(ledger);
+                self.report_interruption(previous_end, timing);
                 Box::pin(self.send_due(timing)).await;
             }
-            Ok(NoticeLease::HeldByAnother { processes }) => {
+            Ok(NoticeLease::HeldByAnother) => {
                 self.saved_json = None;
-                delay = timing.standby_delay(processes, rand::random());
+                self.may_follow_outage = false;
             }
             Err(error) => self.record_failure(&error),
         }
         self.published_fault.send_replace(self.fault.take());
-        delay
+        timing.poll_interval()
+    }
+
+    /// A process that stops during a database outage can neither report its end nor record that it was reported. It
+    /// leaves a ledger that is still in use, and a lease that has long expired. So does a crash, hence the wording.
+    fn report_interruption(&mut self, previous_end: Option<OffsetDateTime>, timing: Timing) {
+        let now = self.tracker.clock.now();
+        let is_first_poll = mem::take(&mut self.may_follow_outage);
+        let was_left_in_use = mem::replace(&mut self.tracker.ledger.is_in_use, true);
+        let since = previous_end.filter(|end| *end + timing.min_interruption() <= now);
+        if is_first_poll && was_left_in_use && since.is_some() {
+            let summary = "Postrider could not use its database, or was not running";
+            let problem = Problem::new(ProblemCode::DatabaseUnavailable, Severity::Critical, summary, "");
+            self.tracker.ledger.record_ended(&Problem { since, ..problem }, &self.sender.channels(), now);
+        }
     }
 
     async fn poll_regularly(&mut self) {

@@ -24,6 +24,10 @@ use crate::{
 /// of Postrider knows.
 const RETENTION: Duration = Duration::from_hours(7 * 24);
 
+/// A problem is reported again when its count has grown by this factor, and by at least `MIN_GROWTH`.
+const GROWTH_FACTOR: u64 = 4;
+const MIN_GROWTH: u64 = 10;
+
 /// The result of one poll of the problems.
 pub(super) struct Observation {
     pub(super) problems: Vec<Problem>,
@@ -39,6 +43,8 @@ pub(super) struct Ledger {
     open: BTreeMap<String, OpenProblem>,
     ended: BTreeMap<String, EndedProblem>,
     backoffs: BTreeMap<String, ChannelBackoff>,
+    /// Whether a job has used the ledger, and has not recorded its stop.
+    pub(super) is_in_use: bool,
 }
 
 /// A problem that has not ended.
@@ -91,6 +97,10 @@ struct Description {
 struct LastReport {
     at: i64,
     as_critical: bool,
+    /// The lowest [`loss_count`] since the report. An older version drops this field.
+    count: Option<u64>,
+    /// Whether the count has grown enough to be reported again.
+    has_grown: bool,
 }
 
 #[derive(Default, Serialize, Deserialize)]
@@ -117,14 +127,20 @@ impl Ledger {
             let step = elapsed(open.checked_at, now).min(timing.max_counted_gap());
             open.checked_at = now;
             match present.get(key) {
-                Some(problem) => open.record_presence(problem, step),
+                Some(problem) => {
+                    open.record_presence(problem, step);
+                    open.reported.values_mut().for_each(|report| report.compare_count(problem, timing, now));
+                }
                 None if open.is_superseded(&observation.problems) => open.absent_for = None,
                 None if observation.is_complete => open.record_absence(step),
                 None => {}
             }
         }
         for (key, problem) in present {
-            self.open.entry(key).or_insert_with(|| OpenProblem::new(problem, now));
+            if !self.open.contains_key(&key) {
+                let critical_for = self.inherited_critical_time(problem);
+                self.open.insert(key, OpenProblem { critical_for, ..OpenProblem::new(problem, now) });
+            }
         }
         let any_confirmed = self.confirm_due_problems(timing);
         let any_ended = self.end_absent_problems(channels, timing, now);
@@ -143,6 +159,7 @@ impl Ledger {
         }
         let mut notice = Notice::default();
         let mut is_reminder_due = false;
+        let mut grown = Vec::new();
         for problem in problems {
             let Some(open) = self.open.get(&problem.key()).filter(|open| open.is_confirmed) else { continue };
             let is_critical = open.is_confirmed_critical && problem.severity == Severity::Critical;
@@ -151,6 +168,7 @@ impl Ledger {
                 // The problem was already reported, and has not become critical since.
                 Some(reported) if reported.as_critical || !is_critical => {
                     is_reminder_due |= elapsed(reported.at, now) >= REMINDER_INTERVAL;
+                    grown.extend(reported.has_grown.then(|| problem.clone()));
                     notice.lasting.push(problem);
                 }
                 _ => notice.begun.push(problem),
@@ -158,7 +176,7 @@ impl Ledger {
         }
         // A reminder lists all lasting problems together, so there is only one a day.
         if !is_reminder_due {
-            notice.lasting.clear();
+            notice.lasting = grown;
         }
 
         for (key, ended) in &self.ended {
@@ -178,6 +196,8 @@ impl Ledger {
             if let Some(open) = self.open.get_mut(&problem.key()) {
                 let reported = open.reported.entry(channel.to_owned()).or_default();
                 reported.at = millis(now);
+                reported.count = loss_count(problem);
+                reported.has_grown = false;
                 reported.as_critical |= problem.severity == Severity::Critical;
             }
         }
@@ -193,6 +213,27 @@ impl Ledger {
         let backoff = self.backoffs.entry(channel.as_str().to_owned()).or_default();
         backoff.failures = backoff.failures.saturating_add(1);
         backoff.retry_at = millis(now + timing.backoff(backoff.failures));
+    }
+
+    /// Records the end of a problem that this ledger has not seen, to be reported on `channels`.
+    pub(super) fn record_ended(&mut self, problem: &Problem, channels: &[Channel], now: OffsetDateTime) {
+        let description = Description::from_problem(problem, millis(problem.since.unwrap_or(now)));
+        let unreported = channels.iter().map(|channel| channel.as_str().to_owned()).collect();
+        self.ended
+            .insert(problem.key(), EndedProblem { description, ended_at: millis(now), recurrences: 0, unreported });
+    }
+
+    pub(super) fn has_confirmed_problem(&self) -> bool {
+        self.open.values().any(|open| open.is_confirmed)
+    }
+
+    /// For how long the narrower forms of a problem have been critical. An outage that spreads from one chain to all
+    /// must not wait for its confirmation a second time.
+    fn inherited_critical_time(&self, problem: &Problem) -> Duration {
+        let is_narrower = |other: Problem| other.code == problem.code && problem.supersedes(&other);
+        let narrower =
+            self.open.values().filter(|open| !open.is_confirmed && open.description.problem().is_some_and(is_narrower));
+        narrower.map(|open| open.critical_for).max().unwrap_or_default()
     }
 
     /// Confirms the problems that have lasted long enough. Returns whether there were any.
@@ -281,13 +322,27 @@ impl OpenProblem {
 
     /// Whether it has just lasted long enough to be reported, or to be reported again as critical.
     fn is_due(&self, timing: Timing) -> bool {
-        let is_critical = self.description.is_critical && self.critical_for >= timing.confirm_critical_after();
+        // A demotion becomes critical only with its own confirmation, so it needs no second one.
+        let is_demotion = self.description.code == ProblemCode::ProviderDemoted.as_str();
+        let is_critical =
+            self.description.is_critical && (is_demotion || self.critical_for >= timing.confirm_critical_after());
         let has_lasted = self.present_for >= timing.confirm_after;
         self.is_present() && ((is_critical && !self.is_confirmed_critical) || (has_lasted && !self.is_confirmed))
     }
 
     fn ends_within(&self, time: Duration, timing: Timing) -> bool {
         self.is_confirmed && self.absent_for.is_some_and(|absent| absent + time >= timing.end_after(self.recurrences))
+    }
+}
+
+impl LastReport {
+    /// Growth is reported no sooner than a warning would be, so that a burst gives few notices.
+    fn compare_count(&mut self, problem: &Problem, timing: Timing, now: i64) {
+        let Some(count) = loss_count(problem) else { return };
+        let lowest = self.count.map_or(count, |lowest| lowest.min(count));
+        let is_much_more = count / GROWTH_FACTOR >= lowest && count - lowest >= MIN_GROWTH;
+        self.count = Some(lowest);
+        self.has_grown = is_much_more && elapsed(self.at, now) >= timing.confirm_after;
     }
 }
 
@@ -317,6 +372,15 @@ impl Description {
             ..Problem::new(ProblemCode::parse(&self.code)?, severity, self.summary.as_str(), "")
         })
     }
+}
+
+/// The number of emails that a problem has cost so far. Emails that only wait are not lost, and are not counted.
+fn loss_count(problem: &Problem) -> Option<u64> {
+    let is_loss = matches!(
+        problem.code,
+        ProblemCode::MessagesFailed | ProblemCode::MessagesExpired | ProblemCode::EmailsNotDelivered
+    );
+    problem.messages.as_ref().filter(|_| is_loss).map(|messages| messages.count)
 }
 
 fn millis(time: OffsetDateTime) -> i64 {

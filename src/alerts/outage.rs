@@ -17,7 +17,7 @@ use crate::{
     message::Clock,
     notice::NoticeSender,
     operator::database_problem,
-    problem::Problem,
+    problem::{Problem, ProblemCode},
     readiness::{DatabaseState, SharedProcessState},
     store::{Store, StoreError},
 };
@@ -79,8 +79,21 @@ impl OutageAlerts {
             }
         };
         stop.run_until_cancelled(watch_process).await;
+
+        // The ledger ends with this process, so the end of an outage is reported without the usual delay. The job's
+        // last poll may be older than that end.
+        let is_healthy = process.get().is_some_and(|state| state.readiness.database == DatabaseState::Healthy);
+        let has_other_fault =
+            job_fault.borrow().as_ref().is_some_and(|fault| fault.code == ProblemCode::ListIncomplete);
+        if is_healthy && !has_other_fault {
+            self.update(None, &sender, Timing { confirm_after: Duration::ZERO });
+        }
         let current = settings.get();
         self.0.finish(Timing { confirm_after: current.alerts.after }, current.dispatch.drain_limit).await;
+    }
+
+    pub(super) fn has_confirmed_problem(&self) -> bool {
+        self.0.ledger.has_confirmed_problem()
     }
 
     fn update(&mut self, problem: Option<Problem>, sender: &NoticeSender, timing: Timing) {

@@ -1,5 +1,5 @@
 //! Tests which notices the ledger (the record of which problems were seen and reported) produces as problems come and
-//! go. With the default `alerts.after`, there is a poll every 30 seconds.
+//! go. Most tests poll every 30 seconds.
 
 use std::{ops::Range, time::Duration};
 
@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     notice::{Channel, Notice},
-    problem::{Problem, ProblemCode, ProblemSubject, Severity},
+    problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
 };
 
 const START: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
@@ -115,7 +115,7 @@ fn a_problem_that_comes_and_goes_all_day_gives_few_notices() {
 #[test]
 fn a_channel_that_fails_is_retried_with_backoff_and_does_not_affect_the_other() {
     let spans = [('A', 0..20), ('!', 0..4)];
-    assert_eq!(play(&spans, Channel::Email), ["1 +A!", "1.5 +A!", "2.5 +A!", "4.5 +A", "25 -A"]);
+    assert_eq!(play(&spans, Channel::Email), ["1 +A!", "1.5 +A!", "2 +A!", "3 +A!", "5 +A", "25 -A"]);
     assert_eq!(play(&spans, Channel::Webhook), ["1 +A", "25 -A"]);
 }
 
@@ -148,9 +148,64 @@ fn a_problem_of_a_newer_version_is_kept_and_not_ended() {
     assert_eq!(serde_json::to_value(&ledger).unwrap()["open"]["LATER"]["is_confirmed"], true);
 }
 
-#[test]
-fn all_standby_processes_together_try_to_claim_once_in_an_interval() {
-    for processes in [2, 3, 10, 1_000] {
-        assert_eq!(TIMING.standby_delay(processes, 0.5), TIMING.poll_interval() * (processes - 1));
+/// Lists each problem for a minute, and returns the minutes in which a notice is sent. The ledger loses
+/// the fields in `dropped` after each poll.
+fn notice_minutes(problems: impl IntoIterator<Item = Problem>, dropped: &[&str]) -> Vec<u64> {
+    let (mut ledger, mut minutes) = (Ledger::default(), Vec::new());
+    let timing = Timing { confirm_after: Duration::from_mins(3) };
+    for (minute, problem) in (0..).zip(problems) {
+        let observation = Observation { problems: vec![problem], is_complete: true };
+        for second in (0..60).step_by(15) {
+            let now = START + Duration::from_secs(60 * minute + second);
+            ledger.observe(&observation, &[Channel::Webhook], timing, now);
+            if let Some(notice) = ledger.due_notice(Channel::Webhook, &observation.problems, now) {
+                ledger.record_sent(Channel::Webhook, &notice, now);
+                minutes.push(minute);
+            }
+            let json = serde_json::to_string(&ledger).unwrap();
+            let json = dropped.iter().fold(json, |json, field| json.replace(field, "unknown"));
+            ledger = serde_json::from_str(&json).unwrap();
+        }
     }
+    minutes
+}
+
+#[test]
+fn failed_emails_are_reported_again_when_they_have_become_several_times_as_many() {
+    let failed = |&count: &u64| Problem {
+        messages: Some(AffectedMessages { count, ..AffectedMessages::default() }),
+        ..Problem::new(ProblemCode::MessagesFailed, Severity::Warning, "Some failed", "Look.")
+    };
+    let cases: [(&str, &[u64], &[u64]); 5] = [
+        ("a few more", &[1, 1, 1, 1, 2, 5, 10, 10], &[3]),
+        ("many more", &[1, 1, 1, 1, 1, 1, 1, 61, 62, 99, 200, 243, 244], &[3, 7, 12]),
+        ("a burst", &[1, 1, 1, 1, 20, 200, 2000, 2000], &[3, 6]),
+        ("twice as many", &[50, 50, 50, 50, 100, 100, 100, 100], &[3]),
+        ("after most were dealt with", &[50, 50, 50, 50, 1, 1, 1, 50], &[3, 7]),
+    ];
+    for (name, counts, expected) in cases {
+        assert_eq!(notice_minutes(counts.iter().map(failed), &[]), expected, "{name}");
+    }
+    assert_eq!(notice_minutes([50; 9].iter().map(failed), &["count"]), [3], "an older version drops the count");
+}
+
+#[test]
+fn a_critical_demotion_and_an_outage_that_spreads_are_not_confirmed_twice() {
+    let notice_after = |problems: &[Problem]| {
+        let (mut ledger, mut notice) = (Ledger::default(), None);
+        for (poll, problem) in (0..).zip(problems) {
+            let now = START + TIMING.poll_interval() * poll;
+            let observation = Observation { problems: vec![problem.clone()], is_complete: true };
+            ledger.observe(&observation, &Channel::ALL, TIMING, now);
+            notice = ledger.due_notice(Channel::Email, &observation.problems, now);
+        }
+        notice.map(|notice| describe(&notice))
+    };
+    let demoted = |severity| Problem::new(ProblemCode::ProviderDemoted, severity, "D", "Look.");
+    assert_eq!(notice_after(&[demoted(Severity::Warning)]), None);
+    assert_eq!(notice_after(&[demoted(Severity::Warning), demoted(Severity::Critical)]).unwrap(), "+D");
+
+    let all = Problem::new(ProblemCode::NothingSent, Severity::Critical, "N", "Look.");
+    let one = Problem { subject: ProblemSubject::from_fields([("chain", "a")]), ..all.clone() };
+    assert_eq!(notice_after(&[vec![one; 4], vec![all; 2]].concat()).unwrap(), "+N");
 }

@@ -15,9 +15,10 @@ pub(super) struct Timing {
 }
 
 impl Timing {
-    /// The time between two polls of the problems: 30 seconds.
+    /// The time between two polls of the problems: 15 seconds. An outage must be told within two minutes. Up to 45
+    /// seconds of those pass until it is listed, and a minute until it is confirmed.
     pub(super) fn poll_interval(self) -> Duration {
-        (self.confirm_after / 10).clamp(Duration::from_secs(1), Duration::from_secs(30))
+        (self.confirm_after / 20).clamp(Duration::from_secs(1), Duration::from_secs(15))
     }
 
     /// How long a critical problem must last before it is reported: a minute.
@@ -57,17 +58,13 @@ impl Timing {
     }
 
     /// The duration of the lease for sending notices: how long other processes wait before they take over from one that
-    /// has stopped polling.
+    /// has stopped polling. It is short, because the process that has died may have been the only dispatcher.
     pub(super) fn lease_duration(self) -> Duration {
-        self.max_counted_gap() + Duration::from_secs(5)
+        self.poll_interval() * 3 / 2 + Duration::from_secs(5)
     }
 
-    /// How long a standby process (one without the lease) waits before it tries to acquire the lease again. Together,
-    /// the standby processes make one attempt per poll interval on average. `random`, from 0 to 1, is jitter for
-    /// processes that started together.
-    pub(super) fn standby_delay(self, processes: u32, random: f64) -> Duration {
-        // Leave out the holder of the lease and this process.
-        let others_waiting = f64::from(processes.saturating_sub(2));
-        self.poll_interval().mul_f64(1.0 + 2.0 * random * others_waiting)
+    /// If the lease has been expired for this long, a database outage may have been reported meanwhile: 30 seconds.
+    pub(super) fn min_interruption(self) -> Duration {
+        2 * self.poll_interval()
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::{Cluster, HEARTBEAT_TIMEOUT};
+use super::Cluster;
 use crate::store::{StoreError, error::interval};
 
 /// The answer to a process that asks to send the notices.
@@ -15,12 +15,11 @@ pub(crate) enum NoticeLease {
     Acquired {
         /// The ledger as it was last saved, in JSON.
         ledger: String,
+        /// The end of the previous lease, of this process or another one.
+        previous_end: Option<OffsetDateTime>,
     },
     /// Another process holds the lease.
-    HeldByAnother {
-        /// How many processes are running.
-        processes: u32,
-    },
+    HeldByAnother,
 }
 
 /// A channel on which the last notice could not be sent.
@@ -47,17 +46,16 @@ impl Cluster {
                 )
                 select
                     (select ledger from claimed) as "ledger?",
-                    (select count(*) from dispatcher where seen_at > now() - $3::interval) as "processes!""#,
+                    (select lease_until from alert_state) as "previous_end?""#,
                 holder,
-                interval(lease),
-                interval(HEARTBEAT_TIMEOUT)
+                interval(lease)
             )
             .fetch_one(&self.database.general_pool)
         };
         let row = self.database.general_pool.with_retries("alerts", statement).await?;
         Ok(match row.ledger {
-            Some(ledger) => NoticeLease::Acquired { ledger },
-            None => NoticeLease::HeldByAnother { processes: u32::try_from(row.processes).unwrap_or(u32::MAX) },
+            Some(ledger) => NoticeLease::Acquired { ledger, previous_end: row.previous_end },
+            None => NoticeLease::HeldByAnother,
         })
     }
 
