@@ -4,8 +4,12 @@ use std::{cell::Cell, fs, sync::Arc};
 
 use postrider::{
     problem::{Problem, ProblemCode, Severity},
-    proto::v1::{ProblemSeverity, ProviderMode, email_service_client::EmailServiceClient},
-    sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
+    proto::v1::{ProblemSeverity, ProviderMode, Status, email_service_client::EmailServiceClient},
+    sandbox::{
+        Inbox,
+        http::{HttpOptions, HttpServer},
+        smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
+    },
     sql_intake,
     store::Member,
 };
@@ -13,7 +17,7 @@ use time::{Duration, OffsetDateTime};
 
 use crate::support::{
     app::TestApp,
-    caller::{email_to, until},
+    caller::{email_to, emails, until},
     certificates::Pair,
     intake_source::reading_by,
     postgres::Database,
@@ -147,5 +151,27 @@ async fn a_wrong_backup_password_and_a_chain_that_is_down_are_listed_without_any
     app.set_provider_mode("primary", ProviderMode::Off).await.unwrap();
     listed(&app, "NOTHING_SENT", |problem| problem.detail.contains("backup, primary")).await;
     not_listed(&app, "NO_SECOND_PROVIDER").await;
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_provider_that_hangs_is_an_outage_before_its_timeout_and_until_an_email_is_accepted() {
+    let gateway =
+        HttpServer::start(HttpOptions { name: "primary".into(), inbox: Inbox::default(), token: None }).await.unwrap();
+    let backup = SmtpServer::start(SmtpOptions::default()).await.unwrap();
+    let app = TestApp::start(&Setup::new().http("primary", &gateway.url()).smtp("backup", backup.address())).await;
+    gateway.set_fault("hold".parse().unwrap()).unwrap();
+    let ids = app.send_all(emails("held", 2)).await;
+    let ahead = Cell::new(Duration::ZERO);
+    until("it is listed", || async {
+        app.set_clock_ahead(ahead.replace(ahead.get() + Duration::SECOND));
+        problems(&app).await.iter().any(|problem| problem.code == "NOTHING_SENT")
+    })
+    .await;
+    assert_eq!(listed(&app, "NOTHING_SENT", |_| true).await.severity(), ProblemSeverity::Critical);
+
+    gateway.set_fault("none".parse().unwrap()).unwrap();
+    app.wait_for_all(&ids, Status::SuccessSent).await;
+    not_listed(&app, "NOTHING_SENT").await;
     app.finish().await;
 }

@@ -75,6 +75,8 @@ impl ProviderView {
         let problem_origin = provider.assessment.problem.as_ref().map(|problem| problem.origin);
         let has_failed_test = matches!(problem_origin, Some(ProblemOrigin::Check | ProblemOrigin::TestEmail));
         let is_demoted = provider.demotions.iter().any(Demotion::covers_all);
+        let has_failed_emails =
+            problem_origin == Some(ProblemOrigin::Emails) || provider.circuit == CircuitState::HalfOpen;
 
         // The first state that applies wins, so the order of the arms matters.
         let (state, since) = match provider.mode {
@@ -82,7 +84,8 @@ impl ProviderView {
             ProviderMode::Drain => (Availability::Draining, mode_since),
             _ if provider.unavailable_until.is_some() => (Availability::Unavailable, unavailable_since),
             _ if has_failed_test => (Availability::Failing, unavailable_since),
-            _ if is_demoted => (Availability::Demoted, None),
+            // A demotion must not hide that emails fail, or that failure would seem to be over.
+            _ if is_demoted && !has_failed_emails => (Availability::Demoted, None),
             _ if is_probing => (Availability::Probing, unavailable_since),
             // `reason` lists why the provider is not used, such as the sender domains that it refuses.
             _ if !provider.reason.is_empty() => (Availability::PartlyAvailable, None),

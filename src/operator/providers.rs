@@ -9,8 +9,8 @@ use super::{Error, Operator, delivery_watch::DeliveryWatch};
 use crate::{
     delivery::StepResult,
     provider_health::{
-        Assessment, ChainCondition, CircuitState, DailyUsage, Demotion, ProblemOrigin, ProviderMode, ProviderStatus,
-        UnavailableReason, with_cause,
+        Assessment, ChainCondition, CircuitState, DailyUsage, Demotion, FailureKind, ProblemOrigin, ProviderMode,
+        ProviderStatus, UnavailableReason, with_cause,
     },
     rfc3339,
     store::ProviderRecord,
@@ -34,6 +34,8 @@ pub(crate) struct ProviderSummary {
     pub is_sandbox: bool,
     /// When it last accepted an email or a test email.
     pub accepted_at: Option<OffsetDateTime>,
+    /// Why and when an email last failed through its fault, even if that is over.
+    pub failed_email: Option<(FailureKind, OffsetDateTime)>,
     /// When its last delivery event arrived.
     pub last_event_at: Option<OffsetDateTime>,
     /// Whether a failure to deliver would be noticed.
@@ -113,6 +115,7 @@ impl ProviderSummary {
             assessment: record.evidence.assess(&state.known, &state.demotions, now),
             is_sandbox: record.evidence.sandbox_finding().is_some_and(|(is_sandbox, _)| is_sandbox),
             accepted_at: record.evidence.accepted_at,
+            failed_email: record.evidence.failed_email.as_ref().map(|(kind, failure)| (*kind, failure.at)),
             last_event_at: record.last_event_at,
             watch: DeliveryWatch::default(),
             daily_usage: record.daily_usage,

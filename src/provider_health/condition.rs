@@ -10,7 +10,7 @@ use crate::delivery::{HealthCause, Outcome, OutcomeClass, ProviderSignal, StepRe
 /// fails occasionally is not reported.
 const RECENT_SUCCESS_WINDOW: Duration = Duration::seconds(10);
 
-/// A passed check ends an outage only if it comes this long after the last failed email. An earlier check may show only
+/// A check ends an outage only if it comes this long after the last failed email. An earlier check may show only
 /// that logins work, while emails still fail.
 ///
 /// This time plus the wait for the next check is shorter than the default delay before a notice (`alerts.after`). So
@@ -252,14 +252,18 @@ impl Evidence {
     /// The last failed email, unless its cause is known to be gone.
     fn current_email_failure(&self) -> Option<&Failure> {
         let (kind, failure) = self.failed_email.as_ref()?;
-        let is_resolved = self.is_ended_by_passed_check(*kind, failure) || self.has_recovered(*kind, failure);
+        let is_resolved = self.is_ended_by_check(*kind, failure) || self.has_recovered(*kind, failure);
         (self.is_current(failure) && !is_resolved).then_some(failure)
     }
 
-    /// Whether a passed check shows that the cause of a failed email is gone, even if no check noticed the failure.
-    fn is_ended_by_passed_check(&self, kind: FailureKind, failure: &Failure) -> bool {
+    /// Whether a later check shows that the cause of a failed email is gone, even if no check noticed the failure.
+    fn is_ended_by_check(&self, kind: FailureKind, failure: &Failure) -> bool {
         match kind {
-            FailureKind::Outage => self.passed_at.is_some_and(|at| at > failure.at + MIN_OUTAGE),
+            // An inconclusive check shows that the provider answers, and some accounts allow no better one.
+            FailureKind::Outage => {
+                let answered_at = self.checked_at().filter(|_| !self.last_check_failed());
+                self.passed_at.into_iter().chain(answered_at).any(|at| at > failure.at + MIN_OUTAGE)
+            }
             // A start or a reload may have corrected the settings.
             FailureKind::Setup => self.first_passed_at.is_some_and(|at| at > failure.at),
             FailureKind::Refusal => false,
@@ -437,6 +441,8 @@ mod tests {
             (&[(0, "email REFUSAL"), (1, "bounced"), (2, "changed"), (3, "passed")], Working),
             (&[(0, "email OUTAGE"), (60, "passed")], Failing),
             (&[(0, "email OUTAGE"), (301, "passed")], Working),
+            (&[(0, "email OUTAGE"), (60, "inconclusive")], Failing),
+            (&[(0, "email OUTAGE"), (301, "inconclusive")], Unknown),
             (&[(0, "email OUTAGE"), (1, "failed"), (60, "passed")], Working),
             (&[(995, "accepted"), (996, "email OUTAGE")], Working),
             (&[(0, "email SETUP"), (900, "passed")], Failing),

@@ -228,3 +228,21 @@ async fn a_provider_that_takes_emails_and_never_reports_is_a_problem_until_an_ev
     not_listed(service.process(), "EVENTS_MISSING").await;
     service.finish(chains).await;
 }
+
+#[tokio::test]
+async fn a_demotion_does_not_hide_that_the_emails_of_its_provider_fail() {
+    let (service, mut chain) = start_warm("http").await;
+    chain.set_fault(PRIMARY, Fault::Silent);
+    chain.expect(&service, PRIMARY, HITS_FOR_SILENCE, None).await;
+    chain.wait_until_demoted_for(&service, PRIMARY, &["all emails"]).await;
+    let fail = "update provider_traffic
+        set accepted_at = now() - interval '1 minute', failed_at = now(), failure_kind = 'OUTAGE', failure_cause = '503'
+        where provider = 'http-0'";
+    until("the failure is listed", || async {
+        service.database.execute(fail).await;
+        problems(service.process()).await.iter().any(|problem| problem.code == "PROVIDER_FAILING")
+    })
+    .await;
+    listed(service.process(), "PROVIDER_DEMOTED", |_| true).await;
+    service.finish(vec![chain]).await;
+}

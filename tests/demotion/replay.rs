@@ -36,7 +36,7 @@ const MAILBOX_PROVIDERS: [&str; 3] = ["gmail.com", "yahoo.com", "icloud.com"];
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub struct Service {
-    database: Database,
+    pub database: Database,
     nodes: [Node; 2],
     client: reqwest::Client,
 }

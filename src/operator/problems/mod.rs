@@ -15,6 +15,7 @@ mod messages;
 mod process;
 mod providers;
 mod refusals;
+mod stalls;
 mod suppressions;
 
 use std::{
@@ -162,6 +163,8 @@ impl Operator {
         problems.extend(providers::slow_or_failing_often(&snapshot, &last_hour));
         providers::advise_on_slow(self, &snapshot, problems);
         let mut lanes = lanes::find(&snapshot, &backlog);
+        let stalls = stalls::find(self, &snapshot, &backlog, problems);
+        problems.extend(stalls);
         if has_dispatcher {
             chains::merge_delayed_lanes(problems, &mut lanes);
         }

@@ -4,7 +4,7 @@ use time::{Duration, OffsetDateTime};
 
 use super::{Snapshot, command};
 use crate::{
-    delivery::Status,
+    delivery::{Status, StepResult},
     operator::{Availability, Fallback, Operator, ProviderView, TrafficEffect},
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
     provider_health::{Assessment, Condition},
@@ -40,16 +40,24 @@ pub(super) fn impaired(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem>
     let not_reported =
         [Availability::Available, Availability::Untested, Availability::Demoted, Availability::PartlyDemoted];
     let impaired = snapshot.providers.iter().filter(|view| !not_reported.contains(&view.state));
-    let impaired = impaired.filter(|view| !has_recovered(view.state, &view.provider.assessment, view.since));
+    let impaired =
+        impaired.filter(|view| !has_recovered(view.state, &view.provider.assessment, view.provider.check, view.since));
     impaired.map(|view| impaired_provider(operator, snapshot, view)).collect()
 }
 
-/// Whether a provider with a half-open circuit (`Probing`) has passed a check or accepted an email since it became
-/// unavailable. A backup provider gets no emails that would close its circuit, so otherwise its problem would never
-/// end.
-fn has_recovered(state: Availability, assessment: &Assessment, unavailable_since: Option<OffsetDateTime>) -> bool {
-    let has_worked_since = assessment.worked_at.zip(unavailable_since).is_some_and(|(worked, since)| worked > since);
-    state == Availability::Probing && assessment.condition == Condition::Working && has_worked_since
+/// Whether a provider with a half-open circuit (`Probing`) has accepted an email or had a check that did not fail since
+/// it became unavailable. A backup provider gets no emails that would close its circuit, so otherwise its problem would
+/// never end. The check of some accounts is always inconclusive.
+fn has_recovered(
+    state: Availability,
+    assessment: &Assessment,
+    check: Option<(OffsetDateTime, StepResult)>,
+    unavailable_since: Option<OffsetDateTime>,
+) -> bool {
+    let answered_at = check.filter(|(_, result)| *result != StepResult::Failed).map(|(at, _)| at);
+    let mut good_signs = assessment.worked_at.into_iter().chain(answered_at);
+    let has_good_sign = unavailable_since.is_some_and(|since| good_signs.any(|at| at > since));
+    state == Availability::Probing && assessment.condition != Condition::Failing && has_good_sign
 }
 
 /// One warning from the point where `BULK` stops until the day ends. Reaching the limit changes only its text, so that
@@ -281,7 +289,16 @@ mod tests {
             (Availability::Unavailable, Condition::Working, since + Duration::MINUTE, false),
         ] {
             let assessment = Assessment { condition, worked_at: Some(worked_at), problem: None };
-            assert_eq!(has_recovered(state, &assessment, Some(since)), expected, "{state:?} {condition:?} {worked_at}");
+            assert_eq!(
+                has_recovered(state, &assessment, None, Some(since)),
+                expected,
+                "{state:?} {condition:?} {worked_at}"
+            );
+        }
+        let unknown = Assessment { condition: Condition::Unknown, worked_at: None, problem: None };
+        for (result, expected) in [(StepResult::Inconclusive, true), (StepResult::Failed, false)] {
+            let check = Some((since + Duration::MINUTE, result));
+            assert_eq!(has_recovered(Availability::Probing, &unknown, check, Some(since)), expected);
         }
     }
 
