@@ -38,7 +38,7 @@
 //! | [`delivery`] | status, outcome, retry policy, the transition function; pure | message |
 //! | [`telemetry`] | logs, traces, metrics | message, delivery, rfc3339 |
 //! | [`wording`] | numbers, durations and the words of the API, written for people | delivery, plural |
-//! | [`problem`] | what needs an operator's attention, as one type: code, severity, subject, next step | delivery, message, rfc3339 |
+//! | [`problem`] | what needs an operator's attention, as one type: code, severity, subject, next step; incidents, and whether email is going out | wording, delivery, message, rfc3339 |
 //! | [`policy`] | validation: what may be sent | message |
 //! | [`eml`] | reads emails of RFC 5322: .eml files and MIME emails, with their repairs and their conversion to fields | policy, message |
 //! | [`provider_health`] | the health of providers, shared between processes, and the division of account limits | delivery, rfc3339 |

@@ -54,7 +54,8 @@ pub struct AlertJob {
 impl AlertJob {
     /// Creates the job, which does nothing until it is run.
     pub fn new(settings: Reloadable<Settings>, operator: Operator, sender: NoticeSender) -> Self {
-        let tracker = Tracker::new(operator.store.cluster.clock().clone());
+        let mut tracker = Tracker::new(operator.store.cluster.clock().clone());
+        tracker.operator = Some(operator.clone());
         Self {
             settings,
             operator,

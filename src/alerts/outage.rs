@@ -16,7 +16,7 @@ use crate::{
     config::{Reloadable, Settings},
     message::Clock,
     notice::NoticeSender,
-    operator::database_problem,
+    operator::{Operator, database_problem},
     problem::{Problem, ProblemCode},
     readiness::{DatabaseState, SharedProcessState},
     store::{Store, StoreError},
@@ -35,6 +35,12 @@ impl Default for OutageAlerts {
 }
 
 impl OutageAlerts {
+    /// Lets the notice about the end of an outage say whether email is going out again.
+    pub(crate) fn with_operator(mut self, operator: Operator) -> Self {
+        self.0.operator = Some(operator);
+        self
+    }
+
     /// Waits until the database is available, and sends notices about the outage meanwhile. The process must not exit
     /// instead: each restart would begin with an empty ledger, so it would report the outage either on every start or
     /// never.

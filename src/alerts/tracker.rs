@@ -11,20 +11,23 @@ use super::{ledger::Ledger, timing::Timing};
 use crate::{
     message::Clock,
     notice::{Channel, Notice, NoticeSender},
-    problem::Problem,
+    operator::Operator,
+    problem::{Problem, ProblemCode, Situation},
 };
 
 /// A ledger, and the tasks that are sending its notices. Dropping the tracker aborts the tasks.
 pub(super) struct Tracker {
     pub(super) ledger: Ledger,
     pub(super) clock: Clock,
+    /// Reads the whole list of problems for the headline of a notice. `None` until the database is connected.
+    pub(super) operator: Option<Operator>,
     sends: JoinSet<(Channel, Notice, Result<(), String>)>,
     busy_channels: BTreeSet<Channel>,
 }
 
 impl Tracker {
     pub(super) fn new(clock: Clock) -> Self {
-        Self { ledger: Ledger::default(), clock, sends: JoinSet::new(), busy_channels: BTreeSet::new() }
+        Self { ledger: Ledger::default(), clock, operator: None, sends: JoinSet::new(), busy_channels: BTreeSet::new() }
     }
 
     /// Returns the notices that are due, skipping channels that have a send in progress.
@@ -42,10 +45,11 @@ impl Tracker {
 
     /// Starts to send these notices.
     pub(super) fn send(&mut self, sender: &NoticeSender, notices: Vec<(Channel, Notice)>) {
-        for (channel, notice) in notices {
-            let sender = sender.clone();
+        for (channel, mut notice) in notices {
+            let (sender, operator) = (sender.clone(), self.operator.clone());
             self.busy_channels.insert(channel);
             self.sends.spawn(async move {
+                notice.situation = Box::pin(situation(&notice, operator)).await;
                 let result = Box::pin(sender.send_by(channel, &notice)).await;
                 (channel, notice, result)
             });
@@ -92,6 +96,16 @@ impl Tracker {
         if timeout(limit, record_all).await.is_err() {
             tracing::warn!("the process stops while a notice is being sent");
         }
+    }
+}
+
+/// Judges from the whole list whether email is going out. A notice about the database does not wait for that list.
+async fn situation(notice: &Notice, operator: Option<Operator>) -> Situation {
+    let ongoing = [notice.begun.as_slice(), notice.lasting.as_slice()].concat();
+    let is_database_down = ongoing.iter().any(|problem| problem.code == ProblemCode::DatabaseUnavailable);
+    match operator {
+        Some(operator) if !is_database_down => operator.situation(&operator.problems().await).await,
+        _ => Situation::new(&ongoing, Vec::new()),
     }
 }
 

@@ -395,6 +395,7 @@ fn send_alerts(
     stop: &CancellationToken,
 ) -> BoxFuture<'static, ()> {
     let settings = &services.parts.settings;
+    let outage = outage.with_operator(operator.clone());
     let job = AlertJob::new(settings.clone(), operator, services.notice_sender()).after_start(&outage);
     let outage = outage
         .run(settings.clone(), lifecycle.process_state(), job.fault(), services.notice_sender(), stop.clone())

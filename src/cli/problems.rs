@@ -14,8 +14,8 @@ use super::{
     status::{enum_name, or_null},
 };
 use crate::{
-    problem::json_object,
-    proto::v1::{ChannelTest, ListProblemsRequest, Problem, TestAlertsRequest},
+    problem::{json_object, steps_text},
+    proto::v1::{ChannelTest, ListProblemsRequest, ListProblemsResponse, Problem, TestAlertsRequest},
 };
 
 /// Show what needs attention, and what to do. Exits with 1 if there is a problem.
@@ -45,8 +45,8 @@ impl Problems {
 
     async fn list(&self, client: &mut OperatorClient) -> Result<ExitStatus, CommandError> {
         let answer = client.list_problems(self.service.request(ListProblemsRequest {})).await;
-        let problems = answer.map_err(|status| call_error(&status))?.into_inner().problems;
-        self.format.print(&problems.iter().map(problem_json).collect(), &problems_text(&problems))?;
+        let ListProblemsResponse { problems, headline } = answer.map_err(|status| call_error(&status))?.into_inner();
+        self.format.print(&problems.iter().map(problem_json).collect(), &problems_text(&headline, &problems))?;
         match problems.len() {
             0 => Ok(ExitStatus::Done),
             1 => Err(CommandError::other("1 problem needs attention")),
@@ -96,24 +96,33 @@ fn problem_json(problem: &Problem) -> Value {
     json
 }
 
-fn problems_text(problems: &[Problem]) -> String {
+/// A server of an earlier version gives no headline, and the number 0 for every incident.
+fn problems_text(headline: &str, problems: &[Problem]) -> String {
+    let mut paragraphs = Vec::from_iter((!headline.is_empty()).then(|| format!("{headline}\n")));
     if problems.is_empty() {
-        return "Nothing needs attention.\n".to_owned();
+        paragraphs.push("Nothing needs attention.\n".to_owned());
     }
-    problems.iter().map(problem_text).collect::<Vec<_>>().join("\n")
+    let mut problems = Vec::from_iter(problems);
+    problems.sort_by_key(|problem| problem.incident);
+    for incident in problems.chunk_by(|one, other| one.incident != 0 && one.incident == other.incident) {
+        let labels = std::iter::once(severity_name(incident[0])).chain(std::iter::repeat("  related"));
+        paragraphs.push(incident.iter().zip(labels).map(|(problem, label)| problem_text(label, problem)).collect());
+    }
+    paragraphs.join("\n")
 }
 
-fn problem_text(problem: &Problem) -> String {
+fn problem_text(label: &str, problem: &Problem) -> String {
     let since = time_to_second(problem.since);
+    let next_step = steps_text(&problem.next_step, str::to_owned, |command| format!("  {command}"));
     let fields = [
         ("code", &problem.code),
         ("since", &since),
         ("detail", &problem.detail),
         ("reply", &problem.reply),
         ("message", &problem.message_id),
-        ("next", &problem.next_step),
+        ("next", &next_step),
     ];
-    let mut text = format!("{:<9} {}\n", severity_name(problem), problem.summary);
+    let mut text = format!("{label:<9} {}\n", problem.summary);
     for (name, value) in fields.into_iter().filter(|(_, value)| !value.is_empty()) {
         // Indent every line of the value, so that a provider's multi-line reply cannot look like another problem.
         text.push_str(&format!("  {name:<7} {}\n", value.replace('\n', "\n          ")));
@@ -127,12 +136,13 @@ mod tests {
     use crate::proto::v1::ProblemSeverity;
 
     #[test]
-    fn each_problem_is_a_paragraph_without_its_empty_fields() {
+    fn each_incident_is_a_paragraph_without_its_empty_fields() {
         let stopped = Problem {
             code: "NOTHING_SENT".to_owned(),
             severity: ProblemSeverity::Critical.into(),
             summary: "Nothing is sent".to_owned(),
             next_step: "Start a process.".to_owned(),
+            incident: 1,
             ..Problem::default()
         };
         let failing = Problem {
@@ -141,21 +151,24 @@ mod tests {
             since: Some(prost_types::Timestamp { seconds: 1_798_137_000, nanos: 5_000_000 }),
             summary: "backup does not work".to_owned(),
             reply: "535 no\nCRITICAL  forged".to_owned(),
-            next_step: "Test it.".to_owned(),
+            next_step: "Test it: `postrider providers test`.".to_owned(),
+            incident: 1,
             ..Problem::default()
         };
         let expected = "\
+No email is going out.
+
 CRITICAL  Nothing is sent
   code    NOTHING_SENT
   next    Start a process.
-
-WARNING   backup does not work
+  related backup does not work
   code    PROVIDER_FAILING
   since   2026-12-24T18:30:00Z
   reply   535 no
           CRITICAL  forged
-  next    Test it.
+  next    Test it:
+            postrider providers test
 ";
-        assert_eq!(problems_text(&[stopped, failing]), expected);
+        assert_eq!(problems_text("No email is going out.", &[stopped, failing]), expected);
     }
 }

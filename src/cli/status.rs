@@ -249,6 +249,9 @@ pub(super) fn bounce_reason(event: &v1::DeliveryEvent) -> Option<&'static str> {
 
 /// Formats a skipped provider. In the history, the line is printed below the event that followed the skip.
 fn skipped_line(skipped: &v1::SkippedProvider) -> String {
+    if crate::wording::is_own_trial(&skipped.provider, &skipped.reason) {
+        return format!("      {}", skipped.reason);
+    }
     let until = enclosed(" until ", &time_text(skipped.until), "");
     let cause = enclosed(" (", &skipped.cause, ")");
     format!("      not {}: {}{until}{cause}", skipped.provider, skipped.reason)

@@ -96,6 +96,9 @@ fn database_page(process: ProcessState) -> Page {
                 ", this process cannot accept or send email."
             }
         }
+        @if let Some(problem) = operator::database_problem(process.readiness.database, process.database_since) {
+            p { (problem.next_step) }
+        }
         p { "Messages that were accepted before are sent when the database works again." }
         p { "If you have just changed something, check in the audit log later whether it took effect." }
     };

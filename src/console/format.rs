@@ -88,7 +88,7 @@ fn time_text(time: OffsetDateTime) -> String {
 
 /// Renders a text from the API, and formats the RFC 3339 times in it like all other times.
 pub(super) fn with_times(text: &str) -> Markup {
-    let separators = [' ', ',', ';'];
+    let separators = [' ', ',', ';', ')'];
     html! {
         @for part in text.split_inclusive(separators) {
             @let word = part.trim_end_matches(separators).trim_end_matches('.');

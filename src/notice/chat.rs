@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 
 use super::{
     Notice,
-    wording::{Entry, Installation, TEST_TEXT, clean, entries},
+    wording::{Entry, Installation, clean, entries, headline, incident_entries},
 };
-use crate::config::WebhookFormat;
+use crate::{config::WebhookFormat, problem::steps_text};
 
 /// The maximum length of a text. ntfy refuses 4,096 bytes, or makes an attachment of them. The others take more.
 const MAX_TEXT_BYTES: usize = 4_000;
@@ -53,13 +53,14 @@ pub(super) fn text(notice: &Notice, installation: &Installation, format: Webhook
     let max_bytes = if format == WebhookFormat::Discord { MAX_DISCORD_TEXT_BYTES } else { MAX_TEXT_BYTES };
     let max_bytes = max_bytes - link.len();
 
-    let mut text = format!("Postrider on {}", literal(&installation.name, format, escape));
+    let [headline, name] = [&headline(notice), &installation.name].map(|text| literal(text, format, escape));
+    let mut text = format!("{headline}\nPostrider on {name}").trim_start().to_owned();
     if notice.is_test {
-        text.push_str(&format!("\n\n{TEST_TEXT}\n\nThe dots make it as long as a real notice can be:\n"));
+        text.push_str("\n\nThe dots make it as long as a real notice can be:\n");
         let room = max_bytes.saturating_sub(text.len());
         text.extend("......... ".chars().cycle().take(room));
     }
-    let entries = entries(notice);
+    let entries = incident_entries(notice);
     let more = |count: usize| format!("\n\nAnd {count} more: run `postrider problems`.");
     for (index, entry) in entries.iter().enumerate() {
         let room = max_bytes.saturating_sub(text.len() + more(entries.len()).len());
@@ -76,9 +77,15 @@ pub(super) fn text(notice: &Notice, installation: &Installation, format: Webhook
 /// could select other messages.
 fn paragraphs(entry: &Entry<'_>, format: WebhookFormat) -> [String; 3] {
     let line = |label: &str, text: String| if text.is_empty() { text } else { format!("\n{label}{text}") };
-    let summary = format!("\n\n{}: {}{}", entry.label(), literal(&entry.summary, format, escape), entry.since_text());
+    let summary = literal(&entry.summary, format, escape);
+    let summary = format!("{}{}: {summary}{}", entry.separator(), entry.label(), entry.since_text());
     let detail = line("", literal(&entry.detail, format, code_span));
-    let next_step = line("Next step: ", literal(&entry.next_step, format, escape_around_commands));
+    let steps = steps_text(
+        &entry.next_step,
+        |text| literal(text, format, escape_around_commands),
+        |command| literal(command, format, code_span),
+    );
+    let next_step = line("Next step: ", steps);
     [format!("{summary}{detail}{next_step}"), format!("{summary}{next_step}"), summary]
 }
 

@@ -17,7 +17,7 @@ use crate::{
     config::{Reloadable, Settings},
     delivery::named_enum,
     message::Clock,
-    problem::{Problem, ProblemCode},
+    problem::{Problem, ProblemCode, Situation},
     provider::registry::build,
     provider_health::registry::ProviderRegistry,
     store::{Notifier, Store},
@@ -36,6 +36,8 @@ pub struct Notice {
     pub lasting: Vec<Problem>,
     /// Problems that are over, as they were last seen.
     pub ended: Vec<Problem>,
+    /// Whether email is going out. This also takes account of problems that the notice is not about.
+    pub situation: Situation,
     /// Whether this is a test notice, which an operator requests to see that notices arrive.
     pub is_test: bool,
 }

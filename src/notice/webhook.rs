@@ -140,7 +140,7 @@ mod tests {
             (Discord, "`‹users/all› [address] '*a*' & {{TIME(b)}}`", "\n\nConsole: https://mail.example.com/?a&b"),
             (GoogleChat, "`‹users/all› [address] '*a*' & {{TIME(b)}}`", "/?a&b|Open the console>"),
             (Ntfy, "<users/all> [address] `*a*` & {{TIME(b)}}", "\n\nConsole: https://mail.example.com/?a&b"),
-            (Teams, "<users/all> [address] `*a*` & ｛｛TIME(b)}}", "`postrider list`."),
+            (Teams, "<users/all> [address] `*a*` & ｛｛TIME(b)}}", ":\npostrider list"),
         ] {
             let text = chat::text(&notice, &installation(), format);
             assert!(text.lines().any(|line| line == detail) && text.ends_with(end), "{format:?}: {text}");
@@ -155,7 +155,10 @@ mod tests {
             for detail in ["😀".repeat(900), "< ".repeat(900), "\"".repeat(900), "a".to_owned()] {
                 for count in [1, 2, 200] {
                     let text = chat::text(&notice(&detail, count), &installation(), format);
-                    assert!(text.len() <= max_bytes && text.contains("`postrider list`."), "{format:?}: {text}");
+                    assert!(
+                        text.len() <= max_bytes && text.lines().any(|line| line.trim_matches('`') == "postrider list"),
+                        "{format:?}: {text}"
+                    );
                     assert_eq!(text.contains(" more: run "), count == 200, "{format:?}: {text}");
                     assert!(teams_message(&text, &installation()).to_string().len() < 28_000);
                 }

@@ -8,7 +8,7 @@ use super::Notice;
 use crate::{
     config::Alerts,
     message::may_hold_address,
-    problem::{Problem, Severity},
+    problem::{Problem, Severity, steps_text},
     telemetry::printable,
 };
 
@@ -20,7 +20,7 @@ const MAX_SUBJECT_SUMMARY_CHARS: usize = 120;
 
 const ADDRESS_MASK: &str = "[address]";
 
-pub(super) const TEST_TEXT: &str = "This is a test. Notices about problems arrive here.";
+const TEST_TEXT: &str = "This is a test. Notices about problems arrive here.";
 
 /// Identifies the Postrider installation that a notice is about.
 pub(super) struct Installation {
@@ -42,6 +42,8 @@ pub(super) enum State {
 pub(super) struct Entry<'a> {
     pub(super) state: State,
     pub(super) problem: &'a Problem,
+    /// Whether it belongs to the incident of the entry before it.
+    pub(super) is_related: bool,
     pub(super) summary: String,
     /// This field and `next_step` are empty if the problem has ended.
     pub(super) detail: String,
@@ -71,11 +73,19 @@ impl<'a> Entry<'a> {
     fn new(state: State, problem: &'a Problem) -> Self {
         let summary = clean(&problem.summary);
         if state == State::Ended {
-            return Self { state, problem, summary, detail: String::new(), next_step: String::new() };
+            return Self {
+                state,
+                problem,
+                is_related: false,
+                summary,
+                detail: String::new(),
+                next_step: String::new(),
+            };
         }
         Self {
             state,
             problem,
+            is_related: false,
             summary,
             detail: clean(&problem.detail_with_reply()),
             next_step: clean(&problem.next_step),
@@ -84,12 +94,18 @@ impl<'a> Entry<'a> {
 
     pub(super) fn label(&self) -> &'static str {
         match (self.state, self.problem.severity) {
+            (State::Begun | State::Lasting, _) if self.is_related => "Related",
             (State::Begun, Severity::Critical) => "Critical",
             (State::Begun, Severity::Warning) => "Warning",
             (State::Lasting, Severity::Critical) => "Still critical",
             (State::Lasting, Severity::Warning) => "Still a warning",
             (State::Ended, _) => "Resolved",
         }
+    }
+
+    /// The line breaks before the entry. An incident is one paragraph.
+    pub(super) fn separator(&self) -> &'static str {
+        if self.is_related { "\n" } else { "\n\n" }
     }
 
     /// Returns a suffix such as ` (since 2026-12-01 12:00 UTC)`, or an empty string if the start is not known.
@@ -110,32 +126,64 @@ pub(super) fn entries(notice: &Notice) -> Vec<Entry<'_>> {
     entries
 }
 
+/// The entries that people read: the ongoing incidents, the most urgent first, and then those that have ended.
+pub(super) fn incident_entries(notice: &Notice) -> Vec<Entry<'_>> {
+    let ongoing = notice.situation.incidents(notice.begun.iter().chain(&notice.lasting));
+    let mut entries = Vec::new();
+    for (incidents, has_ended) in [(ongoing, false), (notice.situation.incidents(&notice.ended), true)] {
+        for (index, problem) in incidents.iter().flat_map(|incident| incident.problems().enumerate()) {
+            let state = if has_ended {
+                State::Ended
+            } else if notice.begun.contains(problem) {
+                State::Begun
+            } else {
+                State::Lasting
+            };
+            entries.push(Entry { is_related: index > 0, ..Entry::new(state, problem) });
+        }
+    }
+    entries
+}
+
+/// The sentences with which a notice begins.
+pub(super) fn headline(notice: &Notice) -> String {
+    if notice.is_test { TEST_TEXT.to_owned() } else { clean(&notice.situation.headline) }
+}
+
 pub(super) fn subject(notice: &Notice, installation: &Installation) -> String {
-    let headline = match &entries(notice)[..] {
+    let mut leads = incident_entries(notice);
+    leads.retain(|entry| !entry.is_related);
+    let topic = match &leads[..] {
         [] => "Test notice".to_owned(),
         [first, others @ ..] => {
             let more = if others.is_empty() { String::new() } else { format!(" (and {} more)", others.len()) };
-            format!("{}: {}{more}", first.label(), shorten(&first.summary, MAX_SUBJECT_SUMMARY_CHARS))
+            // What follows a colon in the headline is said again by the summary.
+            let headline = headline(notice);
+            let verdict = headline.split(':').next().unwrap_or_default().trim_end_matches('.');
+            let [verdict, summary] =
+                [verdict, first.summary.as_str()].map(|text| shorten(text, MAX_SUBJECT_SUMMARY_CHARS));
+            format!("{verdict}. {}: {summary}{more}", first.label())
         }
     };
-    format!("[Postrider on {}] {headline}", installation.name)
+    format!("[Postrider on {}] {topic}", installation.name)
 }
 
 pub(super) fn email_text(notice: &Notice, installation: &Installation) -> String {
-    let mut paragraphs = Vec::from_iter(notice.is_test.then(|| TEST_TEXT.to_owned()));
-    for entry in entries(notice) {
-        let mut lines = vec![format!("{}: {}{}", entry.label(), entry.summary, entry.since_text())];
+    let mut text = headline(notice);
+    for entry in incident_entries(notice) {
+        text += &format!("{}{}: {}{}", entry.separator(), entry.label(), entry.summary, entry.since_text());
         if !entry.detail.is_empty() {
-            lines.push(entry.detail.clone());
+            text += &format!("\n{}", entry.detail);
         }
         if !entry.next_step.is_empty() {
-            lines.push(format!("Next step: {}", entry.next_step));
+            let steps = steps_text(&entry.next_step, str::to_owned, |command| format!("    {command}"));
+            text += &format!("\nNext step: {steps}");
         }
-        paragraphs.push(lines.join("\n"));
     }
-    paragraphs.extend(installation.console_url.as_ref().map(|url| format!("Console: {url}")));
-    paragraphs.push(format!("Sent by Postrider on {}. `postrider problems` lists all problems.\n", installation.name));
-    paragraphs.join("\n\n")
+    if let Some(url) = &installation.console_url {
+        text += &format!("\n\nConsole: {url}");
+    }
+    text + &format!("\n\nSent by Postrider on {}. `postrider problems` lists all problems.\n", installation.name)
 }
 
 /// Reduces a text to one line of limited length, with addresses masked and without control characters.
@@ -179,7 +227,7 @@ mod tests {
     use time::macros::datetime;
 
     use super::*;
-    use crate::problem::ProblemCode;
+    use crate::problem::{ProblemCode, ProblemSubject, Situation};
 
     #[test]
     fn addresses_are_masked_in_every_form() {
@@ -200,29 +248,35 @@ mod tests {
     }
 
     #[test]
-    fn an_email_begins_with_the_most_urgent_problem_and_names_the_installation() {
+    fn an_email_says_first_whether_email_is_going_out_and_names_the_installation() {
         let problem = |severity, summary| Problem::new(ProblemCode::ProviderFailing, severity, summary, "Run `it`.");
         let failing = Problem {
             since: Some(datetime!(2026-12-01 13:05:59 +1)),
+            subject: ProblemSubject::provider("backup"),
+            next_step: "Test it: `postrider providers test`.".to_owned(),
             reply: "550 ada@example.org".to_owned(),
             ..problem(Severity::Warning, "backup fails")
         };
+        let critical = Problem { code: ProblemCode::NothingSent, ..problem(Severity::Critical, "Nothing is sent") };
+        let paused = Problem { code: ProblemCode::LanePaused, ..problem(Severity::Warning, "A lane is paused") };
         let notice = Notice {
-            begun: vec![failing.clone(), problem(Severity::Critical, "Nothing is sent")],
-            lasting: vec![problem(Severity::Warning, "A lane is paused")],
+            begun: vec![failing.clone(), critical.clone()],
+            lasting: vec![paused],
             ended: vec![Problem { severity: Severity::Critical, summary: "relay fails".to_owned(), ..failing }],
+            situation: Situation::new(&[critical], Vec::new()),
             is_test: false,
         };
         let console_url = Some("https://mail.example.com/console/".to_owned());
         let installation = Installation::from_settings(&Alerts { console_url, ..Alerts::default() });
         assert_eq!(
             subject(&notice, &installation),
-            "[Postrider on mail.example.com] Critical: Nothing is sent (and 3 more)"
+            "[Postrider on mail.example.com] No email is going out. Critical: Nothing is sent (and 2 more)"
         );
         assert_eq!(
             email_text(&notice, &installation),
-            "Critical: Nothing is sent\nNext step: Run `it`.\n\n\
-             Warning: backup fails (since 2026-12-01 12:05 UTC)\nReply: 550 [address]\nNext step: Run `it`.\n\n\
+            "No email is going out.\n\nCritical: Nothing is sent\nNext step: Run `it`.\n\
+             Related: backup fails (since 2026-12-01 12:05 UTC)\nReply: 550 [address]\n\
+             Next step: Test it:\n    postrider providers test\n\n\
              Still a warning: A lane is paused\nNext step: Run `it`.\n\n\
              Resolved: relay fails (began 2026-12-01 12:05 UTC)\n\n\
              Console: https://mail.example.com/console/\n\n\

@@ -129,7 +129,7 @@ impl Operator {
 
 /// Returns the chains in the settings. If this process has none, it uses the chains that the dispatchers have stored.
 /// Their order is not stored, so all providers then share one position.
-fn chains<'a>(settings: &'a Settings, views: &'a [ProviderView]) -> BTreeMap<&'a str, Positions<'a>> {
+pub(super) fn chains<'a>(settings: &'a Settings, views: &'a [ProviderView]) -> BTreeMap<&'a str, Positions<'a>> {
     let mut chains: BTreeMap<&str, Positions<'_>> = BTreeMap::new();
     for (name, chain) in &settings.chains {
         let positions = chain.positions().iter().map(|position| position.weighted());
@@ -164,7 +164,7 @@ fn describe(
     };
     match (traffic, state) {
         (TrafficEffect::Unchanged, _) => {
-            format!("still sends emails to {name}, and tries those that it refuses with {names}{caveat}")
+            format!("tries {name} first, and then {names}{caveat}")
         }
         (TrafficEffect::Sandbox, _) => format!("tries the emails that {name} does not take with {names}{caveat}"),
         (TrafficEffect::Demoted(_), Availability::Demoted) if *other_strength == strength => {

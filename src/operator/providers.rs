@@ -9,8 +9,8 @@ use super::{Error, Operator, delivery_watch::DeliveryWatch};
 use crate::{
     delivery::StepResult,
     provider_health::{
-        Assessment, ChainCondition, CircuitState, DailyUsage, Demotion, FailureKind, ProblemOrigin, ProviderMode,
-        ProviderStatus, UnavailableReason, with_cause,
+        Assessment, ChainCondition, CircuitState, Condition, DailyUsage, Demotion, FailureKind, ProblemOrigin,
+        ProviderMode, ProviderStatus, UnavailableReason, with_cause,
     },
     rfc3339,
     store::ProviderRecord,
@@ -26,6 +26,8 @@ pub(crate) struct ProviderSummary {
     pub unavailable_until: Option<OffsetDateTime>,
     /// All reasons why the provider is not used, joined by semicolons; empty if there is no reason.
     pub reason: String,
+    /// Whether it has refused our credentials or settings.
+    pub is_misconfigured: bool,
     /// Its current demotions. `reason` leaves them out.
     pub demotions: Vec<Demotion>,
     /// Whether it is known to work, judged by its checks, test emails and real emails, and its problem if it has one.
@@ -71,7 +73,9 @@ impl Operator {
 
         let state = |name: &str| {
             let provider = providers.iter().find(|provider| provider.name == name)?;
-            Some((provider.mode, provider.assessment.condition))
+            // A provider at its daily limit cannot take over from another one.
+            let is_at_limit = provider.daily_usage.is_some_and(|usage| usage.is_reached());
+            Some((provider.mode, if is_at_limit { Condition::Failing } else { provider.assessment.condition }))
         };
         chains.into_iter().map(|(chain, members)| ChainCondition::new(chain, members, state)).collect()
     }
@@ -111,6 +115,7 @@ impl ProviderSummary {
             circuit: state.known.circuit_state(now),
             unavailable_until: unavailable.map(|(_, until)| until),
             reason: reasons(state, now).join("; "),
+            is_misconfigured: state.known.misconfigured_until.is_some(),
             demotions: state.demotions.clone(),
             assessment: record.evidence.assess(&state.known, &state.demotions, now),
             is_sandbox: record.evidence.sandbox_finding().is_some_and(|(is_sandbox, _)| is_sandbox),

@@ -233,14 +233,17 @@ impl Evidence {
     fn email_problem(&self, health: &ProviderHealth, now: OffsetDateTime) -> Option<ProviderProblem> {
         let failure = self.current_email_failure();
         let cause = match health.unavailable(now) {
-            Some((reason @ (UnavailableReason::CircuitOpen | UnavailableReason::Misconfigured), _)) => {
-                with_cause(&reason, health.causes.get(&reason))
+            Some((reason @ UnavailableReason::CircuitOpen, _)) => {
+                health.causes.get(&reason).map_or_else(|| reason.to_string(), HealthCause::to_string)
             }
+            Some((reason @ UnavailableReason::Misconfigured, _)) => with_cause(&reason, health.causes.get(&reason)),
             // The emails that it has just accepted are those that used up the quota.
             Some((UnavailableReason::QuotaUsedUp, _)) => failure?.cause.clone(),
             _ if self.accepted_since(now - RECENT_SUCCESS_WINDOW) => return None,
             _ => failure?.cause.clone(),
         };
+        let is_status_code = cause.starts_with(|first: char| first.is_ascii_digit());
+        let cause = if is_status_code { format!("the provider answers {cause}") } else { cause };
         Some(ProviderProblem {
             origin: ProblemOrigin::Emails,
             at: failure.map(|failure| failure.at),

@@ -382,7 +382,7 @@ impl fmt::Display for UnavailableReason {
             UnavailableReason::CircuitOpen => "circuit is open",
             UnavailableReason::BeingProbed => "being probed",
             UnavailableReason::AskedToWait => "in cooldown (Retry-After)",
-            UnavailableReason::Throttled => "resting after throttling",
+            UnavailableReason::Throttled => "in cooldown after throttling",
             UnavailableReason::QuotaUsedUp => "quota used up",
             UnavailableReason::Misconfigured => "misconfigured",
             UnavailableReason::MisconfiguredForSenderDomain(domain) => {

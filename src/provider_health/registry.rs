@@ -162,7 +162,7 @@ mod tests {
             registry([open, throttled]).waiting_for("default", NOW).as_deref(),
             Some(
                 "circuit of provider primary is open until 2026-12-01T12:00:05Z; \
-                 provider backup is resting after throttling until 2026-12-02T12:00:00Z"
+                 provider backup is in cooldown after throttling until 2026-12-02T12:00:00Z"
             )
         );
     }

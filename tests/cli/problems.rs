@@ -11,13 +11,15 @@ use crate::support::{
 #[tokio::test]
 async fn problems_are_printed_and_give_exit_code_1() {
     let (_gateway, program) = service().await;
-    assert_eq!(program.run(["problems"]).await.expect_success(), "Nothing needs attention.\n");
+    let expected = "Email is going out through gateway.\n\nNothing needs attention.\n";
+    assert_eq!(program.run(["problems"]).await.expect_success(), expected);
     assert_eq!(program.run(["problems", "--json"]).await.expect_success(), "[]\n");
 
     program.run(["lanes", "pause", "default", "bulk", "shop"]).await.expect_success();
     let shown = program.run(["problems"]).await;
     assert_eq!((shown.code, shown.err.as_str()), (1, "postrider: 1 problem needs attention\n"), "{shown:?}");
-    assert!(shown.out.starts_with("WARNING ") && shown.out.contains("postrider lanes resume"), "{shown:?}");
+    assert!(shown.out.starts_with("Some email is not going out: emails of client shop are paused."), "{shown:?}");
+    assert!(shown.out.contains("\nWARNING ") && shown.out.contains("  postrider lanes resume"), "{shown:?}");
     let shown = program.run(["problems", "--json"]).await;
     let problems: Value = serde_json::from_str(&shown.out).expect("JSON");
     assert_eq!((shown.code, &problems[0]["code"]), (1, &json!("LANE_PAUSED")), "{shown:?}");

@@ -27,8 +27,10 @@ async fn an_unused_provider_is_not_called_available_until_it_is_tested() {
     let overview = visitor.get("").await;
     for text in [
         "Provider primary is not working",
+        "Email is going out through backup. Needs attention",
+        "(1) Overview",
         "Closed for good",
-        "still sends emails to primary, and tries those that it refuses with backup. It has no working second",
+        "tries primary first, and then backup. If that fails too, emails have to wait.",
     ] {
         overview.assert(200, text);
     }

@@ -11,6 +11,7 @@ mod database;
 mod demotions;
 mod guards;
 mod inbox;
+mod incidents;
 mod live;
 mod message;
 mod messages;

@@ -56,7 +56,7 @@ async fn a_missing_dispatcher_and_the_longest_wait_are_shown_and_scheduled_messa
     let oldest = app.send(email_to("a@example.net")).await;
     app.send(email_to("b@example.net")).await;
     let visitor = Visitor::signed_in(&app, KEY).await;
-    let stopped = "no process with the role dispatch is running Since";
+    let stopped = "no process with the role dispatch is running 2 messages waiting. Since";
     until(stopped, || async { visitor.get("").await.text().contains(stopped) }).await;
     let overview = visitor.get("").await;
     overview.assert(200, &format!("message {}", short(&oldest)));

@@ -95,7 +95,7 @@ async fn waiting_for_a_throttling_provider_uses_no_round() {
     let id = app.send(email_to("ada@example.net")).await;
     let status = app.wait(&id, |status| status.events.len() == 2 && status.status() == Status::RequiredResend).await;
     assert_eq!((status.rounds, history(&status)), (0, vec!["1 ATTEMPT gateway THROTTLED".into(); 2]));
-    let words = "provider gateway is resting after throttling until ";
+    let words = "provider gateway is in cooldown after throttling until ";
     assert!(status.waiting_for.starts_with(words), "{}", status.waiting_for);
     app.set_provider_mode("gateway", ProviderMode::On).await.unwrap();
 

@@ -39,7 +39,7 @@ async fn each_attempt_shows_the_providers_skipped_before_it_and_why() {
     let later = app.wait_for(&later, Status::SuccessSent).await;
     assert_eq!(history(&later), ["1 ATTEMPT last ACCEPTED"]);
     let skipped = &later.events[0].skipped;
-    assert_eq!(passed_over(skipped), ["open: circuit is open", "throttled: resting after throttling"]);
+    assert_eq!(passed_over(skipped), ["open: circuit is open", "throttled: in cooldown after throttling"]);
     assert!(skipped.iter().all(|skip| at(skip.until) > at(later.accepted_at)));
     app.finish().await;
 }

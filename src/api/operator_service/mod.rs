@@ -290,7 +290,8 @@ impl OperatorService for OperatorApi {
         if request.extensions().get::<HideAddresses>().is_some() {
             found.iter_mut().for_each(problems::hide_addresses);
         }
-        Ok(Response::new(pb::ListProblemsResponse { problems: found.into_iter().map(problems::problem).collect() }))
+        let situation = self.operator().situation(&found).await;
+        Ok(Response::new(problems::list(&found, &situation)))
     }
 
     async fn list_providers(&self, request: Request<pb::ListProvidersRequest>) -> Reply<pb::ListProvidersResponse> {

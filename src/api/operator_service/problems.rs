@@ -1,13 +1,24 @@
 //! Converts problems to protobuf.
 
+use std::collections::HashMap;
+
 use crate::{
     contract::to_proto,
     message::may_hold_address,
-    problem::{Problem, Severity},
+    problem::{Problem, Severity, Situation},
     proto::v1 as pb,
 };
 
-pub(super) fn problem(problem: Problem) -> pb::Problem {
+pub(super) fn list(problems: &[Problem], situation: &Situation) -> pb::ListProblemsResponse {
+    let mut numbers = HashMap::new();
+    for (incident, number) in situation.incidents(problems).iter().zip(1..) {
+        numbers.extend(incident.related.iter().chain([&incident.lead]).map(|problem| (problem.key(), number)));
+    }
+    let numbered = problems.iter().map(|found| problem(found.clone(), numbers.get(&found.key()).copied().unwrap_or(0)));
+    pb::ListProblemsResponse { problems: numbered.collect(), headline: situation.headline.clone() }
+}
+
+fn problem(problem: Problem, incident: u32) -> pb::Problem {
     let severity = match problem.severity {
         Severity::Critical => pb::ProblemSeverity::Critical,
         Severity::Warning => pb::ProblemSeverity::Warning,
@@ -22,6 +33,7 @@ pub(super) fn problem(problem: Problem) -> pb::Problem {
         reply: problem.reply,
         next_step: problem.next_step,
         message_id: problem.example.map(|id| id.to_string()).unwrap_or_default(),
+        incident,
     }
 }
 
@@ -47,7 +59,7 @@ mod tests {
             let mut found = Problem::new(ProblemCode::EmailsRefused, Severity::Warning, "Emails are refused", "Look.");
             (found.detail, found.reply) = (detail.to_owned(), "550 Ada Lovelace is unknown".to_owned());
             hide_addresses(&mut found);
-            let found = problem(found);
+            let found = problem(found, 1);
             assert_eq!((found.detail.as_str(), found.reply.as_str()), (shown, ""));
         }
     }

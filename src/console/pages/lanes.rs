@@ -48,6 +48,17 @@ pub(crate) fn resume_button(context: &PageContext, lane: &ProblemSubject) -> Mar
     }
 }
 
+/// The button that pauses all lanes of the client that a problem is about; empty without the scope `operate`.
+pub(crate) fn pause_client_button(context: &PageContext, subject: &ProblemSubject) -> Markup {
+    let client = subject.client.as_deref().unwrap_or_default();
+    let pairs = [("client", client), ("all", "1"), ("mode", verb(LaneMode::Paused))];
+    html! {
+        @if context.may(Access::Operate) {
+            a.button href=(Parameters::from_pairs(&pairs).link("lane-mode")) { "Pause the client…" }
+        }
+    }
+}
+
 /// The URL of the message list, filtered by this lane and status. An empty status means any status.
 fn messages_link(lane: &Lane, status: &str) -> String {
     Parameters::from_pairs(&[("status", status), ("lane", &lane.id.to_string())]).link("messages")
@@ -124,14 +135,21 @@ fn mode_parameters(lane: &Lane, mode: LaneMode) -> Parameters {
     Parameters::from_pairs(&[("client", client), ("chain", &lane.chain), ("priority", priority), ("mode", verb(mode))])
 }
 
-/// The lane that the parameters name, and the mode to set.
-async fn read(context: &PageContext) -> Result<(Lane, LaneMode), PageError> {
+/// The lanes that the parameters name, and the mode to set. With `all`, these are all lanes of the client.
+async fn read(context: &PageContext) -> Result<(Vec<Lane>, LaneMode), PageError> {
     let parameters = context.parameters();
     let mode = parameters.choice("mode", &[LaneMode::Paused, LaneMode::Open], verb)?;
     let mode = mode.ok_or_else(|| PageError::invalid("mode", "is missing"))?;
-    let lane = list(context).await?.into_iter().find(|lane| is_named(lane, mode, parameters));
-    let lane = lane.ok_or_else(|| PageError::NotFound("no lane has this client, chain and priority".to_owned()))?;
-    Ok((lane, mode))
+    let mut lanes = list(context).await?;
+    if parameters.has("all") {
+        lanes.retain(|lane| lane.client.as_str() == parameters.get("client"));
+    } else {
+        lanes.retain(|lane| is_named(lane, mode, parameters));
+    }
+    if lanes.is_empty() {
+        return Err(PageError::NotFound("no lane has this client, chain and priority".to_owned()));
+    }
+    Ok((lanes, mode))
 }
 
 /// Whether the parameters have the client, chain and priority of this lane.
@@ -141,32 +159,43 @@ fn is_named(lane: &Lane, mode: LaneMode, parameters: &Parameters) -> bool {
 }
 
 pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
-    let (lane, mode) = read(context).await?;
+    let (lanes, mode) = read(context).await?;
     let backlog = context.operator().backlog.get().await?;
-    let action = format!("{} the lane", format::capitalized(verb(mode)));
+    let object = if context.parameters().has("all") { "the client" } else { "the lane" };
+    let action = format!("{} {object}", format::capitalized(verb(mode)));
     let (class, effect) = match mode {
         LaneMode::Paused => ("danger", "Its messages are still accepted, but are not sent until somebody resumes it."),
         LaneMode::Open => ("primary", "Its waiting messages will be sent. First cancel those that should not be."),
     };
     let buttons = forms::confirm_buttons(class, &action, "lanes");
+    let hidden = ["client", "chain", "priority", "mode", "all"].map(|name| (name, context.parameters().get(name)));
     let body = html! {
-        dl {
-            (dl_item("Client", lane.client.as_str()))
-            (dl_item("Chain", &lane.chain))
-            (dl_item("Priority", &format::label(lane.priority.as_str())))
-            (dl_item("Waiting", &format::count(backlog.lane(lane.id).waiting, "message")))
+        @for lane in &lanes {
+            dl {
+                (dl_item("Client", lane.client.as_str()))
+                (dl_item("Chain", &lane.chain))
+                (dl_item("Priority", &format::label(lane.priority.as_str())))
+                (dl_item("Waiting", &format::count(backlog.lane(lane.id).waiting, "message")))
+            }
+            p { a href=(messages_link(lane, "")) { "Show its messages" } }
         }
         (count_age(context, &backlog))
-        p { (effect) " " a href=(messages_link(&lane, "")) { "Show its messages" } }
-        (forms::post(&context.session, "lane-mode", &mode_parameters(&lane, mode), buttons))
+        p { (effect) }
+        (forms::post(&context.session, "lane-mode", &Parameters::from_pairs(&hidden), buttons))
     };
     Ok(Page::dialog(&format!("{action}?"), body).into())
 }
 
 pub(crate) async fn set_mode(context: &PageContext) -> Result<PageReply, PageError> {
-    let (lane, mode) = read(context).await?;
-    let name = LaneName { chain: lane.chain.clone(), priority: lane.priority, client: lane.client.clone() };
-    context.operator().set_lane_mode(&context.session.actor(), name, mode).await?;
+    let (lanes, mode) = read(context).await?;
+    for lane in &lanes {
+        let name = LaneName { chain: lane.chain.clone(), priority: lane.priority, client: lane.client.clone() };
+        context.operator().set_lane_mode(&context.session.actor(), name, mode).await?;
+    }
     let state = if mode == LaneMode::Paused { "paused" } else { "active" };
-    Ok(PageReply::flash("lanes", Severity::Good, &format!("The lane of {lane} is {state}.")))
+    let text = match &lanes[..] {
+        [lane] => format!("The lane of {lane} is {state}."),
+        _ => format!("The lanes of client {} are {state}.", context.parameters().get("client")),
+    };
+    Ok(PageReply::flash("lanes", Severity::Good, &text))
 }

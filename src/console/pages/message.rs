@@ -18,6 +18,7 @@ use crate::{
     operator::MessageContent,
     status::{self, Disclosure, HistoryItem, Recipient},
     store::{Acceptance, ERASED_ADDRESS, HistoryEntry, HistoryKind, MessageStatus},
+    wording,
 };
 
 pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
@@ -190,9 +191,12 @@ fn skipped(context: &PageContext, providers: &[Skip]) -> Markup {
     html! {
         @for skip in providers {
             li.neutral {
-                strong { (skip.provider) ": Skipped" }
+                strong {
+                    (skip.provider)
+                    @if wording::is_own_trial(skip.provider.as_str(), &skip.reason) { ": Trial" } @else { ": Skipped" }
+                }
                 p {
-                    (format::capitalized(context.hide_if_address(&skip.reason)))
+                    (format::with_times(&format::capitalized(context.hide_if_address(&skip.reason))))
                     @if let Some(until) = skip.until.time() { " until " (format::time(until)) }
                     @if let Some(cause) = &skip.cause { " (" (context.hide_if_address(&cause.to_string())) ")" }
                 }

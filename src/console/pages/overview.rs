@@ -1,4 +1,4 @@
-//! The overview page. It shows, in this order: a warning if processes run different versions, problems, the delivery
+//! The overview page. It shows, in this order: problems, a warning if processes run different versions, the delivery
 //! events of the last 7 days, the number of messages in each status, and recent activity, with the emails of the
 //! busiest clients.
 
@@ -32,18 +32,20 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
     let week = context.operator().deliveries().await?;
     let clients = ClientsView::read(context, hours, week.events_are_set_up).await?;
     let versions = context.store().cluster.running_versions().await?;
+    let situation = context.operator().situation_with(&problems, &providers);
+    let incidents = situation.incidents(&problems);
+    let cards = problems::list(context, &providers, &situation, &incidents).await;
     let body = html! {
         h1 { "Overview" }
         section #problems .stack data-live {
-            (upgrade_notice(&versions))
-            (problems::list(context, &providers, &problems)) (lanes::count_age(context, &backlog))
+            (cards) (upgrade_notice(&versions)) (lanes::count_age(context, &backlog))
         }
         section #deliveries .stack data-live { (deliveries::section(&week, &backlog)) }
         section #statuses .stack data-live { (statuses(context, &counts, &backlog)) }
         (period::heading(context, html! { h2 { "Activity" } }, hours, &Parameters::default()))
         div #charts .charts data-live { (clients.busiest()) (charts::render_activity(&statistics)) }
     };
-    let title = if problems.is_empty() { "Overview".to_owned() } else { format!("({}) Overview", problems.len()) };
+    let title = if problems.is_empty() { "Overview".to_owned() } else { format!("({}) Overview", incidents.len()) };
     Ok(Page::live(&title, body).into())
 }
 

@@ -1,9 +1,9 @@
-//! Shows the list of problems on the overview, with buttons for the next steps.
+//! Shows on the overview whether email is going out, and a card for each incident, with buttons for the next steps.
 
 use maud::{Markup, html};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use super::{bulk_resend, filter, lanes};
+use super::{bulk_resend, filter, lanes, providers};
 use crate::{
     console::{
         format::{self, Severity},
@@ -13,38 +13,71 @@ use crate::{
     },
     delivery::Status,
     operator::{Availability, ProviderView},
-    problem::{self, AffectedMessages, Problem, ProblemCode},
-    store::AuditAction,
+    problem::{self, AffectedMessages, Incident, Problem, ProblemCode, Situation},
+    store::{AuditAction, ERASED_ADDRESS},
 };
 
-/// How many problems of one kind are shown. The rest are counted.
+/// How many incidents of one kind are shown. The rest are counted.
 const MAX_PER_KIND: usize = 5;
 
-pub(crate) fn list(context: &PageContext, providers: &[ProviderView], problems: &[Problem]) -> Markup {
+pub(crate) async fn list(
+    context: &PageContext,
+    providers: &[ProviderView],
+    situation: &Situation,
+    incidents: &[Incident<'_>],
+) -> Markup {
     let untested = providers.iter().filter(|view| view.state == Availability::Untested);
     let untested = untested.map(|view| view.provider.name.as_str()).collect::<Vec<_>>().join(", ");
-    let mut problems: Vec<&Problem> = problems.iter().collect();
-    problems.sort_by_key(|problem| color(problem));
+    let mut incidents = Vec::from_iter(incidents);
+    incidents.sort_by_key(|incident| color(incident.lead));
+    let mut cards = Vec::new();
+    for kind in Vec::from_iter(incidents.chunk_by(|one, other| is_same_kind(one.lead, other.lead))) {
+        let (listed, rest) = kind.split_at(kind.len().min(MAX_PER_KIND));
+        for incident in listed {
+            let recipients = loop_recipients(context, incident.lead).await;
+            cards.push(card(context, incident, recipients.as_deref()));
+        }
+        cards.push(overflow_entry(&Vec::from_iter(rest.iter().map(|incident| incident.lead))));
+    }
+    let severity = match situation.severity {
+        Some(problem::Severity::Critical) => Severity::Bad,
+        Some(problem::Severity::Warning) => Severity::Warning,
+        None => Severity::Good,
+    };
     html! {
-        @if problems.is_empty() {
-            p.notice.good {
-                strong { "Nothing needs attention." }
+        p.notice.headline.(severity.class()) {
+            strong { (situation.headline) }
+            @if incidents.is_empty() {
+                " Nothing needs attention."
                 @if untested.is_empty() {
                     " All providers are available, and no lane is paused or delayed."
                 } @else {
                     " No lane is paused or delayed. " a href="providers" { "Not known to work yet" } ": " (untested) "."
                 }
             }
-        } @else {
-            h2 { "Needs attention" }
-            ul.problems {
-                @for kind in problems.chunk_by(|one, other| is_same_kind(one, other)) {
-                    @let (listed, rest) = kind.split_at(kind.len().min(MAX_PER_KIND));
-                    @for problem in listed { (entry(context, problem)) }
-                    (overflow_entry(rest))
-                }
-            }
         }
+        @if !incidents.is_empty() {
+            h2 { "Needs attention" }
+            ul.problems { @for card in &cards { (card) } }
+        }
+    }
+}
+
+/// The masked recipients of the latest email of a loop. They are not part of the problem, so that they reach neither a
+/// notice nor a monitor.
+async fn loop_recipients(context: &PageContext, problem: &Problem) -> Option<String> {
+    if problem.code != ProblemCode::ManyEmailsToOneAddress || !context.may(Access::Inspect) {
+        return None;
+    }
+    let message = Box::pin(context.operator().message(problem.example?)).await.ok()?;
+    let mut masked = Vec::new();
+    for address in message.recipients.iter().filter(|address| address.as_str() != ERASED_ADDRESS) {
+        masked.push(format!("{}…@{}", address.local().chars().next()?, address.domain()));
+    }
+    match &masked[..] {
+        [] => None,
+        [only] => Some(format!("The address is {only}.")),
+        [first, others @ ..] => Some(format!("The latest email went to {first} and {} more.", others.len())),
     }
 }
 
@@ -60,28 +93,45 @@ fn is_same_kind(one: &Problem, other: &Problem) -> bool {
     one.code == other.code && one.severity == other.severity && one.subject.status == other.subject.status
 }
 
-fn entry(context: &PageContext, problem: &Problem) -> Markup {
+fn card(context: &PageContext, incident: &Incident<'_>, recipients: Option<&str>) -> Markup {
     html! {
-        li.notice.heading.(color(problem).class()) {
-            div {
-                strong { (problem.summary) }
-                p {
-                    (format::with_times(context.hide_if_address(&problem.detail)))
-                    @if !problem.reply.is_empty() {
-                        " Reply: " (context.hide_from_monitor(problem.reply.trim_end_matches('.'))) "."
-                    }
-                }
-                @if let Some(since) = problem.since {
-                    small { "Since " (format::time_and_age(since, context.now)) }
-                }
-                p.next-step {
-                    // Every second part was between backticks, and is shown as code.
-                    @for (index, part) in problem.next_step.split('`').enumerate() {
-                        @if index % 2 == 1 { code { (part) } } @else { (part) }
-                    }
+        li.notice.stack.(color(incident.lead).class()) {
+            @for problem in incident.problems() {
+                div.heading {
+                    div { (description(context, problem, recipients)) (next_step(problem)) }
+                    div.buttons { (buttons(context, problem)) }
                 }
             }
-            div.buttons { (buttons(context, problem)) }
+        }
+    }
+}
+
+fn description(context: &PageContext, problem: &Problem, recipients: Option<&str>) -> Markup {
+    html! {
+        strong { (problem.summary) }
+        p {
+            (format::with_times(context.hide_if_address(&problem.detail)))
+            @if let Some(recipients) = recipients { " " (recipients) }
+            @if !problem.reply.is_empty() {
+                " Reply: " (context.hide_from_monitor(problem.reply.trim_end_matches('.'))) "."
+            }
+        }
+        @if let Some(since) = problem.since {
+            small { "Since " (format::time_and_age(since, context.now)) }
+        }
+    }
+}
+
+fn next_step(problem: &Problem) -> Markup {
+    html! {
+        @for step in problem::steps(&problem.next_step) {
+            p.next-step {
+                // Every second part was between backticks, and is shown as code.
+                @for (index, part) in step.text.split('`').enumerate() {
+                    @if index % 2 == 1 { code { (part) } } @else { (part) }
+                }
+            }
+            @if let Some(command) = &step.command { p.command { code { (command) } } }
         }
     }
 }
@@ -142,6 +192,8 @@ fn buttons(context: &PageContext, problem: &Problem) -> Markup {
                 a.button href=(link("audit", &[("action", AuditAction::SetLaneMode.as_str())])) { "Who paused it" }
                 (lanes::resume_button(context, &problem.subject))
             }
+            ProblemCode::ManyEmailsToOneAddress => (lanes::pause_client_button(context, &problem.subject)),
+            ProblemCode::ProviderFailing | ProblemCode::ProviderOff => (providers::problem_buttons(context, problem)),
             ProblemCode::EmailsRefused | ProblemCode::RecentRefusals => {
                 @if let Some(client) = &problem.subject.client {
                     a.button href=(link("refused", &[("client", client.as_str())])) { "Show refused emails" }

@@ -17,6 +17,7 @@ use crate::{
         session::Access,
     },
     operator::{Availability, Fallback, ProviderView, TrafficEffect},
+    problem::{Problem, ProblemCode},
     provider_health::{CircuitState, DailyUsage, Demotion, ProviderMode},
     store::{FailedAttempt, ProviderTotals},
 };
@@ -196,6 +197,21 @@ fn buttons(context: &PageContext, view: &ProviderView) -> Markup {
             }
             @if mode != ProviderMode::Off {
                 a.button href=(mode_parameters(name, ProviderMode::Off).link("provider-mode")) { "Turn off…" }
+            }
+        }
+    }
+}
+
+/// The buttons on the overview for a provider that is off or fails.
+pub(crate) fn problem_buttons(context: &PageContext, problem: &Problem) -> Markup {
+    let name = problem.subject.provider.as_deref().unwrap_or_default();
+    html! {
+        a.button href="providers" { "Show providers" }
+        @if context.may(Access::Operate) {
+            @if problem.code == ProblemCode::ProviderOff {
+                (mode_form(context, &mode_parameters(name, ProviderMode::On), "Turn on"))
+            } @else {
+                a.button href=(link("test-provider", &[("provider", name)])) { "Test…" }
             }
         }
     }

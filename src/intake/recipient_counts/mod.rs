@@ -268,7 +268,8 @@ impl MailLoop {
         } else {
             (
                 format!("Client {client} sends unusually many emails to one address"),
-                "If it is a loop, stop it with `policy.emails_per_recipient_per_hour`, and cancel the emails that wait.",
+                "If it is a loop, pause the client on the console's overview, correct the application, and cancel the \
+                 emails that wait. `policy.emails_per_recipient_per_hour` limits such loops.",
             )
         };
         let hint = self.example.map(|id| format!("`postrider show {id}` shows the address. ")).unwrap_or_default();

@@ -4,7 +4,7 @@
 //! This module looks only at the recorded state of the providers, so it finds a problem even if no message is waiting.
 //! An untested provider counts as working, because checks may be turned off.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use time::OffsetDateTime;
 
@@ -13,14 +13,15 @@ use crate::{
     operator::{Availability, Operator, ProviderView},
     problem::{Problem, ProblemCode, ProblemSubject, Severity},
     provider_health::{ChainCondition, ProblemOrigin},
+    store::Backlog,
     wording,
 };
 
-const NEXT_STEP: &str = "Repair the providers, or turn them on. `postrider providers` shows the state of each.";
+const NEXT_STEP: &str = "Get a provider to send again. `postrider providers` shows the state of each.";
 
 /// Whether a provider is sending the emails of its chains.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum SendingState {
+pub(super) enum SendingState {
     Sends,
     /// The provider takes emails, but its last test email has failed.
     Suspect,
@@ -34,6 +35,8 @@ enum SendingState {
 struct Member<'a> {
     name: &'a str,
     state: SendingState,
+    /// Why it does not send, if it does not.
+    reason: &'static str,
     /// When the provider stopped being fully available, if that is known.
     since: Option<OffsetDateTime>,
 }
@@ -49,14 +52,23 @@ pub(super) fn find(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
     chain_problems(&chains)
 }
 
-/// Removes the problems about delayed lanes from `lanes` if their chain sends nothing, and adds their number of waiting
-/// messages to the chain's problem instead. Otherwise one outage would keep adding problems while it lasts.
-pub(super) fn merge_delayed_lanes(problems: &mut [Problem], lanes: &mut Vec<Problem>) {
+/// Removes the problems about delayed lanes from `lanes` if their chain sends nothing. Otherwise one outage would keep
+/// adding problems while it lasts.
+pub(super) fn merge_delayed_lanes(problems: &[Problem], lanes: &mut Vec<Problem>) {
+    for stopped in problems.iter().filter(|problem| problem.code == ProblemCode::NothingSent) {
+        lanes.retain(|lane| !stopped.supersedes(lane));
+    }
+}
+
+/// Adds the number of waiting messages to each problem about chains that send nothing.
+pub(super) fn count_waiting(problems: &mut [Problem], snapshot: &Snapshot, backlog: &Backlog) {
     for stopped in problems.iter_mut().filter(|problem| problem.code == ProblemCode::NothingSent) {
-        let delayed_lanes = lanes.extract_if(.., |lane| stopped.supersedes(lane));
-        let waiting: u64 = delayed_lanes.filter_map(|lane| lane.messages).map(|messages| messages.count).sum();
+        let chain = stopped.subject.chain.as_ref();
+        let lanes = snapshot.lanes.iter().filter(|due| chain.is_none_or(|chain| *chain == due.lane.chain));
+        let waiting: u64 = lanes.map(|due| backlog.lane(due.lane.id).waiting).sum();
         if waiting > 0 {
-            stopped.detail += &format!(" {} waiting in delayed lanes.", wording::count(waiting, "message"));
+            let detail = format!("{} waiting. {}", wording::count(waiting, "message"), stopped.detail);
+            stopped.detail = detail.trim_end().to_owned();
         }
     }
 }
@@ -71,6 +83,7 @@ fn members<'a>(chain: &'a ChainCondition, snapshot: &Snapshot) -> Vec<Member<'a>
         members.push(Member {
             name,
             state: view.map_or(SendingState::Sends, SendingState::from_view),
+            reason: view.map_or("", reason),
             since: view.and_then(|view| view.since),
         });
     }
@@ -80,7 +93,7 @@ fn members<'a>(chain: &'a ChainCondition, snapshot: &Snapshot) -> Vec<Member<'a>
 fn chain_problems(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
     if !chains.is_empty() && chains.iter().all(|(_, members)| is_stopped(members)) {
         let members: Vec<&Member<'_>> = chains.iter().flat_map(|(_, members)| members).collect();
-        return vec![nothing_sent("No email is being sent: no provider works".to_owned(), &members)];
+        return vec![nothing_sent("No email is being sent: no provider can take it".to_owned(), &members)];
     }
 
     let mut problems = Vec::new();
@@ -90,7 +103,10 @@ fn chain_problems(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
             members.iter().partition(|member| matches!(member.state, SendingState::Sends | SendingState::Withheld));
         let lacks_second_provider = members.len() >= 2 && sending.len() < 2;
         let problem = if is_stopped(members) {
-            nothing_sent(format!("Chain {chain} sends no email: none of its providers works"), &Vec::from_iter(members))
+            nothing_sent(
+                format!("Chain {chain} sends no email: none of its providers can take it"),
+                &Vec::from_iter(members),
+            )
         } else if lacks_second_provider && reported.insert((names(&sending), names(&not_sending))) {
             // Of several chains with the same providers, only the first is reported.
             no_second_provider(chain, &not_sending)
@@ -110,7 +126,7 @@ fn is_stopped(members: &[Member<'_>]) -> bool {
 fn nothing_sent(summary: String, not_sending: &[&Member<'_>]) -> Problem {
     Problem {
         since: not_sending.iter().filter_map(|member| member.since).max(),
-        detail: format!("Off or not working: {}. Emails are accepted, and wait.", names(not_sending)),
+        detail: format!("{} Emails are accepted, and go out as soon as a provider can send.", reasons(not_sending)),
         ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, NEXT_STEP)
     }
 }
@@ -119,9 +135,27 @@ fn no_second_provider(chain: &str, not_sending: &[&Member<'_>]) -> Problem {
     let summary = format!("Chain {chain} has no working second provider");
     Problem {
         since: not_sending.iter().filter_map(|member| member.since).max(),
-        detail: format!("Off or not working: {}. If one more fails, emails have to wait.", names(not_sending)),
+        detail: format!("{} If one more fails, emails have to wait.", reasons(not_sending)),
         ..Problem::new(ProblemCode::NoSecondProvider, Severity::Warning, summary, NEXT_STEP)
     }
+}
+
+fn reason(view: &ProviderView) -> &'static str {
+    match view.state {
+        Availability::Off | Availability::Draining => "Off or draining",
+        _ if view.is_suspended() => "Suspended",
+        _ if view.is_at_daily_limit() => "At the daily limit",
+        _ => "Not working",
+    }
+}
+
+/// One sentence for each reason, such as "Not working: backup, primary."
+fn reasons(members: &[&Member<'_>]) -> String {
+    let mut by_reason: BTreeMap<&str, Vec<&Member<'_>>> = BTreeMap::new();
+    for &member in members {
+        by_reason.entry(member.reason).or_default().push(member);
+    }
+    Vec::from_iter(by_reason.iter().map(|(reason, members)| format!("{reason}: {}.", names(members)))).join(" ")
 }
 
 fn names(members: &[&Member<'_>]) -> String {
@@ -130,7 +164,7 @@ fn names(members: &[&Member<'_>]) -> String {
 }
 
 impl SendingState {
-    fn from_view(view: &ProviderView) -> Self {
+    pub(super) fn from_view(view: &ProviderView) -> Self {
         match Self::new(view.state, view.problem().map(|problem| problem.origin)) {
             Self::Sends | Self::Suspect if view.is_suspended() || view.is_at_daily_limit() => Self::Withheld,
             state => state,
@@ -153,7 +187,6 @@ impl SendingState {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::problem::AffectedMessages;
 
     /// The problems of chains that are named a, b and c. The name of a provider says whether it is down or suspect.
     fn problems(chains: &[&str]) -> Vec<Problem> {
@@ -164,7 +197,7 @@ mod tests {
                 "suspended" => SendingState::Withheld,
                 _ => SendingState::Sends,
             };
-            Member { name, state, since: None }
+            Member { name, state, reason: "Off", since: None }
         }
         let members = chains.iter().map(|chain| chain.split(' ').map(member).collect::<Vec<_>>());
         chain_problems(&["a", "b", "c"].into_iter().zip(members).collect::<Vec<_>>())
@@ -212,18 +245,15 @@ mod tests {
     }
 
     #[test]
-    fn the_delayed_lanes_of_a_stopped_chain_are_counted_in_its_entry() {
+    fn the_delayed_lanes_of_a_stopped_chain_are_not_listed() {
         let lane = |code, chain: &str| Problem {
             subject: ProblemSubject { chain: Some(chain.to_owned()), ..ProblemSubject::default() },
-            messages: Some(AffectedMessages { count: 2, ..AffectedMessages::default() }),
             ..Problem::new(code, Severity::Warning, "It waits", "Look.")
         };
         let unmerged = [lane(ProblemCode::LaneDelayed, "a"), lane(ProblemCode::LanePaused, "b")];
         let mut lanes = vec![lane(ProblemCode::LaneDelayed, "b"); 2];
         lanes.extend(unmerged.clone());
-        let mut found = problems(&["up", "down"]);
-        merge_delayed_lanes(&mut found, &mut lanes);
+        merge_delayed_lanes(&problems(&["up", "down"]), &mut lanes);
         assert_eq!(lanes, unmerged);
-        assert!(found[0].detail.ends_with(" 4 messages waiting in delayed lanes."));
     }
 }

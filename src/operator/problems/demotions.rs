@@ -30,6 +30,9 @@ const ALL_SEARCHES_TIMEOUT: Duration = Duration::from_secs(1);
 const SEARCH_TIMEOUT: Duration = Duration::from_millis(300);
 const SEARCH_PAGE_SIZE: usize = 200;
 
+/// A search ends once it has found this many emails.
+const MAX_COUNTED: u64 = 1_000;
+
 /// How long to remember that a search found no email to resend. The result expires because a copy can be canceled
 /// later, and its email then needs to be resent after all.
 const RESOLVED_CACHE_TTL: Duration = Duration::from_mins(1);
@@ -40,7 +43,14 @@ pub(crate) type DemotionSearches = Arc<Mutex<HashMap<String, DemotionSearch>>>;
 #[derive(Clone, Copy)]
 pub(crate) struct DemotionSearch {
     at: Instant,
-    has_email_to_resend: bool,
+    unsent: EmailCount,
+}
+
+#[derive(Clone, Copy)]
+struct EmailCount {
+    count: u64,
+    /// Whether the search has stopped early, so that there may be more.
+    is_partial: bool,
 }
 
 const REFUSED_POSTS: &str = "Postrider refuses the posts to its event endpoint, so the emails may have arrived.";
@@ -130,21 +140,27 @@ pub(super) async fn ended(operator: &Operator, snapshot: &Snapshot) -> Result<Ve
     searches.lock().retain(|key, _| keys.contains(key));
     let last_search = |problem: &Problem| searches.lock().get(&problem.key()).copied();
 
-    let is_resolved = |search: DemotionSearch| !search.has_email_to_resend && search.at.elapsed() < RESOLVED_CACHE_TTL;
+    let is_resolved = |search: DemotionSearch| search.unsent.count == 0 && search.at.elapsed() < RESOLVED_CACHE_TTL;
     let mut due: Vec<_> = candidates.iter().collect();
     due.retain(|(problem, _)| !last_search(problem).is_some_and(is_resolved));
     // Those that were never searched sort first.
     due.sort_by_cached_key(|(problem, _)| last_search(problem).map(|search| search.at));
     let started_at = Instant::now();
     for (problem, ended) in due {
-        let has_email_to_resend = has_email_to_resend(operator, ended).await?;
-        searches.lock().insert(problem.key(), DemotionSearch { at: Instant::now(), has_email_to_resend });
+        let unsent = emails_to_resend(operator, ended).await?;
+        searches.lock().insert(problem.key(), DemotionSearch { at: Instant::now(), unsent });
         if started_at.elapsed() > ALL_SEARCHES_TIMEOUT {
             break;
         }
     }
-    let problems = candidates.into_iter().map(|(problem, _)| problem);
-    Ok(problems.filter(|problem| last_search(problem).is_some_and(|search| search.has_email_to_resend)).collect())
+    let mut problems = Vec::new();
+    for (mut problem, _) in candidates {
+        let Some(search) = last_search(&problem).filter(|search| search.unsent.count > 0) else { continue };
+        let bound = if search.unsent.is_partial { "At least " } else { "" };
+        problem.detail = format!("{bound}{} left. {}", wording::count(search.unsent.count, "email"), problem.detail);
+        problems.push(problem);
+    }
+    Ok(problems)
 }
 
 /// For each other provider that shares a chain with this one and is not off: its demotion for the same emails, if it
@@ -364,8 +380,8 @@ fn is_covered_by_current_demotion(ended: &EndedDemotion, providers: &[ProviderVi
     })
 }
 
-/// Whether a time-limited search finds an affected email that has no copy.
-async fn has_email_to_resend(operator: &Operator, ended: &EndedDemotion) -> Result<bool, Error> {
+/// Counts the affected emails that have no copy, in a time-limited search.
+async fn emails_to_resend(operator: &Operator, ended: &EndedDemotion) -> Result<EmailCount, Error> {
     let cause = reported_cause(&ended.demotion);
     let filter = Filter {
         provider: Some(LastProvider::Named(ProviderName::new(&ended.provider))),
@@ -379,28 +395,28 @@ async fn has_email_to_resend(operator: &Operator, ended: &EndedDemotion) -> Resu
     // Most affected emails were accepted between the start of the fault (`since`) and the demotion (`demoted_at`), so
     // search that period first. A single search, newest first, might run out of time before it gets there.
     let Demotion { since, demoted_at, .. } = ended.demotion;
-    Ok(has_email_without_copy(operator, query.clone(), since, demoted_at).await?
-        || has_email_without_copy(operator, query, demoted_at, ended.ended_at).await?)
+    let first = count_without_copy(operator, query.clone(), since, demoted_at).await?;
+    let later = count_without_copy(operator, query, demoted_at, ended.ended_at).await?;
+    Ok(EmailCount { count: first.count + later.count, is_partial: first.is_partial || later.is_partial })
 }
 
-async fn has_email_without_copy(
+async fn count_without_copy(
     operator: &Operator,
     mut query: ListQuery,
     after: OffsetDateTime,
     before: OffsetDateTime,
-) -> Result<bool, Error> {
+) -> Result<EmailCount, Error> {
     query.filter.accepted_after = Some(after);
     query.filter.accepted_before = Some(before);
     let started_at = Instant::now();
     let mut from = None;
+    let mut count = 0;
     loop {
         let page = operator.list_messages(&query, from, Some(SEARCH_PAGE_SIZE)).await?;
-        if page.messages.iter().any(|message| !message.has_copy) {
-            return Ok(true);
-        }
+        count += page.messages.iter().filter(|message| !message.has_copy).count() as u64;
         from = page.next;
-        if from.is_none() || started_at.elapsed() > SEARCH_TIMEOUT {
-            return Ok(false);
+        if from.is_none() || count >= MAX_COUNTED || started_at.elapsed() > SEARCH_TIMEOUT {
+            return Ok(EmailCount { count, is_partial: from.is_some() });
         }
     }
 }

@@ -15,6 +15,7 @@ mod messages;
 mod process;
 mod providers;
 mod refusals;
+mod routes;
 mod stalls;
 mod suppressions;
 
@@ -168,6 +169,7 @@ impl Operator {
         if has_dispatcher {
             chains::merge_delayed_lanes(problems, &mut lanes);
         }
+        chains::count_waiting(problems, &snapshot, &backlog);
         problems.extend(lanes);
         problems.extend(messages::find(self, snapshot.now, &backlog, &last_hour).await?);
         problems.extend(providers::many_bounces(self, &last_hour).await?);

@@ -7,7 +7,7 @@ use crate::{
     delivery::{Status, StepResult},
     operator::{Availability, Fallback, Operator, ProviderView, TrafficEffect},
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
-    provider_health::{Assessment, Condition},
+    provider_health::{Assessment, Condition, ProblemOrigin},
     rfc3339,
     store::{RecentBounces, Statistics, StoreError},
     wording,
@@ -133,7 +133,7 @@ fn impaired_provider(operator: &Operator, snapshot: &Snapshot, view: &ProviderVi
         if effect.fallback != Fallback::Working {
             detail += &snapshot.affected_clients(&effect.chain);
         } else if lacks_second_provider {
-            detail += " It has no working second provider.";
+            detail += " If that fails too, emails have to wait.";
         }
         if stops_chain(view.state, provider.assessment.condition, effect.fallback) {
             severity = Severity::Critical;
@@ -144,21 +144,37 @@ fn impaired_provider(operator: &Operator, snapshot: &Snapshot, view: &ProviderVi
     let (code, next_step) = if matches!(view.state, Availability::Off | Availability::Draining) {
         (ProblemCode::ProviderOff, format!("Turn it on when it may send again: {turn_on}."))
     } else {
-        let test = format!("`postrider providers test {name}`");
-        (ProblemCode::ProviderFailing, format!("Test it with {test}. Once the cause is gone, {turn_on} clears this."))
+        let remedy = if provider.is_misconfigured || view.state == Availability::PartlyAvailable {
+            format!(
+                "Waiting will not help: correct its account, or its key or settings in `providers.{name}` and reload."
+            )
+        } else {
+            "If it is down, wait: Postrider keeps trying it. If it refuses the login, correct the settings.".to_owned()
+        };
+        let test = format!("Test it: `postrider providers test {name}`.");
+        (
+            ProblemCode::ProviderFailing,
+            format!("{remedy} {test} Once the cause is gone, use it without delay: {turn_on}."),
+        )
     };
+    // A provider that keeps failing is tested again and again.
+    let is_still_failing = view.state == Availability::Probing && view.problem().is_some();
+    let state = if is_still_failing { Availability::Failing } else { view.state };
     Problem {
         subject: ProblemSubject::provider(name),
         since: view.since,
         detail,
         reply: view.problem().map(|problem| problem.reply.clone()).unwrap_or_default(),
-        ..Problem::new(code, severity, format!("Provider {name} is {}", view.state.label()), next_step)
+        ..Problem::new(code, severity, format!("Provider {name} is {}", state.label()), next_step)
     }
 }
 
 /// Why a provider is not fully available, in sentences.
 fn cause(view: &ProviderView) -> String {
+    let is_out_of_use = matches!(view.state, Availability::Unavailable | Availability::Probing);
     let reason = match view.provider.reason.as_str() {
+        // The state of the circuit or the cooldown would only repeat the failure.
+        _ if is_out_of_use && view.problem().is_some_and(|problem| problem.origin == ProblemOrigin::Emails) => None,
         "" if view.state == Availability::Failing => None,
         "" => Some(HALF_OPEN_REASON),
         reason => Some(reason),

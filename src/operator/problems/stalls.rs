@@ -12,7 +12,6 @@ use crate::{
     problem::{Problem, ProblemCode, ProblemSubject, Severity},
     provider_health::{ChainCondition, FailureKind},
     store::Backlog,
-    wording,
 };
 
 /// For this long, an email must have waited and none must have been accepted.
@@ -102,7 +101,7 @@ impl Progress {
         Problem {
             subject: ProblemSubject { chain: chain.map(str::to_owned), ..ProblemSubject::default() },
             since: Some(self.since()),
-            detail: format!("Emails are accepted, and wait: {} so far.", wording::number(self.waiting)),
+            detail: "Emails are accepted, and go out as soon as a provider can send.".to_owned(),
             ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, NEXT_STEP)
         }
     }

@@ -76,9 +76,9 @@ async fn a_cooldown_lasts_as_long_as_the_provider_asked_or_as_configured() {
     let failing = |retry_after| answer(OutcomeClass::Unavailable, ProviderSignal::Failing { retry_after });
     let retry_after = Some(Duration::from_secs(33));
     let table = [
-        (throttled(None), 7, "resting after throttling"),
-        (throttled(retry_after), 33, "resting after throttling"),
-        (throttled(Some(Duration::ZERO)), 7, "resting after throttling"),
+        (throttled(None), 7, "in cooldown after throttling"),
+        (throttled(retry_after), 33, "in cooldown after throttling"),
+        (throttled(Some(Duration::ZERO)), 7, "in cooldown after throttling"),
         (quota(None), 300, "quota used up"),
         (quota(retry_after), 33, "quota used up"),
         (quota(Some(Duration::MAX)), 24 * 60 * 60, "quota used up"),
@@ -270,7 +270,7 @@ async fn a_provider_whose_connections_are_all_taken_by_others_gets_a_short_coold
     let test = test_chain(|_| {});
     test.mock("a").will([at_connection_limit()]);
     assert_eq!(summary(&test.send(offer(1)).await), "a:THROTTLED b:ACCEPTED");
-    assert_eq!(summary(&test.send(offer(1)).await), "b:ACCEPTED a(resting after throttling)");
+    assert_eq!(summary(&test.send(offer(1)).await), "b:ACCEPTED a(in cooldown after throttling)");
     advance(Duration::from_secs(3)).await;
     assert_eq!(summary(&test.send(offer(1)).await), "a:ACCEPTED");
 }

@@ -1,6 +1,11 @@
 //! Defines [`Problem`], which describes something that needs an operator's attention. `operator/problems/` makes the
 //! list; the console, the API, `/problems` and the alerts show it.
 
+mod incident;
+mod situation;
+#[cfg(test)]
+mod situation_tests;
+
 use std::{collections::BTreeMap, sync::Arc};
 
 use parking_lot::RwLock;
@@ -8,6 +13,9 @@ use serde_json::{Map, Value, json};
 use time::OffsetDateTime;
 
 use crate::{delivery::named_enum, message::MessageId, rfc3339};
+pub(crate) use incident::{Incident, steps, steps_text};
+pub(crate) use situation::Route;
+pub use situation::Situation;
 
 /// The maximum number of problems that one process reports.
 const MAX_PER_PROCESS: usize = 100;

@@ -1,0 +1,122 @@
+//! Says whether email is going out. The overview, a notice and `postrider problems` all begin with this headline.
+
+use super::{Problem, ProblemCode as Code, Severity};
+
+/// How many obstacles the headline names.
+const MAX_OBSTACLES: usize = 2;
+
+/// Whether email is going out, judged from the whole list of problems and from the chains.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Situation {
+    /// One or two sentences, without an address or a provider's reply.
+    pub headline: String,
+    /// How serious it is that email is held up; `None` if none is.
+    pub severity: Option<Severity>,
+    pub(super) routes: Vec<Route>,
+}
+
+/// Where the emails of a chain go at present.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Route {
+    pub chain: String,
+    pub providers: Vec<String>,
+    /// The providers that get its emails.
+    pub senders: Vec<String>,
+    /// Why some of its emails may not go out, although a provider is in use. Each is a clause.
+    pub doubts: Vec<String>,
+}
+
+impl Situation {
+    /// `problems` must be the whole list. `routes` is empty if the chains could not be read.
+    pub(crate) fn new(problems: &[Problem], mut routes: Vec<Route>) -> Self {
+        // A chain can stall while its providers still seem to work.
+        for stopped in problems.iter().filter(|problem| problem.code == Code::NothingSent) {
+            for route in routes.iter_mut().filter(|route| stopped.subject.chain.as_ref() == Some(&route.chain)) {
+                route.senders.clear();
+                route.doubts.clear();
+            }
+        }
+        let (severity, headline) = judge(problems, &routes);
+        Self { headline, severity, routes }
+    }
+}
+
+fn judge(problems: &[Problem], routes: &[Route]) -> (Option<Severity>, String) {
+    let critical = |text: &str| (Some(Severity::Critical), text.to_owned());
+    // Without a start, only one query for the list has failed, and the process may still be sending.
+    if problems.iter().any(|problem| problem.code == Code::DatabaseUnavailable && problem.since.is_some()) {
+        return critical("No email is going out, and none is accepted, while Postrider cannot use its database.");
+    }
+    let is_stopped = !routes.is_empty() && routes.iter().all(Route::is_stopped);
+    if is_stopped || problems.iter().any(|problem| problem.code == Code::NothingSent && problem.subject.chain.is_none())
+    {
+        return critical("No email is going out.");
+    }
+    if routes.is_empty() || problems.iter().any(|problem| problem.code.makes_list_incomplete()) {
+        return (Some(Severity::Warning), "It is not known whether email is going out.".to_owned());
+    }
+
+    let senders = distinct(routes.iter().flat_map(|route| route.senders.clone())).join(" and ");
+    let doubts = routes.iter().flat_map(|route| route.doubts.clone());
+    if senders.is_empty() {
+        return critical(&format!("Email may not be going out: {}.", list(&distinct(doubts))));
+    }
+    let blocking: Vec<&Problem> = problems.iter().filter(|problem| holds_up_email(problem, problems)).collect();
+    let stopped = routes.iter().filter(|route| route.is_stopped());
+    let mut obstacles: Vec<String> = stopped.map(|route| format!("chain {} sends nothing", route.chain)).collect();
+    let is_critical = !obstacles.is_empty() || blocking.iter().any(|problem| problem.severity == Severity::Critical);
+    obstacles.extend(blocking.iter().map(|problem| clause(problem)).chain(doubts));
+    if obstacles.is_empty() {
+        return (None, format!("Email is going out through {senders}."));
+    }
+
+    let may_be_all =
+        blocking.iter().any(|problem| problem.subject.client.is_none() && problem.code != Code::EmailsRefused);
+    let share = if may_be_all { "Some or all" } else { "Some" };
+    let obstacles = list(&distinct(obstacles));
+    let severity = if is_critical { Severity::Critical } else { Severity::Warning };
+    (Some(severity), format!("{share} email is not going out: {obstacles}. Any other goes out through {senders}."))
+}
+
+impl Route {
+    fn is_stopped(&self) -> bool {
+        self.senders.is_empty() && self.doubts.is_empty()
+    }
+}
+
+/// Whether a problem keeps email from going out, for a reason that the routes do not show.
+fn holds_up_email(problem: &Problem, problems: &[Problem]) -> bool {
+    match problem.code {
+        Code::NothingSent | Code::ProviderFailing | Code::ProviderOff | Code::ProviderDemoted => false,
+        Code::LanePaused | Code::LaneDelayed | Code::EmailsRefused => true,
+        // A provider that rejects every email still counts as working, and no other one is tried.
+        Code::ManyAttemptsFailed => problems
+            .iter()
+            .any(|other| other.code == Code::MessagesFailed && other.subject.provider == problem.subject.provider),
+        _ => problem.severity == Severity::Critical,
+    }
+}
+
+fn clause(problem: &Problem) -> String {
+    match (problem.code, &problem.subject.client) {
+        (Code::LanePaused, Some(client)) => format!("emails of client {client} are paused"),
+        (Code::LaneDelayed, Some(client)) => format!("emails of client {client} are delayed"),
+        (Code::EmailsRefused, Some(client)) => format!("emails of client {client} are refused"),
+        _ => {
+            let mut letters = problem.summary.chars();
+            letters.next().into_iter().flat_map(char::to_lowercase).chain(letters).collect()
+        }
+    }
+}
+
+fn distinct(texts: impl IntoIterator<Item = String>) -> Vec<String> {
+    let mut seen = std::collections::HashSet::new();
+    texts.into_iter().filter(|text| seen.insert(text.clone())).collect()
+}
+
+fn list(clauses: &[String]) -> String {
+    match clauses.split_at_checked(MAX_OBSTACLES) {
+        Some((named, rest)) if !rest.is_empty() => format!("{}; and {} more", named.join("; "), rest.len()),
+        _ => clauses.join("; "),
+    }
+}

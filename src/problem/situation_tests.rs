@@ -1,0 +1,102 @@
+//! Tables for the headline, the incidents and the steps.
+
+use time::OffsetDateTime;
+
+use super::{Problem, ProblemCode, ProblemSubject, Route, Severity, Situation, steps};
+
+/// Parses problems from their keys. One that begins with `!` is critical.
+fn problems(keys: &[&str]) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for key in keys {
+        let severity = if key.starts_with('!') { Severity::Critical } else { Severity::Warning };
+        let mut words = key.trim_start_matches('!').split(' ');
+        let code = ProblemCode::parse(words.next().unwrap()).unwrap();
+        problems.push(Problem {
+            subject: ProblemSubject::from_fields(words.filter_map(|word| word.split_once('='))),
+            since: Some(OffsetDateTime::UNIX_EPOCH),
+            ..Problem::new(code, severity, "It fails", "Look.")
+        });
+    }
+    problems
+}
+
+/// A chain of the providers p and q.
+fn route(chain: &str, senders: &[&str], doubts: &[&str]) -> Route {
+    let owned = |texts: &[&str]| texts.iter().map(|text| (*text).to_owned()).collect::<Vec<_>>();
+    Route { chain: chain.to_owned(), providers: owned(&["p", "q"]), senders: owned(senders), doubts: owned(doubts) }
+}
+
+#[test]
+fn the_headline_says_whether_email_is_going_out() {
+    let working = || vec![route("a", &["q"], &[])];
+    let cases: [(&[&str], Vec<Route>, &str); 14] = [
+        (&[], working(), "Email is going out through q."),
+        (&["!PROVIDER_DEMOTED provider=p", "MESSAGES_FAILED client=shop"], working(), "Email is going out through q."),
+        (&["!NOTHING_SENT"], working(), "No email is going out."),
+        (&[], vec![route("a", &[], &[])], "No email is going out."),
+        (&["!DATABASE_UNAVAILABLE"], vec![], "No email is going out, and none is accepted"),
+        (&[], vec![], "It is not known"),
+        (&["LIST_INCOMPLETE"], working(), "It is not known"),
+        (&[], vec![route("a", &[], &["p is demoted"])], "Email may not be going out: p is demoted."),
+        (&["MANY_ATTEMPTS_FAILED provider=q"], working(), "Email is going out"),
+        (&["MANY_ATTEMPTS_FAILED provider=q", "MESSAGES_FAILED provider=q"], working(), "Some or all email is not"),
+        (&["!NO_PARTITION"], working(), "Some or all email is not going out: it fails."),
+        (
+            &["!NOTHING_SENT chain=b"],
+            vec![route("a", &["q"], &[]), route("b", &["p"], &[])],
+            "Some email is not going out: chain b sends nothing. Any other goes out through q.",
+        ),
+        (
+            &["LANE_PAUSED client=shop chain=a", "LANE_PAUSED client=shop chain=b"],
+            working(),
+            "Some email is not going out: emails of client shop are paused. Any",
+        ),
+        (
+            &["EMAILS_REFUSED client=x", "LANE_DELAYED client=y", "LANE_PAUSED client=z"],
+            working(),
+            "Some email is not going out: emails of client x are refused; emails of client y are delayed; and 1 more.",
+        ),
+    ];
+    for (keys, routes, expected) in cases {
+        let headline = Situation::new(&problems(keys), routes).headline;
+        assert!(headline.starts_with(expected), "{keys:?}: {headline}");
+    }
+}
+
+#[test]
+fn problems_with_one_cause_are_one_incident() {
+    let situation = Situation::new(&[], vec![route("a", &[], &[])]);
+    let domain = ["PROVIDER_DEMOTED provider=p recipient_domain=x", "PROVIDER_DEMOTED provider=q recipient_domain=x"];
+    // The number of problems that each incident shows.
+    let cases: [(&[&str], &[usize]); 8] = [
+        (&["NO_SECOND_PROVIDER chain=a", "PROVIDER_FAILING provider=p"], &[1]),
+        (&["NO_SECOND_PROVIDER chain=a", "PROVIDER_FAILING provider=r"], &[1, 1]),
+        (&["PROVIDER_FAILING provider=p", "PROVIDER_SLOW provider=p", "PROVIDER_SLOW provider=q"], &[2, 1]),
+        (&["!PROVIDER_OFF provider=p", "PROVIDER_DAILY_LIMIT provider=q", "!NOTHING_SENT"], &[3]),
+        (&["!NOTHING_SENT chain=a", "!PROVIDER_OFF provider=r", "MESSAGES_FAILED provider=p"], &[1, 1, 1]),
+        (&domain, &[2]),
+        (&[domain[0], "PROVIDER_DEMOTED provider=p recipient_domain=y", "PROVIDER_OFF provider=p"], &[1, 1, 1]),
+        (&["LANE_PAUSED client=x chain=a", "LANE_PAUSED client=y", "LANE_PAUSED client=x chain=b"], &[2, 1]),
+    ];
+    for (keys, expected) in cases {
+        let problems = problems(keys);
+        let sizes = Vec::from_iter(situation.incidents(&problems).iter().map(|incident| incident.problems().count()));
+        assert_eq!(sizes, expected, "{keys:?}");
+    }
+}
+
+#[test]
+fn a_command_follows_the_sentence_that_refers_to_it() {
+    for (next_step, expected) in [
+        ("", ""),
+        ("Raise `a.limit`. Reload.", "Raise `a.limit`. Reload.[]"),
+        ("Resume it: `postrider lanes resume a`.", "Resume it:[postrider lanes resume a]"),
+        ("Cancel. `postrider list` lists them. Wait.", "Cancel. This command lists them:[postrider list]Wait.[]"),
+        ("Run `postrider migrate`, and wait.", "Run this command, and wait:[postrider migrate]"),
+        ("Run `postrider li…", "Run `postrider li…[]"),
+    ] {
+        let shown =
+            steps(next_step).into_iter().map(|step| format!("{}[{}]", step.text, step.command.unwrap_or_default()));
+        assert_eq!(shown.collect::<String>(), expected);
+    }
+}
