@@ -268,14 +268,4 @@ mod tests {
         health.report("shop", Reporter::Monitor, &[]);
         assert_eq!(listed(3), []);
     }
-
-    #[test]
-    fn a_reason_is_critical_if_a_critical_alerting_rule_names_it() {
-        let rules = include_str!("../../deploy/prometheus/alerts.yml").split("- alert: ");
-        let critical: Vec<&str> = rules.filter(|rule| rule.contains("severity: critical")).collect();
-        for reason in Reason::ALL {
-            let names_it = |rule: &&str| rule.contains("postrider_source_problem") && rule.contains(reason.as_str());
-            assert_eq!(reason.severity() == Severity::Critical, critical.iter().any(names_it), "{reason:?}");
-        }
-    }
 }

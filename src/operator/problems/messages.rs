@@ -25,8 +25,7 @@ const UNKNOWN_OUTCOME_MAX_AGE: Duration = Duration::days(3);
 
 /// Wrong addresses are a problem if there are at least this many, and they also reach `WRONG_ADDRESS_PERCENT`.
 const MANY_WRONG_ADDRESSES: u64 = 20;
-/// The threshold for wrong addresses per 100 sent messages. The Prometheus alert PostriderManyRefused has the same
-/// thresholds.
+/// The threshold for wrong addresses per 100 sent messages.
 const WRONG_ADDRESS_PERCENT: u64 = 5;
 
 /// Expired messages need attention if they are at least this percentage of the messages accepted today and yesterday.
