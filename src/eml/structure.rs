@@ -173,6 +173,10 @@ impl<'a> Reader<'a> {
         if is_unterminated && (headers.is_file || !matches!(headers.essence.as_str(), "text/plain" | "text/html")) {
             return Err(refused(UNTERMINATED_HEADERS));
         }
+        // If a delimiter follows the headers at once, some mail clients give their file name to the next part.
+        if section.rest.is_empty() && !text.ends_with(b"\r\n") && !headers.filenames.is_empty() {
+            return Err(refused(UNTERMINATED_HEADERS));
+        }
         let body = text.slice_ref(section.body());
         let part = Part {
             number: position.number.clone(),

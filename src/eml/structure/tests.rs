@@ -237,6 +237,7 @@ fn parts_that_mail_clients_read_differently_are_repaired_or_refused() {
             (after_text(&format!("Content-Type: text/plain\nno header\n{PROGRAM}")), "part 2: has a line among its"),
             (after_text("Content-Type: text/plain;\nname=a.bat\n\ndir"), "part 2: has a line among its headers"),
             (after_text("Content-Type: application/pdf\n%PDF-1.4\n\nMZ"), "part 2: has a line among its headers"),
+            (multipart("mixed", &["Content-Type: text/plain; name=a.exe", PDF]), "part 1: has a line among its"),
             (quoted(PDF), ""),
             (quoted(PROGRAM), &program),
             (quoted("\n=2D-mixed"), ""),
