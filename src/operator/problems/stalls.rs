@@ -8,6 +8,7 @@ use time::{Duration, OffsetDateTime};
 
 use super::Snapshot;
 use crate::{
+    message::MessageId,
     operator::{Operator, ProviderView},
     problem::{Problem, ProblemCode, ProblemSubject, Severity},
     provider_health::{ChainCondition, FailureKind},
@@ -23,13 +24,12 @@ const MIN_WAITING: u64 = 2;
 /// A few emails with a wrong sender are refused by every provider, and are no outage.
 const MIN_WAITING_AFTER_REFUSALS: u64 = 5;
 
-const NEXT_STEP: &str = "See what each provider answers with `postrider providers test`. Repair the one that hangs or \
-                         fails, or turn it off if another one works.";
-
 /// The waiting emails of a chain, and what its providers last did.
 struct Progress {
     waiting: u64,
     waiting_since: OffsetDateTime,
+    /// The message that has waited since then.
+    oldest: MessageId,
     /// When any of the providers last accepted an email.
     accepted_at: Option<OffsetDateTime>,
     /// The last failed email of each provider.
@@ -62,9 +62,11 @@ impl Progress {
         let views: Vec<&ProviderView> =
             snapshot.providers.iter().filter(|view| names.contains(&&view.provider.name)).collect();
         let slow = listed.iter().filter(|problem| problem.code == ProblemCode::ProviderSlow);
+        let oldest = lanes.iter().filter_map(|lane| lane.oldest_not_deferred).min_by_key(|oldest| oldest.since)?;
         Some(Self {
             waiting: lanes.iter().map(|lane| lane.waiting).sum(),
-            waiting_since: lanes.iter().filter_map(|lane| lane.oldest_not_deferred).map(|oldest| oldest.since).min()?,
+            waiting_since: oldest.since,
+            oldest: oldest.id,
             accepted_at: views.iter().filter_map(|view| view.provider.accepted_at).max(),
             failures: views.iter().map(|view| view.provider.failed_email).collect(),
             has_slow_provider: slow.filter_map(|slow| slow.subject.provider.as_ref()).any(|name| names.contains(&name)),
@@ -98,11 +100,17 @@ impl Progress {
             Some(chain) => format!("Chain {chain} sends no email: the calls to its providers hang or fail"),
             None => "No email is being sent: the calls to providers hang or fail".to_owned(),
         };
+        // A test of the providers sends no email, so it may pass.
+        let next_step = format!(
+            "`postrider show {}` says at which provider the oldest email hangs or fails. Repair that provider, or turn \
+             it off if another one works.",
+            self.oldest
+        );
         Problem {
             subject: ProblemSubject { chain: chain.map(str::to_owned), ..ProblemSubject::default() },
             since: Some(self.since()),
             detail: "Emails are accepted, and go out as soon as a provider can send.".to_owned(),
-            ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, NEXT_STEP)
+            ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, next_step)
         }
     }
 }
@@ -128,7 +136,9 @@ mod tests {
             ("another sender was accepted", 5, 55, [refusal, refusal], false, false),
         ] {
             let (accepted_at, failures) = (Some(ago(accepted_ago)), failures.to_vec());
-            let progress = Progress { waiting, waiting_since: ago(60), accepted_at, failures, has_slow_provider };
+            let oldest = MessageId::new_at(OffsetDateTime::UNIX_EPOCH);
+            let progress =
+                Progress { waiting, waiting_since: ago(60), oldest, accepted_at, failures, has_slow_provider };
             assert_eq!(progress.is_stalled(ago(0)), expected, "{name}");
         }
     }
