@@ -5,8 +5,8 @@ use time::Duration;
 
 use super::{System, set_fault};
 use crate::support::{
-    caller::{email_to, until},
-    problems::{commands, not_listed, problems},
+    caller::email_to,
+    problems::{commands, not_listed},
 };
 
 pub async fn bounced_emails_are_listed(code: &str) {
@@ -76,15 +76,7 @@ pub async fn the_oldest_message_says_what_it_waits_for(code: &str) {
     set_fault(&system.primary, "status:rcpt:450 4.2.0 greylisted");
     let oldest = system.send("oldest", 1, Status::RequiredResend).await;
     system.send("later", 1, Status::RequiredResend).await;
-    let delayed = std::cell::OnceCell::new();
-    until("the lane is delayed", || async {
-        // Maintenance corrects the clock from time to time.
-        system.app.set_clock_ahead(Duration::minutes(70));
-        let found = problems(&system.app).await.into_iter().find(|problem| problem.code == code);
-        found.is_some_and(|problem| delayed.set(problem).is_ok())
-    })
-    .await;
-    let [show] = commands(delayed.get().unwrap());
+    let [show] = commands(&system.problem_after(Duration::minutes(70), |problem| problem.code == code).await);
     let shown = system.run(&show).await;
     assert!(shown.out.contains(&oldest[0]) && shown.out.contains("greylisted"), "{shown:#?}");
     system.app.finish().await;

@@ -6,6 +6,8 @@ mod messages;
 mod process;
 mod providers;
 
+use std::cell::OnceCell;
+
 use postrider::{
     problem::ProblemCode,
     proto::v1::{Problem, Status},
@@ -15,8 +17,8 @@ use secrecy::ExposeSecret;
 
 use crate::support::{
     app::TestApp,
-    caller::emails,
-    problems::{commands, listed},
+    caller::{emails, until},
+    problems::{commands, listed, problems},
     program::{CommandOutput, postrider, run},
     setup::Setup,
 };
@@ -43,6 +45,8 @@ cases! {
     "SQL_INTAKE_FAILING" => process::a_source_is_installed,
     "RELOAD_FAILED" => process::the_wrong_setting_is_shown,
     "ALERT_CHANNEL_FAILING" => process::the_refusal_of_a_notice_is_shown,
+    "ROLE_MISSING" => process::a_process_with_the_missing_role_is_started,
+    "NOTHING_SENT" => providers::the_provider_at_which_emails_hang_is_shown,
     "NOTHING_SENT" => providers::both_stopped_providers_are_shown,
     "NO_SECOND_PROVIDER" => providers::the_stopped_backup_is_shown,
     "PROVIDER_OFF" => providers::a_provider_is_turned_on,
@@ -69,6 +73,9 @@ cases! {
 /// The codes that have no case here, each with the reason.
 const WITHOUT_CASE: &[(&str, &str)] = &[
     ("GOOD_ADDRESSES_SUPPRESSED", "`events::suppression::outage` runs its command"),
+    ("MANY_COMPLAINTS", "`console::silent_faults` runs its command"),
+    ("EVENTS_REFUSED", "`console::silent_faults` runs its command"),
+    ("RETENTION_FAILING", "`outbox::retention` runs its query"),
     ("LIST_INCOMPLETE", "no command: the log has the cause"),
     ("CONTENT_STORE_NOT_SWEPT", "no command: a process has to start, or the store needs a repair"),
     ("CERTIFICATE_EXPIRING", "no command: a file has to be replaced"),
@@ -119,11 +126,21 @@ impl System {
 
     /// Waits for the problem, and returns its commands.
     async fn advice<const N: usize>(&self, code: &str) -> [String; N] {
-        commands(&self.problem(code).await)
+        commands(&listed(&self.app, code, |_| true).await)
     }
 
-    async fn problem(&self, code: &str) -> Problem {
-        listed(&self.app, code, |_| true).await
+    /// Waits for a problem that needs time, with the service's clock ahead, and returns it.
+    async fn problem_after(&self, time: time::Duration, is_it: impl Fn(&Problem) -> bool) -> Problem {
+        let found = OnceCell::new();
+        until("the problem is listed", || async {
+            // Maintenance corrects the clock from time to time, and the process must not count as gone.
+            self.app.set_clock_ahead(time);
+            self.app.database.execute("update dispatcher set seen_at = now() + interval '1 day'").await;
+            let problem = problems(&self.app).await.into_iter().find(&is_it);
+            problem.is_some_and(|problem| found.set(problem).is_ok())
+        })
+        .await;
+        found.into_inner().unwrap()
     }
 
     /// Runs a command as an operator who has the service's settings file.

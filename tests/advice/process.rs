@@ -1,5 +1,6 @@
 //! Problems of the database, the stores and the settings.
 
+use secrecy::ExposeSecret;
 use sqlx::{AssertSqlSafe, Row};
 
 use super::{System, arguments};
@@ -85,6 +86,17 @@ pub async fn a_source_is_installed(code: &str) {
     let [install] = system.advice(code).await;
     system.run(&install).await.expect_success();
     not_listed(&system.app, code).await;
+    system.app.finish().await;
+}
+
+pub async fn a_process_with_the_missing_role_is_started(code: &str) {
+    let system = System::start_with(only_api).await;
+    let database = &system.app.database;
+    database.execute("update dispatcher set started_at = now() - interval '1 hour'").await;
+    let [serve] = system.advice(code).await;
+    let started = Process::spawn(database.url.expose_secret(), &system.setup, &Vec::from_iter(arguments(&serve)));
+    not_listed(&system.app, code).await;
+    started.kill().await;
     system.app.finish().await;
 }
 

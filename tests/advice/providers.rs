@@ -2,7 +2,7 @@
 
 use postrider::{
     delivery::{EventCause, ProviderName},
-    proto::v1::{ProviderMode, Status},
+    proto::v1::{Problem, ProviderMode, Status},
     provider_health::{Demotion, DemotionReason, DemotionScope},
 };
 use time::{Duration, OffsetDateTime};
@@ -11,7 +11,8 @@ use super::{System, set_fault};
 use crate::support::{
     app::TestApp,
     caller::{email_to, emails, history, until},
-    problems::{listed, not_listed, problems},
+    problems::{commands, listed, not_listed, problems},
+    setup::Setup,
     slow_provider::{Protocol, SlowProvider},
 };
 
@@ -37,6 +38,22 @@ async fn assert_shown_as_off(code: &str, names: &[&str]) {
     let mut off = Vec::from_iter(off.filter_map(|row| row.split(' ').next()));
     off.sort_unstable();
     assert_eq!(off, names, "{shown:#?}");
+    system.app.finish().await;
+}
+
+pub async fn the_provider_at_which_emails_hang_is_shown(code: &str) {
+    let slow = SlowProvider::start(Protocol::Smtp).await;
+    slow.hold_answers();
+    let hanging = |setup: Setup| setup.set("providers.primary.port", slow.address.port()).set("dispatch.lease", "5m");
+    let system = System::start_with(hanging).await;
+    let ids = system.send("hanging", 2, Status::InProcess).await;
+    until("both hang", || async { slow.arrivals().len() == 2 }).await;
+    let is_stall = |problem: &Problem| problem.code == code && problem.summary.contains("hang");
+    let [show] = commands(&system.problem_after(Duration::seconds(31), is_stall).await);
+    let shown = system.run(&show).await;
+    assert!(shown.out.contains("the answer of provider primary"), "{shown:#?}");
+    slow.release_answers();
+    system.app.wait_for_all(&ids, Status::SuccessSent).await;
     system.app.finish().await;
 }
 
