@@ -128,10 +128,10 @@ impl Operator {
             problems.push(process::no_dispatcher(since));
         }
 
-        problems.extend(process::reload_failed(&store.cluster.reload_failures().await?));
         // Each process stores the problems that only it can see. `merge` combines those that several processes report.
         let reports = store.cluster.process_reports().await?;
         problems.extend(merge(reports.problems));
+        problems.extend(process::reload_failed(reports.reload_failures));
         // Only a process with the role `maintain` deletes unused objects from the content store.
         if reports.without_maintainer_since.is_some() && self.settings().content_store.bucket.is_some() {
             problems.push(process::no_sweeper());

@@ -1,5 +1,7 @@
 //! Describes the problems of the database and of the processes.
 
+use std::collections::HashSet;
+
 use time::{Duration, OffsetDateTime};
 
 use crate::{
@@ -92,16 +94,19 @@ pub(super) fn no_sweeper() -> Problem {
     Problem::new(ProblemCode::ContentStoreNotSwept, Severity::Warning, summary, "Start a process with that role.")
 }
 
-/// `failures` holds each reload error with the number of processes that have it, oldest first.
-pub(super) fn reload_failed(failures: &[(u64, ReloadFailure)]) -> Option<Problem> {
-    let (_, oldest) = failures.first()?;
-    let summary = match failures.iter().map(|(processes, _)| processes).sum::<u64>() {
+/// `failures` has one entry for each process. The detail has each error once, the oldest first.
+pub(super) fn reload_failed(mut failures: Vec<ReloadFailure>) -> Option<Problem> {
+    failures.sort_by_key(|failure| failure.at);
+    let oldest = failures.first()?;
+    let mut seen = HashSet::new();
+    let errors = failures.iter().map(|failure| failure.error.as_str()).filter(|error| seen.insert(*error));
+    let summary = match failures.len() {
         1 => "A process could not reload its settings, and keeps the previous ones".to_owned(),
         processes => format!("{processes} processes could not reload their settings, and keep the previous ones"),
     };
     let next_step = "Correct the settings until `postrider check-config` passes, and reload them.";
     Some(Problem {
-        detail: failures.iter().map(|(_, failure)| failure.error.as_str()).collect::<Vec<_>>().join("; "),
+        detail: errors.collect::<Vec<_>>().join("; "),
         since: Some(oldest.at),
         ..Problem::new(ProblemCode::ReloadFailed, Severity::Warning, summary, next_step)
     })

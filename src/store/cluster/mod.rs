@@ -261,27 +261,6 @@ impl Cluster {
         Ok(rows.map(|row| RunningVersion { version: row.version, processes: row.processes.unsigned_abs() }).collect())
     }
 
-    /// Returns each distinct error that kept running processes from reloading their settings, with the number of
-    /// processes that report it. Runs one SQL statement.
-    pub(crate) async fn reload_failures(&self) -> Result<Vec<(u64, ReloadFailure)>, StoreError> {
-        let statement = || {
-            sqlx::query!(
-                r#"
-                select reload_error as "error!", min(reload_failed_at) as "at!", count(*) as "processes!"
-                from dispatcher
-                where reload_error is not null
-                    and seen_at > now() - $1::interval
-                group by reload_error
-                order by min(reload_failed_at)
-                "#,
-                interval(HEARTBEAT_TIMEOUT)
-            )
-            .fetch_all(&self.database.general_pool)
-        };
-        let rows = self.database.general_pool.with_retries("dispatchers", statement).await?.into_iter();
-        Ok(rows.map(|row| (row.processes.unsigned_abs(), ReloadFailure { error: row.error, at: row.at })).collect())
-    }
-
     /// Records that this process has stopped. Its row is kept for a while, so that its chains still count as configured
     /// during a restart. Runs one SQL statement.
     pub async fn leave(&self, member: &Member) -> Result<(), StoreError> {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use time::OffsetDateTime;
 
-use super::{Cluster, HEARTBEAT_TIMEOUT, demotions::StoredTime};
+use super::{Cluster, HEARTBEAT_TIMEOUT, ReloadFailure, demotions::StoredTime};
 use crate::{
     config::Role,
     problem::{Problem, ProblemCode, ProblemSubject, Severity},
@@ -21,6 +21,8 @@ const MAX_TEXT_CHARS: usize = 1_000;
 pub(crate) struct ProcessReports {
     /// The problems of the oldest process come first. Several processes may report the same problem.
     pub problems: Vec<Problem>,
+    /// One for each process that could not reload its settings.
+    pub reload_failures: Vec<ReloadFailure>,
     /// Since when no process has had the role `maintain`. `None` if one has it, or if no process is running.
     pub without_maintainer_since: Option<OffsetDateTime>,
     /// The same for the role `api`. It is `None` too if no process with that role is on record.
@@ -34,7 +36,9 @@ impl Cluster {
         let statement = || {
             sqlx::query!(
                 r#"
-                select problems, roles, started_at, seen_at, seen_at > now() - $1::interval as "is_running!"
+                select
+                    problems, reload_error, reload_failed_at, roles, started_at, seen_at,
+                    seen_at > now() - $1::interval as "is_running!"
                 from dispatcher
                 order by id
                 "#,
@@ -44,8 +48,11 @@ impl Cluster {
         };
         let rows = self.database.general_pool.with_retries("dispatchers", statement).await?;
         let running = || rows.iter().filter(|row| row.is_running);
+        let reload_failures = running()
+            .filter_map(|row| Some(ReloadFailure { error: row.reload_error.clone()?, at: row.reload_failed_at? }));
         let mut reports = ProcessReports {
             problems: running().filter_map(|row| row.problems.as_ref()).flat_map(from_json).collect(),
+            reload_failures: reload_failures.collect(),
             without_maintainer_since: None,
             without_api_since: None,
         };
