@@ -42,6 +42,9 @@ impl Situation {
                 matches!(cause.code, Code::ProviderFailing | Code::ProviderOff) && self.is_in_chain(cause, problem)
             }),
             (Code::NothingSent, _) => affects_whole_provider(problem) && self.is_in_chain(problem, lead),
+            (Code::ProviderDemoted, Code::EventsRefused) | (Code::EventsRefused, Code::EventsMissing) => {
+                subject.provider == lead_subject.provider
+            }
             (Code::LanePaused, Code::LanePaused) => subject.client == lead_subject.client,
             (Code::ProviderDemoted, Code::ProviderDemoted) if subject.recipient_domain.is_some() => {
                 subject.recipient_domain == lead_subject.recipient_domain

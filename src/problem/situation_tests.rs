@@ -68,13 +68,14 @@ fn problems_with_one_cause_are_one_incident() {
     let situation = Situation::new(&[], vec![route("a", &[], &[])]);
     let domain = ["PROVIDER_DEMOTED provider=p recipient_domain=x", "PROVIDER_DEMOTED provider=q recipient_domain=x"];
     // The number of problems that each incident shows.
-    let cases: [(&[&str], &[usize]); 8] = [
+    let cases: [(&[&str], &[usize]); 9] = [
         (&["NO_SECOND_PROVIDER chain=a", "PROVIDER_FAILING provider=p"], &[1]),
         (&["NO_SECOND_PROVIDER chain=a", "PROVIDER_FAILING provider=r"], &[1, 1]),
         (&["PROVIDER_FAILING provider=p", "PROVIDER_SLOW provider=p", "PROVIDER_SLOW provider=q"], &[2, 1]),
         (&["!PROVIDER_OFF provider=p", "PROVIDER_DAILY_LIMIT provider=q", "!NOTHING_SENT"], &[3]),
         (&["!NOTHING_SENT chain=a", "!PROVIDER_OFF provider=r", "MESSAGES_FAILED provider=p"], &[1, 1, 1]),
         (&domain, &[2]),
+        (&["EVENTS_MISSING provider=p", "EVENTS_REFUSED provider=p", "EVENTS_MISSING provider=q"], &[2, 1]),
         (&[domain[0], "PROVIDER_DEMOTED provider=p recipient_domain=y", "PROVIDER_OFF provider=p"], &[1, 1, 1]),
         (&["LANE_PAUSED client=x chain=a", "LANE_PAUSED client=y", "LANE_PAUSED client=x chain=b"], &[2, 1]),
     ];
