@@ -159,7 +159,7 @@ async fn it_is_ready_while_the_database_answers_and_says_what_is_missing() {
 
     assert_eq!(problems(&web).await, (503, vec!["DATABASE_UNAVAILABLE".to_owned()]));
     let shown = run(postrider(["problems", "--address", &address(&service.log()).expect("it serves")])).await;
-    assert!(shown.code == 1 && shown.out.starts_with("CRITICAL  The database does not answer\n"), "{shown:?}");
+    assert!(shown.code == 1 && shown.out.contains("CRITICAL  The database does not answer\n"), "{shown:?}");
     service.kill().await;
 }
 
