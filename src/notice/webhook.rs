@@ -23,6 +23,9 @@ const DOMAINS: [(&str, WebhookFormat); 6] = [
     ("logic.azure.com", WebhookFormat::Teams),
 ];
 
+/// With one of these parameters, ntfy makes the message from the fields of the JSON.
+const NTFY_TEMPLATE_PARAMETERS: [&str; 3] = ["x-template", "template", "tpl"];
+
 /// The flag that keeps Discord from fetching the URLs in a message.
 const DISCORD_SUPPRESS_EMBEDS: u32 = 1 << 2;
 
@@ -40,11 +43,9 @@ pub(super) async fn post(notice: &Notice, settings: &Alerts) -> Result<(), Strin
 fn format_of(url: &Url) -> WebhookFormat {
     let host = format!(".{}", url.host_str().unwrap_or_default().trim_end_matches('.'));
     let service = DOMAINS.iter().find(|(domain, _)| host.ends_with(&format!(".{domain}")));
+    let has_template = url.query_pairs().any(|(name, _)| NTFY_TEMPLATE_PARAMETERS.contains(&&*name));
     match service {
-        // With a template, ntfy makes the message from the fields of the JSON.
-        Some((_, WebhookFormat::Ntfy)) if url.query_pairs().any(|(name, _)| name == "template" || name == "tpl") => {
-            WebhookFormat::Json
-        }
+        Some((_, WebhookFormat::Ntfy)) if has_template => WebhookFormat::Json,
         Some((_, format)) => *format,
         None => WebhookFormat::Json,
     }
@@ -71,13 +72,19 @@ fn body(notice: &Notice, installation: &Installation, format: WebhookFormat) -> 
         }
         // Google Chat refuses fields that it does not know.
         WebhookFormat::GoogleChat => json!({ "text": text() }),
-        WebhookFormat::Teams => teams_message(&text(), installation),
+        // Other workflows have the same hosts as those of Teams, and read the fields of the JSON.
+        WebhookFormat::Teams => {
+            let mut json = chat::payload(notice, installation);
+            json["type"] = json!("message");
+            json["attachments"] = json!([teams_attachment(&text(), installation)]);
+            json
+        }
     };
     json.to_string()
 }
 
 /// A workflow of Teams posts only Adaptive Cards. Each line is a `TextRun`, which has no Markdown, unlike `TextBlock`.
-fn teams_message(text: &str, installation: &Installation) -> Value {
+fn teams_attachment(text: &str, installation: &Installation) -> Value {
     let mut blocks = Vec::new();
     for paragraph in text.split("\n\n") {
         for (index, line) in paragraph.lines().enumerate() {
@@ -95,9 +102,7 @@ fn teams_message(text: &str, installation: &Installation) -> Value {
         "body": blocks,
         "actions": actions,
     });
-    let attachment =
-        json!({ "contentType": "application/vnd.microsoft.card.adaptive", "contentUrl": null, "content": card });
-    json!({ "type": "message", "attachments": [attachment] })
+    json!({ "contentType": "application/vnd.microsoft.card.adaptive", "contentUrl": null, "content": card })
 }
 
 #[cfg(test)]
@@ -122,6 +127,7 @@ mod tests {
             ("https://chat.googleapis.com/v1/spaces/a/messages?key=b&token=c", GoogleChat),
             ("https://ntfy.sh/topic?priority=high", Ntfy),
             ("https://ntfy.sh/topic?tpl=yes&m={{.text}}", Json),
+            ("https://ntfy.sh/topic?x-template=yes&m={{.text}}", Json),
             ("https://a.b.environment.api.powerplatform.com:443/powerautomate/automations/direct/workflows/c", Teams),
             ("https://prod-1.westeurope.logic.azure.com/workflows/a", Teams),
             ("https://hooks.slack.com/services/a", Json),
@@ -131,6 +137,16 @@ mod tests {
         ] {
             assert_eq!(format_of(&Url::parse(url).unwrap()), expected, "{url}");
         }
+    }
+
+    #[test]
+    fn a_workflow_gets_every_field_of_the_json_beside_the_card() {
+        let sent = |format| serde_json::from_str::<Value>(&body(&notice("a", 2), &installation(), format)).unwrap();
+        let mut teams = sent(Teams);
+        let fields = teams.as_object_mut().unwrap();
+        assert_eq!(fields.remove("type").unwrap(), "message");
+        assert_eq!(fields.remove("attachments").unwrap()[0]["content"]["type"], "AdaptiveCard");
+        assert_eq!(teams, sent(Json));
     }
 
     #[test]
@@ -160,7 +176,7 @@ mod tests {
                         "{format:?}: {text}"
                     );
                     assert_eq!(text.contains(" more: run "), count == 200, "{format:?}: {text}");
-                    assert!(teams_message(&text, &installation()).to_string().len() < 28_000);
+                    assert!(teams_attachment(&text, &installation()).to_string().len() < 28_000);
                 }
             }
         }
