@@ -2,7 +2,7 @@
 //! text. Programs get the problems one by one.
 
 use super::{Problem, ProblemCode as Code, Situation};
-use crate::wording::capitalized;
+use crate::{config::Role, wording::capitalized};
 
 /// Problems that have one cause.
 pub(crate) struct Incident<'a> {
@@ -41,6 +41,10 @@ impl Situation {
             (_, Code::NoSecondProvider) => incident.problems().any(|cause| {
                 matches!(cause.code, Code::ProviderFailing | Code::ProviderOff) && self.is_in_chain(cause, problem)
             }),
+            (Code::RoleMissing, Code::FewPartitions | Code::ContentStoreNotSwept) => {
+                lead_subject.name.as_deref() == Some(Role::Maintain.as_str())
+            }
+            (Code::NothingSent, Code::LaneDelayed) => lead.supersedes(problem),
             (Code::NothingSent, _) => affects_whole_provider(problem) && self.is_in_chain(problem, lead),
             (Code::ProviderDemoted, Code::EventsRefused) | (Code::EventsRefused, Code::EventsMissing) => {
                 subject.provider == lead_subject.provider

@@ -28,6 +28,8 @@ named_enum! {
         DatabaseUnavailable = "DATABASE_UNAVAILABLE",
         /// The database answers, but reading a part of the problem list, or the record of notices, has failed.
         ListIncomplete = "LIST_INCOMPLETE",
+        /// No process has the role `maintain`, or the last one with the role `api` has stopped.
+        RoleMissing = "ROLE_MISSING",
         /// The database has no table partition for today's messages, so no email is accepted.
         NoPartition = "NO_PARTITION",
         /// The partitions for the coming days are missing.
@@ -44,8 +46,6 @@ named_enum! {
         CertificateExpiring = "CERTIFICATE_EXPIRING",
         /// A process could not reload its settings.
         ReloadFailed = "RELOAD_FAILED",
-        /// No process has the role `maintain`, or the last one with the role `api` has stopped.
-        RoleMissing = "ROLE_MISSING",
         /// Many API calls with which clients send emails fail, although the database works.
         CallsFailing = "CALLS_FAILING",
         /// No email is being sent.

@@ -5,6 +5,10 @@ use super::{Problem, ProblemCode as Code, Severity};
 /// How many obstacles the headline names.
 const MAX_OBSTACLES: usize = 2;
 
+/// A provider whose attempts fail is taken to reject emails if it has left this many failed messages. A busy
+/// installation always has a few.
+const MIN_REJECTED: u64 = 10;
+
 /// Whether email is going out, judged from the whole list of problems and from the chains.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Situation {
@@ -65,7 +69,9 @@ fn judge(problems: &[Problem], routes: &[Route]) -> (Option<Severity>, String) {
     let stopped = routes.iter().filter(|route| route.is_stopped());
     let mut obstacles: Vec<String> = stopped.map(|route| format!("chain {} sends nothing", route.chain)).collect();
     let is_critical = !obstacles.is_empty() || blocking.iter().any(|problem| problem.severity == Severity::Critical);
-    obstacles.extend(blocking.iter().map(|problem| clause(problem)).chain(doubts));
+    obstacles.extend(blocking.iter().map(|problem| clause(problem)));
+    let verb = if obstacles.is_empty() { "may not be" } else { "is not" };
+    obstacles.extend(doubts);
     if obstacles.is_empty() {
         return (None, format!("Email is going out through {senders}."));
     }
@@ -75,7 +81,7 @@ fn judge(problems: &[Problem], routes: &[Route]) -> (Option<Severity>, String) {
     let share = if may_be_all { "Some or all" } else { "Some" };
     let obstacles = list(&distinct(obstacles));
     let severity = if is_critical { Severity::Critical } else { Severity::Warning };
-    (Some(severity), format!("{share} email is not going out: {obstacles}. Any other goes out through {senders}."))
+    (Some(severity), format!("{share} email {verb} going out: {obstacles}. Any other goes out through {senders}."))
 }
 
 impl Route {
@@ -87,12 +93,18 @@ impl Route {
 /// Whether a problem keeps email from going out, for a reason that the routes do not show.
 fn holds_up_email(problem: &Problem, problems: &[Problem]) -> bool {
     match problem.code {
-        Code::NothingSent | Code::ProviderFailing | Code::ProviderOff | Code::ProviderDemoted => false,
+        // The routes show most of these. `FewPartitions` is critical before any email is refused.
+        Code::NothingSent | Code::ProviderFailing | Code::ProviderOff | Code::ProviderDemoted | Code::FewPartitions => {
+            false
+        }
         Code::LanePaused | Code::LaneDelayed | Code::EmailsRefused => true,
         // A provider that rejects every email still counts as working, and no other one is tried.
-        Code::ManyAttemptsFailed => problems
-            .iter()
-            .any(|other| other.code == Code::MessagesFailed && other.subject.provider == problem.subject.provider),
+        Code::ManyAttemptsFailed => {
+            let failed = problems.iter().filter(|other| other.code == Code::MessagesFailed);
+            let at_provider = failed.filter(|failed| failed.subject.provider == problem.subject.provider);
+            let count: u64 = at_provider.filter_map(|failed| Some(failed.messages.as_ref()?.count)).sum();
+            count >= MIN_REJECTED
+        }
         _ => problem.severity == Severity::Critical,
     }
 }

@@ -2,16 +2,18 @@
 
 use time::OffsetDateTime;
 
-use super::{Problem, ProblemCode, ProblemSubject, Route, Severity, Situation, steps};
+use super::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Route, Severity, Situation, steps};
 
-/// Parses problems from their keys. One that begins with `!` is critical.
+/// Parses problems from their keys. One that begins with `!` is critical, and `count` is its number of messages.
 fn problems(keys: &[&str]) -> Vec<Problem> {
     let mut problems = Vec::new();
     for key in keys {
         let severity = if key.starts_with('!') { Severity::Critical } else { Severity::Warning };
         let mut words = key.trim_start_matches('!').split(' ');
         let code = ProblemCode::parse(words.next().unwrap()).unwrap();
+        let count = key.split_once(" count=").map(|(_, count)| count.parse().unwrap());
         problems.push(Problem {
+            messages: count.map(|count| AffectedMessages { count, ..AffectedMessages::default() }),
             subject: ProblemSubject::from_fields(words.filter_map(|word| word.split_once('='))),
             since: Some(OffsetDateTime::UNIX_EPOCH),
             ..Problem::new(code, severity, "It fails", "Look.")
@@ -29,7 +31,7 @@ fn route(chain: &str, senders: &[&str], doubts: &[&str]) -> Route {
 #[test]
 fn the_headline_says_whether_email_is_going_out() {
     let working = || vec![route("a", &["q"], &[])];
-    let cases: [(&[&str], Vec<Route>, &str); 14] = [
+    let cases: [(&[&str], Vec<Route>, &str); 17] = [
         (&[], working(), "Email is going out through q."),
         (&["!PROVIDER_DEMOTED provider=p", "MESSAGES_FAILED client=shop"], working(), "Email is going out through q."),
         (&["!NOTHING_SENT"], working(), "No email is going out."),
@@ -39,7 +41,10 @@ fn the_headline_says_whether_email_is_going_out() {
         (&["LIST_INCOMPLETE"], working(), "It is not known"),
         (&[], vec![route("a", &[], &["p is demoted"])], "Email may not be going out: p is demoted."),
         (&["MANY_ATTEMPTS_FAILED provider=q"], working(), "Email is going out"),
-        (&["MANY_ATTEMPTS_FAILED provider=q", "MESSAGES_FAILED provider=q"], working(), "Some or all email is not"),
+        (&["MANY_ATTEMPTS_FAILED provider=q", "MESSAGES_FAILED provider=q count=1"], working(), "Email is going out"),
+        (&["MANY_ATTEMPTS_FAILED provider=q", "MESSAGES_FAILED provider=q count=20"], working(), "Some or all email"),
+        (&["!FEW_PARTITIONS"], working(), "Email is going out"),
+        (&[], vec![route("a", &["q"], &["p is suspect"])], "Some email may not be going out: p is suspect."),
         (&["!NO_PARTITION"], working(), "Some or all email is not going out: it fails."),
         (
             &["!NOTHING_SENT chain=b"],
@@ -68,12 +73,15 @@ fn problems_with_one_cause_are_one_incident() {
     let situation = Situation::new(&[], vec![route("a", &[], &[])]);
     let domain = ["PROVIDER_DEMOTED provider=p recipient_domain=x", "PROVIDER_DEMOTED provider=q recipient_domain=x"];
     // The number of problems that each incident shows.
-    let cases: [(&[&str], &[usize]); 9] = [
+    let cases: [(&[&str], &[usize]); 12] = [
         (&["NO_SECOND_PROVIDER chain=a", "PROVIDER_FAILING provider=p"], &[1]),
         (&["NO_SECOND_PROVIDER chain=a", "PROVIDER_FAILING provider=r"], &[1, 1]),
         (&["PROVIDER_FAILING provider=p", "PROVIDER_SLOW provider=p", "PROVIDER_SLOW provider=q"], &[2, 1]),
         (&["!PROVIDER_OFF provider=p", "PROVIDER_DAILY_LIMIT provider=q", "!NOTHING_SENT"], &[3]),
         (&["!NOTHING_SENT chain=a", "!PROVIDER_OFF provider=r", "MESSAGES_FAILED provider=p"], &[1, 1, 1]),
+        (&["CONTENT_STORE_NOT_SWEPT", "FEW_PARTITIONS", "ROLE_MISSING name=maintain"], &[3]),
+        (&["FEW_PARTITIONS", "!ROLE_MISSING name=api"], &[1, 1]),
+        (&["!NOTHING_SENT", "!LANE_DELAYED chain=a client=x", "LANE_PAUSED chain=a client=y"], &[2, 1]),
         (&domain, &[2]),
         (&["EVENTS_MISSING provider=p", "EVENTS_REFUSED provider=p", "EVENTS_MISSING provider=q"], &[2, 1]),
         (&[domain[0], "PROVIDER_DEMOTED provider=p recipient_domain=y", "PROVIDER_OFF provider=p"], &[1, 1, 1]),

@@ -20,6 +20,9 @@ use crate::{
 /// How many incidents of one kind are shown. The rest are counted.
 const MAX_PER_KIND: usize = 5;
 
+/// How many problems one card shows. Without a dispatcher, every lane may be delayed.
+const MAX_PER_CARD: usize = 10;
+
 pub(crate) async fn list(
     context: &PageContext,
     providers: &[ProviderView],
@@ -94,14 +97,16 @@ fn is_same_kind(one: &Problem, other: &Problem) -> bool {
 }
 
 fn card(context: &PageContext, incident: &Incident<'_>, recipients: Option<&str>) -> Markup {
+    let others = incident.problems().skip(MAX_PER_CARD).count();
     html! {
         li.notice.stack.(color(incident.lead).class()) {
-            @for problem in incident.problems() {
+            @for problem in incident.problems().take(MAX_PER_CARD) {
                 div.heading {
                     div { (description(context, problem, recipients)) (next_step(problem)) }
                     div.buttons { (buttons(context, problem)) }
                 }
             }
+            @if others > 0 { p { "And " (others) " more, which " code { "postrider problems" } " lists." } }
         }
     }
 }
