@@ -71,24 +71,14 @@ impl State {
 
 impl<'a> Entry<'a> {
     fn new(state: State, problem: &'a Problem) -> Self {
-        let summary = clean(&problem.summary);
-        if state == State::Ended {
-            return Self {
-                state,
-                problem,
-                is_related: false,
-                summary,
-                detail: String::new(),
-                next_step: String::new(),
-            };
-        }
+        let unless_ended = |text: &str| if state == State::Ended { String::new() } else { clean(text) };
         Self {
             state,
             problem,
             is_related: false,
-            summary,
-            detail: clean(&problem.detail_with_reply()),
-            next_step: clean(&problem.next_step),
+            summary: clean(&problem.summary),
+            detail: unless_ended(&problem.detail_with_reply()),
+            next_step: unless_ended(&problem.next_step),
         }
     }
 

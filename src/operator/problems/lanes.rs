@@ -60,8 +60,8 @@ fn lane_problem(due: &LaneDue, backlog: LaneBacklog, now: OffsetDateTime) -> Opt
 }
 
 /// Returns `None` if the lane is not delayed. `backlog` describes the lane's waiting messages, and `due.earliest` is
-/// their earliest due time. A delay is critical if a due message stays unclaimed.
-/// It is only a warning if a message waits for its next attempt, since that holds up no others.
+/// their earliest due time. A delay is critical if a due message stays unclaimed. It is only a warning if a message
+/// waits for its next attempt, since that holds up no others.
 fn delay_severity(due: &LaneDue, backlog: LaneBacklog, now: OffsetDateTime) -> Option<Severity> {
     let oldest = backlog.oldest.map(|message| message.since);
     let oldest_not_deferred = backlog.oldest_not_deferred.map(|message| message.since);

@@ -103,7 +103,7 @@ impl Operator {
                 let is_unexplained = fault == Some(FaultKind::TimedOut) && !has_database_problem(problems);
                 let is_locked = is_unexplained && self.store.database.has_locked_table().await;
                 let state = if is_locked { DatabaseState::Locked } else { DatabaseState::Unreachable };
-                return Err((Box::new(process::database_not_read(state)), error));
+                return Err((Box::new(process::problem_for_state(state)), error));
             }
         };
 

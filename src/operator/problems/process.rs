@@ -25,7 +25,8 @@ pub(crate) fn database_problem(state: DatabaseState, since: OffsetDateTime) -> O
     (state != DatabaseState::Healthy).then(|| Problem { since: Some(since), ..problem_for_state(state) })
 }
 
-fn problem_for_state(state: DatabaseState) -> Problem {
+/// Has no start, so it also serves if the first query for the list fails before the readiness check notices an outage.
+pub(super) fn problem_for_state(state: DatabaseState) -> Problem {
     let next_step = match state {
         DatabaseState::OutOfConnections => "Close other connections to PostgreSQL, or raise its max_connections.",
         DatabaseState::Locked => {
@@ -41,12 +42,6 @@ fn problem_for_state(state: DatabaseState) -> Problem {
         }
     };
     Problem::new(ProblemCode::DatabaseUnavailable, Severity::Critical, capitalized(&state.to_string()), next_step)
-}
-
-/// The problem to report if the first query for the list of problems fails. That query can notice an outage before the
-/// readiness check does.
-pub(super) fn database_not_read(state: DatabaseState) -> Problem {
-    problem_for_state(state)
 }
 
 pub(super) fn list_incomplete(cause: &str) -> Problem {
