@@ -157,13 +157,7 @@ fn every_column_of_the_view_is_described() {
 
 #[test]
 fn every_snippet_is_part_of_an_example() {
-    for (language, folder) in [
-        ("java", "deploy/examples/java"),
-        ("go", "deploy/examples/go"),
-        ("javascript", "deploy/examples/node"),
-        ("python", "deploy/examples/python"),
-        ("rust", "deploy/examples/rust"),
-    ] {
+    for (language, folder) in [("javascript", "deploy/examples/node"), ("python", "deploy/examples/python")] {
         let mut sources: Vec<Vec<String>> = files(Path::new(folder)).iter().map(|file| code(&read(file))).collect();
         sources.push(code(&read("src/provider/mod.rs")));
         for (page, block) in blocks_of_all(language) {

@@ -8,6 +8,7 @@ mod gateway;
 mod grpcurl;
 mod http;
 mod k6;
+mod manual;
 mod postfix;
 mod submission;
 

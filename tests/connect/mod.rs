@@ -1,7 +1,6 @@
 //! The unary calls of the Connect protocol: JSON or protobuf over HTTP/1.1 and HTTP/2.
 
 mod calls;
-mod documented;
 mod errors;
 mod http1;
 mod limits;

@@ -80,6 +80,11 @@ pub fn blocks_of_all(language: &str) -> Vec<(PathBuf, String)> {
     blocks
 }
 
+/// All blocks of a document in their order, each after its language.
+pub fn all_blocks(file: &str) -> Vec<(String, String)> {
+    taken_apart(&read(file)).1
+}
+
 fn blocks_of(file: &Path, language: &str) -> Vec<String> {
     let (_, blocks) = taken_apart(&read(file));
     blocks.into_iter().filter(|(found, _)| found == language).map(|(_, text)| text).collect()

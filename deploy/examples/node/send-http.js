@@ -10,7 +10,7 @@ const response = await fetch(`${process.env.POSTRIDER_ADDRESS}/postrider.v1.Emai
   body: JSON.stringify({ email }),
   headers: {
     Authorization: `Bearer ${process.env.POSTRIDER_API_KEY}`,
-    "Content-Type": "application/json", "Idempotency-Key": "invoice-4711",
+    "Content-Type": "application/json", "Idempotency-Key": "invoice-4713",
   },
 });
 const answer = await response.json();

@@ -11,7 +11,7 @@ request = urllib.request.Request(
     data=json.dumps({"email": email}).encode(),
     headers={
         "Authorization": f"Bearer {os.environ['POSTRIDER_API_KEY']}",
-        "Content-Type": "application/json", "Idempotency-Key": "invoice-4711",
+        "Content-Type": "application/json", "Idempotency-Key": "invoice-4712",
     },
 )
 try:

@@ -1,0 +1,146 @@
+//! The receivers of webhooks in `docs/events.md`.
+
+use postrider::config::WebhookSecret;
+use serde_json::Value;
+use time::OffsetDateTime;
+use tokio::{
+    io::{AsyncBufReadExt as _, BufReader, Lines},
+    process::{Child, ChildStdout, Command},
+    time::timeout,
+};
+
+use crate::{
+    peers::foreign,
+    support::{
+        caller::PATIENCE,
+        documents::{blocks, read},
+        http_peer::Received,
+        installed::PYTHON,
+        json_caller::client_builder,
+        program::run,
+    },
+};
+
+const PAGE: &str = "docs/events.md";
+const HEADERS: [&str; 3] = ["webhook-id", "webhook-timestamp", "webhook-signature"];
+
+/// The language of each receiver, the command that runs its text, and the file in which it is linted.
+const RECEIVERS: [(&str, [&str; 3], &str); 2] = [
+    ("javascript", ["node", "--input-type=module", "--eval"], "deploy/examples/node/receive-webhook.js"),
+    ("python", [PYTHON, "-I", "-c"], "deploy/examples/python/receive_webhook.py"),
+];
+
+#[test]
+fn the_page_shows_each_receiver_whole() {
+    for (language, _, file) in RECEIVERS {
+        assert_eq!(blocks(PAGE, language), [read(file).trim_end()]);
+    }
+}
+
+/// Checks each receiver with a real request that is signed with this secret, and with the events of the page.
+pub(super) async fn check(secret: &str, real: &Received) {
+    let key = WebhookSecret::parse(secret).expect("a secret");
+    let headers = HEADERS.map(|name| real.header(name).expect(name).to_owned());
+    let real = Request { headers, body: String::from_utf8(real.body.clone()).expect("UTF-8") };
+    for (language, words, _) in RECEIVERS {
+        let command = |secret: &str| {
+            let mut command = foreign(words[0]);
+            command.args(&words[1..]).arg(&blocks(PAGE, language)[0]).env("PORT", "0").env("WEBHOOK_SECRET", secret);
+            command
+        };
+        let without_secret = run(command("")).await;
+        assert!(without_secret.code != 0 && without_secret.err.contains("is empty"), "{without_secret:?}");
+
+        let mut receiver = Receiver::start(command(secret)).await;
+        for (fault, request) in wrong_requests(&key, &real.body) {
+            assert_eq!(receiver.post(&request).await, 401, "{language}: {fault}");
+        }
+        receiver.expect_accepted(&real).await;
+        for event in blocks(PAGE, "json") {
+            // While a key is replaced, a request has two signatures.
+            let mut request = Request::signed(&key, 0, &event.replace("no such user", "Empfänger unbekannt"));
+            request.headers[2].insert_str(0, "v1,YW5vdGhlcg== ");
+            receiver.expect_accepted(&request).await;
+        }
+        receiver.process.kill().await.expect("it runs");
+    }
+}
+
+fn wrong_requests(key: &WebhookSecret, body: &str) -> [(&'static str, Request); 9] {
+    let another_key = WebhookSecret::parse(&"A".repeat(32)).expect("a secret");
+    let with_header = |index: usize, value: &str| {
+        let mut request = Request::signed(key, 0, body);
+        request.headers[index] = value.to_owned();
+        request
+    };
+    let now = OffsetDateTime::now_utc().unix_timestamp().to_string();
+    let mut replayed = Request::signed(key, -600, body);
+    replayed.headers[1] = now;
+    [
+        ("another key", Request::signed(&another_key, 0, body)),
+        ("old", Request::signed(key, -310, body)),
+        ("from the future", Request::signed(key, 3600, body)),
+        ("old, with another timestamp", replayed),
+        ("another body", Request { body: format!("{body} "), ..Request::signed(key, 0, body) }),
+        ("another ID", with_header(0, "evt_2")),
+        ("a timestamp that is no number", with_header(1, "soon")),
+        ("a short signature with other letters than ASCII", with_header(2, "v1,ä")),
+        ("no headers", Request { headers: Default::default(), body: body.to_owned() }),
+    ]
+}
+
+struct Request {
+    /// The values of [`HEADERS`]. An empty one is not sent.
+    headers: [String; 3],
+    body: String,
+}
+
+impl Request {
+    /// A request that is signed so many seconds from now.
+    fn signed(key: &WebhookSecret, offset_seconds: i64, body: &str) -> Self {
+        let timestamp = OffsetDateTime::now_utc().unix_timestamp() + offset_seconds;
+        let signature = key.sign("evt_1", timestamp, body.as_bytes());
+        Self { headers: ["evt_1".to_owned(), timestamp.to_string(), signature], body: body.to_owned() }
+    }
+}
+
+struct Receiver {
+    process: Child,
+    output: Lines<BufReader<ChildStdout>>,
+    url: String,
+}
+
+impl Receiver {
+    async fn start(mut command: Command) -> Self {
+        let mut process = command.spawn().expect("the receiver starts");
+        let output = BufReader::new(process.stdout.take().expect("its output")).lines();
+        let mut receiver = Self { process, output, url: String::new() };
+        let address: Value = serde_json::from_str(&receiver.line().await).expect("JSON");
+        receiver.url = format!("http://127.0.0.1:{}/events", address["port"]);
+        receiver
+    }
+
+    async fn line(&mut self) -> String {
+        timeout(PATIENCE, self.output.next_line()).await.expect("in time").unwrap().expect("it runs")
+    }
+
+    /// Returns the status of the response.
+    async fn post(&self, request: &Request) -> u16 {
+        let mut post = client_builder().build().unwrap().post(&self.url).body(request.body.clone());
+        for (name, value) in HEADERS.into_iter().zip(&request.headers).filter(|(_, value)| !value.is_empty()) {
+            post = post.header(name, value.as_bytes());
+        }
+        post.send().await.expect("answered").status().as_u16()
+    }
+
+    /// Checks that the receiver takes the request, and that its event is the next that it prints.
+    async fn expect_accepted(&mut self, request: &Request) {
+        assert_eq!(self.post(request).await, 204);
+        let event: Value = serde_json::from_str(&request.body).expect("JSON");
+        let line = self.line().await;
+        let words: Vec<&str> = line.splitn(3, ' ').collect();
+        assert_eq!(event["type"], words[0]);
+        assert_eq!(event["data"]["message_id"], words[1]);
+        assert_eq!(serde_json::from_str::<Value>(words[2]).expect("JSON")["order"], "4711");
+    }
+}
