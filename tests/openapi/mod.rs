@@ -2,7 +2,8 @@
 //!
 //! `base.json` has what the proto files do not describe: errors, headers and webhooks. There, a description may be a
 //! list of lines, and `x-values-of` names a protobuf enum whose values a string has, without their prefix.
-//! `peers/http.rs` checks the result against the real service.
+//! `examples.json` has examples of calls, and those of webhooks come from the manual.
+//! `peers/http.rs` and `peers/manual` check the result against the real service.
 
 mod comments;
 mod schemas;
@@ -17,7 +18,7 @@ use self::{
     comments::comment,
     schemas::{Direction, Schemas, add_known_values},
 };
-use crate::support::documents::read;
+use crate::support::documents::{blocks, read};
 
 const FILE: &str = "proto/openapi.json";
 
@@ -60,7 +61,30 @@ fn document() -> Value {
         let description = comment(&service.parent_file(), service.path());
         tags.insert(index, json!({"name": service.name(), "description": description}));
     }
+    add_examples(&mut document);
     document
+}
+
+fn add_examples(document: &mut Value) {
+    let set = |body: &mut Value, example: &Value| {
+        assert!(body.is_object(), "the description has no place for {example}");
+        body["content"]["application/json"]["example"] = example.clone();
+    };
+    let examples: Vec<Value> = serde_json::from_str(&read("tests/openapi/examples.json")).expect("JSON");
+    for example in examples {
+        if example["status"] == 200 {
+            let operation = &mut document["paths"][example["path"].as_str().expect("a path")]["post"];
+            set(&mut operation["requestBody"], &example["request"]);
+            set(&mut operation["responses"]["200"], &example["answer"]);
+        } else {
+            set(&mut document["components"]["responses"]["Error"], &example["answer"]);
+        }
+    }
+    for block in blocks("docs/events.md", "json") {
+        let event: Value = serde_json::from_str(&block).expect("JSON");
+        let webhook = if event["data"]["status"].is_null() { "deliveryEvent" } else { "statusEvent" };
+        set(&mut document["webhooks"][webhook]["post"]["requestBody"], &event);
+    }
 }
 
 fn operation(method: &MethodDescriptor, request: &Value, answer: &Value) -> Value {

@@ -1,10 +1,17 @@
-// Validates proto/openapi.json against the schema of OpenAPI, and prints the version of that.
+// Validates proto/openapi.json against the schema of OpenAPI, and its examples against their own schemas.
+// Prints the version of OpenAPI.
 "use strict";
 
 const assert = require("node:assert/strict");
 const { pathToFileURL } = require("node:url");
 const Ajv = require("ajv/dist/2020");
-const description = require("../../../proto/openapi.json");
+const { checkBody, description } = require("./description.js");
+
+/** The requests, responses and webhooks below this node that have an example. */
+function withExample(node) {
+  if (typeof node !== "object" || node === null) return [];
+  return node.content?.["application/json"]?.example ? [node] : Object.values(node).flatMap(withExample);
+}
 
 async function main() {
   // `import` does not look in NODE_PATH.
@@ -14,6 +21,9 @@ async function main() {
   // The schema of OpenAPI 3.1 does not look into JSON Schemas.
   const ajv = new Ajv();
   for (const schema of Object.values(description.components.schemas)) ajv.validateSchema(schema, true);
+  const bodies = withExample(description);
+  assert.notEqual(bodies.length, 0);
+  for (const body of bodies) checkBody(body, body.content["application/json"].example);
   console.log(validator.version);
 }
 
