@@ -16,7 +16,8 @@ use crate::{
 
 /// Check the settings, report every mistake, and print those in effect.
 ///
-/// The output can be used as a settings file once its secrets are filled in.
+/// The output can be used as a settings file once its secrets are filled in. Standard error names the kinds of events
+/// that each webhook leaves out.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -51,8 +52,8 @@ impl CheckConfig {
         warnings.extend(provider_warnings);
         warnings.extend(settings.warnings());
         output::print_result(&settings.summary())?;
-        for warning in warnings {
-            output::print_note(&warning)?;
+        for note in warnings.into_iter().chain(settings.webhook_notes()) {
+            output::print_note(&note)?;
         }
         if self.connect { self.test_connections(&settings).await } else { Ok(ExitStatus::Done) }
     }

@@ -16,6 +16,9 @@ use super::{
 /// The kinds of status events, which report a message's final status. They are posted only if `kinds` lists them.
 const STATUS_KINDS: [&str; 4] = ["SENT", "FAILED", "EXPIRED", "CANCELED"];
 
+/// The kinds of status events that tell an application that an email was not sent.
+const FAILURE_KINDS: [&str; 2] = ["FAILED", "EXPIRED"];
+
 /// The kinds of delivery events, which come from providers. They are posted by default.
 const DELIVERY_KINDS: [&str; 5] = ["DELIVERED", "DELAYED", "BOUNCED", "COMPLAINED", "UNSUBSCRIBED"];
 
@@ -50,11 +53,40 @@ section! {
 }
 
 impl Webhook {
+    /// The default settings, with the kinds of failures added.
+    pub(super) fn with_failures() -> Self {
+        Self { kinds: DELIVERY_KINDS.into_iter().chain(FAILURE_KINDS).map(str::to_owned).collect(), ..Self::default() }
+    }
+
+    /// Says which kinds of events are not posted; `None` without a URL, or if all are.
+    fn describe_left_out(&self) -> Option<String> {
+        let is_left_out = |kind: &&str| !self.kinds.iter().any(|listed| listed == kind);
+        let left_out: Vec<&str> = DELIVERY_KINDS.into_iter().chain(STATUS_KINDS).filter(is_left_out).collect();
+        if self.url.is_none() || left_out.is_empty() {
+            return None;
+        }
+        let misses_failures = FAILURE_KINDS.iter().any(is_left_out);
+        let advice =
+            if misses_failures { "; list FAILED and EXPIRED to learn of emails that were not sent" } else { "" };
+        Some(format!("leaves out {}{advice}", left_out.join(", ")))
+    }
+
     /// Whether the URL's host is an IP address that these settings forbid. A host name is not checked here, but later
     /// when it is resolved.
     pub(crate) fn has_forbidden_address(&self) -> bool {
         let host = self.url.as_ref().and_then(|url| parse_ip(Url::parse(url).ok()?.host_str()?));
         !self.allow_private_addresses && host.is_some_and(|host| !is_public(host))
+    }
+}
+
+impl Settings {
+    /// Returns a line for each webhook that leaves out kinds of events. That may be intended, so it is no warning.
+    pub(crate) fn webhook_notes(&self) -> Vec<String> {
+        let clients = self.clients.iter().map(|(name, client)| (format!("clients.{name}"), &client.webhook));
+        let webhooks = clients.chain([("events".to_owned(), &self.events.webhook)]);
+        webhooks
+            .filter_map(|(table, webhook)| Some(format!("{table}.webhook.kinds: {}", webhook.describe_left_out()?)))
+            .collect()
     }
 }
 

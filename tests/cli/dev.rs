@@ -19,7 +19,7 @@ async fn receiver() -> HttpPeer {
 }
 
 #[tokio::test]
-async fn one_variable_brings_the_bounce_of_an_attachment_back_by_webhook() {
+async fn one_variable_brings_the_bounce_of_an_attachment_and_a_failure_back_by_webhook() {
     let mut receiver = receiver().await;
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("postrider.toml"), "this is not read").unwrap();
@@ -51,6 +51,11 @@ async fn one_variable_brings_the_bounce_of_an_attachment_back_by_webhook() {
     assert_eq!(received["attachments"][0]["content"], "JVBERi0xLjc=");
     let form = client.get(format!("{}console/sign-in", dev.inbox)).send().await.unwrap().text().await.unwrap();
     assert!(form.contains("API key") && !form.contains("key="), "on loopback, the console keeps its key: {form}");
+
+    // The bounce has suppressed the address, so the next email to it fails.
+    let request = client.post(format!("{}/postrider.v1.EmailService/SendEmail", dev.caller.url()));
+    request.json(&json!({ "email": email })).send().await.unwrap();
+    assert_eq!(receiver.request().await.json()["type"], "email.failed");
     assert!(terminate(&mut dev.process).await.success());
 }
 

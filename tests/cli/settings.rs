@@ -202,6 +202,27 @@ async fn check_config_prints_the_warnings_that_serve_logs_at_start() {
 }
 
 #[tokio::test]
+async fn check_config_says_which_events_a_webhook_leaves_out() {
+    let workspace = Workspace::new(NOBODY).await;
+    let advice = "; list FAILED and EXPIRED to learn of emails that were not sent";
+    let note = |text: &str| format!("postrider: events.webhook.kinds: leaves out {text}\n");
+    let delivery = r#""DELIVERED", "DELAYED", "BOUNCED", "COMPLAINED", "UNSUBSCRIBED""#;
+    for (kinds, expected) in [
+        (None, note(&format!("SENT, FAILED, EXPIRED, CANCELED{advice}"))),
+        (Some(r#""FAILED", "EXPIRED""#), note("SENT, CANCELED")),
+        (Some(r#""SENT", "FAILED", "EXPIRED", "CANCELED""#), String::new()),
+    ] {
+        let mut command = workspace.postrider(["check-config"]);
+        command.env("POSTRIDER_EVENTS__WEBHOOK__URL", "https://shop.example/events");
+        command.env("POSTRIDER_EVENTS__WEBHOOK__SECRET", "whsec_dGhlIGtleSB0aGF0IHNpZ25zIHRvZGF5Li4u");
+        command.envs(kinds.map(|kinds| ("POSTRIDER_EVENTS__WEBHOOK__KINDS", format!("[{delivery}, {kinds}]"))));
+        let output = run(command).await;
+        output.expect_success();
+        assert_eq!(output.err, expected);
+    }
+}
+
+#[tokio::test]
 async fn the_variables_of_an_aws_role_may_be_missing_where_settings_are_checked() {
     let role = "[providers.ses]\nkind = \"ses\"\nregion = \"eu-central-1\"\nrole = \"web_identity\"\n";
     let workspace = Workspace::new(&format!("{role}{NOBODY}")).await;

@@ -72,7 +72,8 @@ Postrider is running. Press Ctrl-C to stop it.
         let is_generated = webhook.secret.as_ref().is_some_and(|secret| secret.expose_secret() == generated);
         let secret = if is_generated { generated } else { "the secret in the settings" };
         // Leave out the URL's query, because it may hold a token.
-        format!("  webhook     {}   signed with {secret}\n", &url[..Position::AfterPath])
+        let url = &url[..Position::AfterPath];
+        format!("  webhook     {url}   signed with {secret}\n              kinds = {:?}\n", webhook.kinds)
     }
 
     fn key_of(&self, client: &str) -> String {
