@@ -162,6 +162,8 @@ fn to_json(event: StreamedEvent, mut json: Value) -> Value {
     json["correlation_id"] = or_null(event.correlation_id);
     json["idempotency_key"] = or_null(event.idempotency_key);
     json["copy_of"] = or_null(event.copy_of);
+    json["tags"] = event.tags.into();
+    json["metadata"] = json!(event.metadata);
     json["received_at"] = time_text(event.received_at).into();
     json
 }

@@ -304,6 +304,8 @@ pub(super) fn to_json(response: &GetStatusResponse) -> Value {
         "waiting_for": or_null(response.waiting_for.clone()),
         "correlation_id": or_null(response.correlation_id.clone()),
         "document_type": or_null(response.document_type.clone()),
+        "tags": response.tags,
+        "metadata": response.metadata,
         "chain": response.chain,
         "recipients": response.recipients.iter().map(recipient_json).collect::<Vec<_>>(),
         "events": response.events.iter().map(event_json).collect::<Vec<_>>(),

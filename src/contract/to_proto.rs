@@ -47,6 +47,8 @@ pub(crate) fn message_status(message: MessageStatus, waiting_for: Option<String>
         waiting_for: waiting_for.unwrap_or_default(),
         correlation_id: message.correlation_id,
         document_type: message.document_type.unwrap_or_default(),
+        tags: message.tags,
+        metadata: message.metadata.for_client().clone().into_iter().collect(),
         skipped: message.skipped.into_iter().map(skipped).collect(),
         chain: message.chain,
     }

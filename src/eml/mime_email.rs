@@ -261,8 +261,8 @@ fn other_senders(section: &HeaderSection<'_>) -> Vec<(&'static str, Option<Strin
     senders
 }
 
-/// Reads the `X-Postrider-` headers: tags and document type are set in `email`, and the other values are returned as a
-/// request. An unknown header or an invalid value is added to the request's `unreadable` list of violations.
+/// Reads the `X-Postrider-` headers: tags, metadata and document type are set in `email`, and the other values are
+/// returned as a request. An unknown header or an invalid value is added to the request's `unreadable` violations.
 fn read_postrider_headers(section: &HeaderSection<'_>, decoder: &Decoder<'_>, email: &mut Email) -> EmailRequest {
     let (mut request, mut seen) = (EmailRequest::default(), HashMap::new());
     for field in section.fields.iter().filter(|field| is_postrider_header(field) && !field.is(own_headers::ID)) {
@@ -283,6 +283,10 @@ fn read_postrider_headers(section: &HeaderSection<'_>, decoder: &Decoder<'_>, em
             own_headers::CORRELATION_ID => request.correlation_id = value,
             own_headers::DOCUMENT_TYPE => email.document_type = non_empty(value),
             own_headers::TAGS => email.tags.extend(value.split(',').filter_map(|tag| non_empty(tag.trim().to_owned()))),
+            own_headers::METADATA => match serde_json::from_str(&value) {
+                Ok(metadata) => email.metadata = metadata,
+                Err(_) => request.unreadable.add(name, "must be a JSON object whose values are strings"),
+            },
             own_headers::SENSITIVE => match value.to_ascii_lowercase().parse() {
                 Ok(sensitive) => request.sensitive = sensitive,
                 Err(_) => request.unreadable.add(name, "must be true or false"),

@@ -9,8 +9,8 @@ use std::collections::HashSet;
 use super::{Caller, Error, IdOrigin, Intake, IntakeResult, ParsedRequest, RequestParser, parse_requests};
 use crate::{
     message::{ClientId, EmailAddress, MessageId, TraceContext},
-    policy::{DraftMailbox, EmailRequest, ListLimits, Violations, request::is_correlation_id},
-    store::{AcceptResult, NewMessage, RefusedRequest, SearchFields, StoreError},
+    policy::{DraftMailbox, EmailRequest, ListLimits, Violations, is_metadata_entry, request::is_correlation_id},
+    store::{AcceptResult, Metadata, NewMessage, RefusedRequest, SearchFields, StoreError},
 };
 
 /// When an invalid request is stored, a tag or document type with more bytes than this is left out.
@@ -208,6 +208,7 @@ fn search_fields_of_valid(new: &NewMessage) -> SearchFields {
         sender: Some(email.from.address.clone()),
         recipients: email.recipients().map(|(_, mailbox)| mailbox.address.clone()).collect(),
         tags: email.tags.clone(),
+        metadata: Metadata::of(&new.message),
         document_type: email.document_type.clone(),
         correlation_id: Some(new.message.correlation_id.clone()),
     }
@@ -219,10 +220,13 @@ fn search_fields(request: &EmailRequest, limits: ListLimits) -> SearchFields {
     let Some(email) = &request.email else { return SearchFields { correlation_id, ..SearchFields::default() } };
 
     let recipients = email.to.iter().chain(&email.cc).chain(&email.bcc);
+    let entries = email.metadata.iter().take(limits.metadata).filter(|(key, value)| is_metadata_entry(key, value));
+    let entries = entries.map(|(key, value)| (key.clone(), value.clone())).collect();
     SearchFields {
         sender: email.from.as_ref().and_then(valid_address),
         recipients: recipients.take(limits.recipients).filter_map(valid_address).collect(),
         tags: email.tags.iter().take(limits.tags).filter(|tag| is_valid_tag_or_document_type(tag)).cloned().collect(),
+        metadata: Metadata::new(entries, request.sensitive),
         document_type: is_valid_tag_or_document_type(&email.document_type).then(|| email.document_type.clone()),
         correlation_id,
     }

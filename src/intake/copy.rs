@@ -172,8 +172,9 @@ impl RequestParser {
         let mut draft = eml::read_mime(&mime_request, id, self.now, &self.policy)?;
         // The draft has its own copy of the data, so free this large buffer early.
         drop(mime_request);
-        // Tags and document type came in headers that the stored original does not have.
+        // Tags, metadata and document type came in headers that the stored original does not have.
         draft.email.tags.clone_from(&email.tags);
+        draft.email.metadata.clone_from(&email.metadata);
         draft.email.document_type.clone_from(&email.document_type);
         self.policy.check_mime(&draft, self.now)?;
         // Free the parts first: choosing the chain may convert the email, which decodes them again.

@@ -180,19 +180,29 @@ pub(super) fn check_tags(tags: &[String], violations: &mut Violations) {
 }
 
 pub(super) fn check_metadata(metadata: &BTreeMap<String, String>, violations: &mut Violations) {
-    let field = "email.metadata";
     if metadata.len() > MAX_METADATA {
-        violations.add(field, format!("has {} keys; the limit is {MAX_METADATA}", metadata.len()));
+        violations.add("email.metadata", format!("has {} keys; the limit is {MAX_METADATA}", metadata.len()));
         return;
     }
     for (key, value) in metadata {
-        let chars = key.chars().count();
-        if chars == 0 || chars > MAX_METADATA_KEY_CHARS || key.chars().any(is_control) {
-            let limits = format!("1 to {MAX_METADATA_KEY_CHARS} characters without control characters");
-            violations.add(field, format!("has a key that is not {limits}"));
-        }
-        check_line(&metadata_path(key), value, MAX_METADATA_VALUE_CHARS, violations);
+        check_metadata_entry(key, value, violations);
     }
+}
+
+/// Whether an email may have this key and value in its metadata.
+pub(crate) fn is_metadata_entry(key: &str, value: &str) -> bool {
+    let mut violations = Violations::default();
+    check_metadata_entry(key, value, &mut violations);
+    violations.is_empty()
+}
+
+fn check_metadata_entry(key: &str, value: &str, violations: &mut Violations) {
+    let chars = key.chars().count();
+    if chars == 0 || chars > MAX_METADATA_KEY_CHARS || key.chars().any(is_control) {
+        let limits = format!("1 to {MAX_METADATA_KEY_CHARS} characters without control characters");
+        violations.add("email.metadata", format!("has a key that is not {limits}"));
+    }
+    check_line(&metadata_path(key), value, MAX_METADATA_VALUE_CHARS, violations);
 }
 
 /// The field path of a metadata value, for a violation. The key is the caller's text, so it is included only if it is

@@ -21,11 +21,13 @@ pub(crate) mod own_headers {
     pub(crate) const IDEMPOTENCY_KEY: &str = "X-Postrider-Idempotency-Key";
     pub(crate) const PRIORITY: &str = "X-Postrider-Priority";
     pub(crate) const TAGS: &str = "X-Postrider-Tags";
+    pub(crate) const METADATA: &str = "X-Postrider-Metadata";
     pub(crate) const CORRELATION_ID: &str = "X-Postrider-Correlation-Id";
     pub(crate) const DOCUMENT_TYPE: &str = "X-Postrider-Document-Type";
     pub(crate) const SENSITIVE: &str = "X-Postrider-Sensitive";
     /// The headers that a client may set.
-    pub(crate) const ALL: [&str; 6] = [IDEMPOTENCY_KEY, PRIORITY, TAGS, CORRELATION_ID, DOCUMENT_TYPE, SENSITIVE];
+    pub(crate) const ALL: [&str; 7] =
+        [IDEMPOTENCY_KEY, PRIORITY, TAGS, METADATA, CORRELATION_ID, DOCUMENT_TYPE, SENSITIVE];
 }
 
 /// An email as a client has submitted it by SMTP.
@@ -63,6 +65,7 @@ impl Policy {
         let mut field_violations = Violations::default();
         draft.request.check(now, &mut field_violations);
         content::check_tags(&draft.email.tags, &mut field_violations);
+        content::check_metadata(&draft.email.metadata, &mut field_violations);
         let document_type = draft.email.document_type.as_deref().unwrap_or_default();
         content::check_document_type(document_type, &self.document_types, &mut field_violations);
         for violation in field_violations.listed() {
@@ -130,13 +133,13 @@ pub(crate) fn detect_content_type(file: DraftAttachment) -> Option<String> {
     attachments::parse(vec![file], 1, Some(&all), &mut Violations::default()).pop().map(|file| file.content_type)
 }
 
-/// The header that corresponds to a field of the API. Apart from the three fields named here, only the tags can be
-/// invalid.
+/// The header that corresponds to a field of the API. Apart from the fields named here, only the tags can be invalid.
 fn header_for_field(field: &str) -> &'static str {
     match field {
         "idempotency_key" => own_headers::IDEMPOTENCY_KEY,
         "correlation_id" => own_headers::CORRELATION_ID,
         "email.document_type" => own_headers::DOCUMENT_TYPE,
+        _ if field.starts_with("email.metadata") => own_headers::METADATA,
         _ => own_headers::TAGS,
     }
 }

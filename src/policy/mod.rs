@@ -27,7 +27,8 @@ pub(crate) use self::request::{
 use self::{attachments::AttachmentRules, mailboxes::RecipientAllowlist, media_type::AllowedTypes};
 pub(crate) use self::{
     content::{
-        MAX_HEADER_BYTES, MAX_HEADERS, MAX_SUBJECT_CHARS, accepted_header, is_custom_header, is_provider_instruction,
+        MAX_HEADER_BYTES, MAX_HEADERS, MAX_SUBJECT_CHARS, accepted_header, is_custom_header, is_metadata_entry,
+        is_provider_instruction,
     },
     mailboxes::{DomainPatterns, MAX_DISPLAY_NAME_CHARS, MAX_REPLY_TO},
     mime_email::{detect_content_type, own_headers},

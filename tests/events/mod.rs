@@ -3,6 +3,7 @@
 mod demotion_check;
 mod figures;
 mod history;
+mod metadata;
 pub mod receive;
 pub mod reports;
 mod resend_blocked;

@@ -93,6 +93,8 @@ async fn each_kind_comes_by_stream_and_webhook_and_names_refused_and_suppressed_
 
     let mut request = email("anna@example.net", &["bob@bad.example"], &["gone@example.net"]);
     (request.correlation_id, request.idempotency_key) = ("order-4711".into(), "invoice-4711".into());
+    let fields = request.email.as_mut().unwrap();
+    (fields.tags, fields.metadata) = (vec!["invoice".into()], [("order".into(), "4711".into())].into());
     let (_, body) = ended(app.send(request).await, StatusEventKind::Sent, "email.sent").await;
     let documented = blocks("docs/events.md", "json").into_iter().find(|block| block.contains("email.sent")).unwrap();
     let mut expected: Value = serde_json::from_str(&documented).unwrap();

@@ -109,6 +109,7 @@ async fn the_chosen_kinds_are_posted_over_tls_as_documented() {
     expected["timestamp"] = json!("2020-01-01T12:00:00Z");
     expected["data"]["message_id"] = json!(id);
     expected["data"]["idempotency_key"] = json!("invoice of anna@example.net");
+    (expected["data"]["tags"], expected["data"]["metadata"]) = (json!([]), json!({}));
     expected["data"]["event_id"] = json!(id_of(&request));
     expected["data"]["received_at"] = json!(request.json()["data"]["received_at"].as_str().expect("a time"));
     assert_eq!(request.json(), expected);

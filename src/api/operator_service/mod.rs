@@ -32,7 +32,7 @@ use crate::{
     proto::{v1 as pb, v1::operator_service_server::OperatorService},
     provider_health::ProviderMode,
     status::Disclosure,
-    store::{Actor, AuditSource, ErasureMode, LaneMode},
+    store::{Actor, AuditSource, ErasureMode, LaneMode, MessageStatus, Metadata},
     suppression_csv::Import,
 };
 
@@ -97,6 +97,8 @@ impl OperatorService for OperatorApi {
             content.map(|MessageContent { message, mime, .. }| (messages::original_request(message), mime)).unzip();
         let acceptance = self.operator().acceptance(&found).await?;
         let now = self.context.store.outbox.clock().now();
+        // An operator sees metadata only with the content, whose views are audited.
+        let found = MessageStatus { metadata: Metadata::default(), ..found };
 
         let answer = pb::GetMessageResponse {
             summary: self.operator().statuses.summary(&found, now, Disclosure::Full),

@@ -32,6 +32,8 @@ pub(crate) fn message(status: Status, events: Vec<HistoryEntry>) -> MessageStatu
         correlation_id: "c-1".into(),
         document_type: Some("INVOICE".into()),
         recipients: recipients.map(|address| EmailAddress::parse(address).expect("an address")).to_vec(),
+        tags: Vec::new(),
+        metadata: crate::store::Metadata::default(),
         copy_of: None,
         copies: Vec::new(),
         events,

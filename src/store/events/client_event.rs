@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::{EventLog, EventRow};
 use crate::{
     delivery::{DeliveryEvent, Status, StatusEvent, StatusEventKind},
-    store::{StoreError, error::unreadable},
+    store::{Metadata, StoreError, error::unreadable},
 };
 
 /// Identifies an event. It is the same in streams and in every attempt of a webhook.
@@ -58,6 +58,10 @@ pub struct ClientEvent {
     pub idempotency_key: Option<String>,
     /// If the message is a copy, the ID of the message that it was made from. `None` once the copy is no longer stored.
     pub copy_of: Option<Uuid>,
+    /// The tags of the message, until it is removed or erased.
+    pub tags: Vec<String>,
+    /// The metadata of the message, until it is removed or erased.
+    pub metadata: Metadata,
 }
 
 /// The content of an event: a provider's report, or a final status.
@@ -89,6 +93,8 @@ pub(in crate::store) struct ClientEventRow {
     pub(in crate::store) correlation_id: Option<String>,
     pub(in crate::store) idempotency_key: Option<String>,
     pub(in crate::store) copy_of: Option<Uuid>,
+    pub(in crate::store) tags: Option<Vec<String>>,
+    pub(in crate::store) metadata: Option<Vec<u8>>,
     /// How many recipients a status event has; 0 if the row was read for a webhook.
     pub(in crate::store) recipients: i32,
     /// The number of attempts of the webhook; 0 in a stream.
@@ -123,6 +129,8 @@ impl ClientEventRow {
             correlation_id: self.correlation_id.filter(|id| !id.is_empty()),
             idempotency_key: self.idempotency_key,
             copy_of: self.copy_of,
+            tags: self.tags.unwrap_or_default(),
+            metadata: self.metadata.map(Metadata::decode).unwrap_or_default(),
         })
     }
 }

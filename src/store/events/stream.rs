@@ -15,6 +15,9 @@ use crate::{
 /// The maximum total number of recipients in the status events of one read. The first event is always returned.
 const MAX_RECIPIENTS: i32 = 1_000;
 
+/// The maximum total size of the metadata in one read, in bytes. By default, gRPC clients accept messages of 4 MiB.
+const MAX_METADATA_BYTES: usize = 1024 * 1024;
+
 /// Which events a stream reads.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct StreamSelection {
@@ -123,8 +126,8 @@ impl EventLog {
         self.database.general_pool.with_retries("stream_bounds", statement).await
     }
 
-    /// Returns up to `limit` events after a position, or fewer if they have many recipients. Returns `None` if events
-    /// after that position may be missing. Runs two SQL statements, and a third one for status events.
+    /// Returns up to `limit` events after a position, or fewer if they have many recipients or much metadata. Returns
+    /// `None` if events after that position may be missing. Runs two SQL statements, and a third one for status events.
     pub async fn events_after(
         &self,
         stream: &StreamSelection,
@@ -147,10 +150,11 @@ impl EventLog {
         if self.read_bounds(slice::from_ref(stream)).await?.iter().any(|row| row.bounds().has_gap_after(after)) {
             return Ok(None);
         }
-        let mut recipients = 0;
+        let (mut recipients, mut metadata_bytes) = (0, 0);
         let fitting = rows.iter().take_while(|row| {
             recipients += row.recipients;
-            recipients <= MAX_RECIPIENTS
+            metadata_bytes += row.metadata.as_ref().map_or(0, Vec::len);
+            recipients <= MAX_RECIPIENTS && metadata_bytes <= MAX_METADATA_BYTES
         });
         rows.truncate(fitting.count().max(1));
         self.read_events(rows).await.map(Some)

@@ -6,6 +6,7 @@ select
     stored.bounce_reason, stored.permanent, stored.recipient, stored.provider as "provider!", stored.code as "code!",
     stored.detail as "detail!", stored.cause as "cause?", stored.status,
     sent.correlation_id as "correlation_id?", sent.idempotency_key as "idempotency_key?", sent.copy_of as "copy_of?",
+    sent.tags as "tags?", sent.metadata as "metadata?",
     coalesce(sent.recipients, 0) as "recipients!",
     0 as "attempts!"
 from (
@@ -34,7 +35,8 @@ from (
 -- `limit 1` forces an index lookup in one partition for each event.
 left join lateral (
     select
-        correlation_id, idempotency_key,
+        correlation_id, idempotency_key, tags,
+        stored_metadata(metadata, size_bytes, content) as metadata,
         case when stored.status is not null then cardinality(recipients) end as recipients,
         -- The idempotency key of a copy begins with `copy:`.
         case when starts_with(message.idempotency_key, 'copy:') then (

@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::{
     Outbox,
-    content::{self, RowContent, unknown_outcome_policy_name},
+    content::{self, Metadata, RowContent, unknown_outcome_policy_name},
     dispatch::AcceptResult,
 };
 use crate::{
@@ -233,7 +233,8 @@ async fn insert_many<'e>(
         &columns.sensitive_ids,
         &columns.size_bytes,
         &columns.key_expires_at as _,
-        &columns.redacted_fingerprint as _
+        &columns.redacted_fingerprint as _,
+        &columns.metadata
     )
     .fetch_all(database)
     .await?;
@@ -251,6 +252,7 @@ struct MessageColumns<'a> {
     sender: Vec<&'a str>,
     recipients: Vec<String>,
     tags: Vec<String>,
+    metadata: Vec<Vec<u8>>,
     document_type: Vec<Option<&'a str>>,
     correlation_id: Vec<&'a str>,
     traceparent: Vec<&'a str>,
@@ -289,6 +291,7 @@ impl<'a> MessageColumns<'a> {
         self.sender.push(message.email.from.address.as_str());
         self.recipients.push(join_lines(message.email.recipients().map(|(_, mailbox)| mailbox.address.as_str())));
         self.tags.push(join_lines(message.email.tags.iter().map(String::as_str)));
+        self.metadata.push(Metadata::of(message).encode());
         self.document_type.push(message.email.document_type.as_deref());
         self.correlation_id.push(&message.correlation_id);
         self.traceparent.push(&message.trace.traceparent);
@@ -353,7 +356,8 @@ impl Outbox {
             interval(options.lease),
             interval(options.max_clock_skew),
             new.give_up_at,
-            row.content.size_bytes as i64
+            row.content.size_bytes as i64,
+            Metadata::of(message).encode()
         )
         .fetch_optional(&self.database.hot_path_pool.for_payload_size(row.content.bytes.len()))
         .await?;

@@ -14,6 +14,7 @@
 --  $26        the ids of the sensitive messages
 --  $27        the size of each content before it was packed
 --  $28, $29   when each key expires, and for a sensitive email its fingerprint without the body
+--  $30        the metadata
 with input as materialized (
     select
         ordinal, id, client, accepted_at, chain,
@@ -60,13 +61,14 @@ to_store as materialized (
 stored as (
     insert into message (
         id, client, accepted_at, chain, priority, unknown_outcome, sender, recipients, tags, document_type,
-        correlation_id, traceparent, tracestate, idempotency_key, size_bytes, content_version, content
+        correlation_id, traceparent, tracestate, idempotency_key, size_bytes, content_version, content, metadata
     )
     select
         id, client, accepted_at, chain, priority, unknown_outcome, sender, recipients, tags, document_type,
         correlation_id, traceparent, tracestate, key, size_bytes, content_version,
-        -- Read from the array only here, so that the content is not copied between the steps.
-        ($16::bytea[])[ordinal]
+        -- Read from the arrays only here, so that these values are not copied between the steps.
+        ($16::bytea[])[ordinal],
+        ($30::bytea[])[ordinal]
     from to_store
     on conflict do nothing
     returning id, size_bytes

@@ -7,6 +7,7 @@
 --  $22        how far `accepted_at` may be from now
 --  $23        when it reaches `retry.longest_wait`
 --  $24        the size of the content before it was packed
+--  $25        the metadata
 with within_clock_skew as materialized (
     select $1::uuid as id
     where $3::timestamptz between now() - $22::interval and now() + $22::interval
@@ -14,7 +15,7 @@ with within_clock_skew as materialized (
 stored as (
     insert into message (
         id, client, accepted_at, chain, priority, unknown_outcome, sender, recipients, tags, document_type,
-        correlation_id, traceparent, tracestate, size_bytes, content_version, content
+        correlation_id, traceparent, tracestate, size_bytes, content_version, content, metadata
     )
     select
         id, $2::text, $3::timestamptz, $4::text,
@@ -24,7 +25,7 @@ stored as (
         string_to_array($8::text, E'\n'),
         string_to_array($9::text, E'\n'),
         $10::text, $11::text, $12::text, $13::text,
-        $24::bigint, $18::smallint, $14::bytea
+        $24::bigint, $18::smallint, $14::bytea, $25::bytea
     from within_clock_skew
     on conflict do nothing
     returning id, size_bytes

@@ -30,6 +30,7 @@ use write_probe::WriteHealth;
 
 pub(crate) use accept::{CommitError, NewRow, StoredMessages};
 pub(crate) use accept_copies::CopyResult;
+pub use content::Metadata;
 pub(super) use content::NEWEST_VERSION;
 pub(crate) use content::{MessageRead, RowContent, encode_message as encode_content, with_call_timeout};
 pub(crate) use copy_links::{CopyKind, CopyLinks, NewCopy};

@@ -25,7 +25,7 @@ pub(super) const TABLES: [(&str, &str); 2] = [
 ///
 /// With MAIN, Postgres compresses a row of over 2 KB. It moves values to the TOAST table only if the row still does not
 /// fit a page. A column that is missing from this list would be moved there before the content is even compressed.
-const INLINE_COLUMNS: [&str; 11] = [
+const INLINE_COLUMNS: [&str; 12] = [
     "client",
     "chain",
     "sender",
@@ -37,6 +37,7 @@ const INLINE_COLUMNS: [&str; 11] = [
     "tracestate",
     "idempotency_key",
     "content",
+    "metadata",
 ];
 
 /// How long a DDL statement waits for a lock before it gives up, so that the sessions queued behind it can go on.

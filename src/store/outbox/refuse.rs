@@ -4,7 +4,7 @@
 use super::{
     Outbox,
     accept::join_lines,
-    content::{self, ContentKind, unknown_outcome_policy_name},
+    content::{self, ContentKind, Metadata, unknown_outcome_policy_name},
 };
 use crate::{
     config::DEFAULT_CHAIN,
@@ -12,12 +12,14 @@ use crate::{
     store::{NewMessage, StoreError},
 };
 
-/// The fields of a refused request that are stored so that a search can find its message.
+/// The fields of a refused request that are stored so that a search can find its message, and its client can
+/// recognize it.
 #[derive(Default)]
 pub(crate) struct SearchFields {
     pub(crate) sender: Option<EmailAddress>,
     pub(crate) recipients: Vec<EmailAddress>,
     pub(crate) tags: Vec<String>,
+    pub(crate) metadata: Metadata,
     pub(crate) document_type: Option<String>,
     pub(crate) correlation_id: Option<String>,
 }
@@ -76,7 +78,8 @@ impl Outbox {
                 detail.replace(char::is_control, "\u{fffd}"),
                 retryable.and_then(|new| new.scheduled_for),
                 retryable.is_some_and(|new| new.message.sensitive),
-                key.and_then(|key| key.redacted_fingerprint.as_deref())
+                key.and_then(|key| key.redacted_fingerprint.as_deref()),
+                fields.metadata.clone().encode()
             )
             .execute(&database)
         };

@@ -10,6 +10,7 @@
 --  $20        whether it is sensitive
 --  $21        for a sensitive message, the hash of the request without the body. It identifies a duplicate after the
 --             body is removed
+--  $22        the metadata
 with new_key as (
     insert into idempotency (client, key, message_id, fingerprint, redacted_fingerprint)
     select $2::text, $11::text, $1::uuid, $12::bytea, $21::bytea
@@ -20,7 +21,7 @@ with new_key as (
 stored as (
     insert into message (
         id, client, accepted_at, chain, priority, unknown_outcome, sender, recipients, tags, document_type,
-        correlation_id, traceparent, tracestate, idempotency_key, size_bytes, content_version, content
+        correlation_id, traceparent, tracestate, idempotency_key, size_bytes, content_version, content, metadata
     )
     select
         $1, $2, now(), $3::text,
@@ -31,7 +32,7 @@ stored as (
         string_to_array($8::text, E'\n'),
         $9::text, $10::text, '', '', $11,
         length($14::bytea),
-        $13::smallint, $14
+        $13::smallint, $14, $22::bytea
     where $11 is null
         or exists (select from new_key)
     on conflict do nothing

@@ -33,6 +33,7 @@ select
     stored.bounce_reason, stored.permanent, stored.recipient, stored.provider as "provider!", stored.code as "code!",
     stored.detail as "detail!", stored.cause as "cause?", stored.status,
     sent.correlation_id as "correlation_id?", sent.idempotency_key as "idempotency_key?", sent.copy_of as "copy_of?",
+    sent.tags as "tags?", sent.metadata as "metadata?",
     0 as "recipients!",
     claimed.attempts
 from claimed
@@ -54,7 +55,8 @@ cross join lateral (
 -- The `limit` makes the planner look up each event's message in a single partition.
 left join lateral (
     select
-        correlation_id, idempotency_key,
+        correlation_id, idempotency_key, tags,
+        stored_metadata(metadata, size_bytes, content) as metadata,
         case when starts_with(message.idempotency_key, 'copy:') then (
             select first_id
             from copy_link

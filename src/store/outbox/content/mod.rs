@@ -6,6 +6,7 @@
 //! store). Content that is not packed is called *plain*.
 
 mod encoding;
+mod metadata;
 mod packing;
 
 use std::collections::HashMap;
@@ -33,6 +34,7 @@ use crate::{
 };
 pub(crate) use encoding::encode_message;
 pub(super) use encoding::{parse, remove_body};
+pub use metadata::Metadata;
 pub(super) use packing::{Packing, into_location};
 pub(crate) use packing::{RowContent, with_call_timeout};
 

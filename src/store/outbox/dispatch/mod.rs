@@ -245,6 +245,10 @@ pub struct MessageStatus {
     pub correlation_id: String,
     /// The kind of document that the message contains, as the caller named it.
     pub document_type: Option<String>,
+    /// Its tags; none after an erasure.
+    pub tags: Vec<String>,
+    /// The caller's own keys and values; none after an erasure.
+    pub metadata: super::Metadata,
     /// Its recipients: to, cc, bcc.
     pub recipients: Vec<EmailAddress>,
     /// The first message, if this message is a copy.

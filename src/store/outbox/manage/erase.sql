@@ -39,7 +39,7 @@ erased as (
             from unnest(message.recipients) with ordinality as each (recipient, ordinal)
             order by each.ordinal
         ),
-        -- The caller chooses these values, so they may identify the person.
+        -- The caller chooses these values, so they may identify the person. A trigger on `tags` clears `metadata`.
         tags = '{}',
         tracestate = '',
         correlation_id = case

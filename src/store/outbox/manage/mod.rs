@@ -13,7 +13,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{
-    Outbox,
+    Metadata, Outbox,
     dispatch::history::{self, VerdictColumns, parse_class, parse_scope},
 };
 use crate::{
@@ -53,6 +53,10 @@ struct StatusRow {
     recipient_count: i32,
     /// Set only in the first row of each message.
     recipients: Option<Vec<String>>,
+    /// Set only in the first row of each message.
+    tags: Option<Vec<String>>,
+    /// Set only in the first row of each message.
+    metadata: Option<Vec<u8>>,
     /// Set only in the first row of each message.
     copy_of: Option<Uuid>,
     /// Set only in the first row of each message. An element is `None` if its copy was not stored, or is gone.
@@ -215,6 +219,8 @@ impl StatusRow {
             provider: self.provider.as_deref().map(ProviderName::new),
             correlation_id: self.correlation_id,
             document_type: self.document_type,
+            tags: self.tags.unwrap_or_default(),
+            metadata: self.metadata.map(Metadata::decode).unwrap_or_default(),
             recipients: self.recipients.iter().flatten().map(|text| read_address(text)).collect::<Result<_, _>>()?,
             copy_of: self.copy_of.map(read_id).transpose()?,
             copies,

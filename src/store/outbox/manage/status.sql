@@ -43,6 +43,8 @@ select
     message.document_type as "document_type?",
     cardinality(message.recipients) as "recipient_count!",
     case when history.row_index is null or history.row_index = 1 then message.recipients end as recipients,
+    case when history.row_index is null or history.row_index = 1 then message.tags end as tags,
+    case when history.row_index is null or history.row_index = 1 then message.metadata end as metadata,
     case when history.row_index is null or history.row_index = 1 then (
         select first_id
         from copy_link
@@ -74,7 +76,9 @@ select
     case when pending.hold and pending.unknown_since is not null then pending.provider end as "bound_to?"
 from unnest($1::uuid[], $5::text[]) with ordinality as wanted (id, known_version, row_index)
 cross join lateral (
-    select id, client, accepted_at, chain, correlation_id, document_type, recipients, idempotency_key
+    select
+        id, client, accepted_at, chain, correlation_id, document_type, recipients, idempotency_key, tags,
+        stored_metadata(metadata, size_bytes, content) as metadata
     from message
     where message.id = wanted.id
         and message.id >= $3
