@@ -57,7 +57,7 @@ check: postgres lint-tests
 	.ci/top-level
 	shellcheck $(filter-out %.binpb,$(wildcard .ci/*)) deploy/packages/build deploy/packages/debian/* \
 	  tests/deploy/production.sh deploy/examples/curl/send.sh
-	pyflakes3 deploy/examples/python/{send_http,receive_webhook}.py tests/released/harness tests/peers/sdks
+	pyflakes3 deploy/examples/python/{send_http,receive_webhook}.py tests/released/harness tests/peers/sdks tests/peers/resend_api
 	cargo fmt --check
 	.ci/sqlx --check
 	RUSTDOCFLAGS="--deny warnings" cargo doc --locked --no-deps --document-private-items

@@ -10,6 +10,7 @@ mod http;
 mod k6;
 mod manual;
 mod postfix;
+mod resend_api;
 mod submission;
 
 use std::{ffi::OsStr, path::PathBuf, process::Stdio};

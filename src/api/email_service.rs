@@ -3,11 +3,12 @@
 use std::{collections::HashSet, slice, sync::Arc};
 
 use futures_util::{StreamExt as _, stream::BoxStream};
+use http::Extensions;
 use prost::Message as _;
 use tonic::{Code, Request, Response, Status};
 
 use super::{
-    connect::ConnectCall,
+    connect::{ConnectCall, ResendCall},
     connections::connection::until_closing,
     context::{self, ApiContext, Reply, check_count, read_id, split_client},
     errors, idempotency_header,
@@ -19,9 +20,9 @@ use super::{
 use crate::{
     contract::{from_proto, to_proto},
     delivery,
-    intake::{self, Caller, Protocol, RefusedCall},
+    intake::{self, Caller, IntakeResult, Protocol, RefusedCall},
     message::MessageId,
-    policy::request::truncate_with_ellipsis,
+    policy::{EmailRequest, request::truncate_with_ellipsis},
     proto::{v1 as pb, v1::email_service_server::EmailService},
 };
 
@@ -47,7 +48,8 @@ impl EmailService for EmailApi {
         SendCall::of(&extensions).set_requests(slice::from_ref(&request), correlation_id_of(&caller));
         applied?;
         let size_bytes = request.encoded_len();
-        let mut answers = self.accept(caller?, vec![request], size_bytes).await?;
+        let requests = email_requests(vec![request], &extensions);
+        let mut answers = self.context.intake.accept(caller?, requests, size_bytes).await?;
         let answer = answers.pop().unwrap_or(Err(intake::Error::Panicked));
         Ok(Response::new(to_proto::intake_result(answer?)))
     }
@@ -73,7 +75,14 @@ impl EmailService for EmailApi {
         let caller = caller?;
         let client = caller.client.clone();
         let protocol = if extensions.get::<ConnectCall>().is_some() { Protocol::Http } else { Protocol::Grpc };
-        let answers = self.accept(caller, request.requests, size_bytes).await?;
+        let requests = email_requests(request.requests, &extensions);
+        let answers = if extensions.get::<ResendCall>().is_some_and(|call| call.is_strict) {
+            let answers = self.context.intake.accept_if_all_valid(caller, requests, size_bytes).await?;
+            check_strict_batch(&answers, &send_call)?;
+            answers
+        } else {
+            self.context.intake.accept(caller, requests, size_bytes).await?
+        };
         let mut response = pb::SendEmailBatchResponse::default();
         for (answer, email) in answers.into_iter().zip(send_call.take()) {
             let result = match answer.map_err(Status::from) {
@@ -151,17 +160,31 @@ impl EmailService for EmailApi {
     }
 }
 
-impl EmailApi {
-    /// Accepts emails, and returns the answer to each.
-    async fn accept(
-        &self,
-        caller: Caller,
-        requests: Vec<pb::SendEmailRequest>,
-        size_bytes: usize,
-    ) -> Result<Vec<intake::Answer>, Status> {
-        let requests = requests.into_iter().map(from_proto::email_request);
-        Ok(self.context.intake.accept(caller, requests, size_bytes).await?)
+/// Converts the requests of a call, and adds the faults that were found in their JSON.
+fn email_requests(
+    requests: Vec<pb::SendEmailRequest>,
+    extensions: &Extensions,
+) -> impl Iterator<Item = EmailRequest> + Send + use<> {
+    let mut unreadable = extensions.get().map(ResendCall::take_unreadable).unwrap_or_default().into_iter();
+    requests.into_iter().map(move |request| {
+        let mut request = from_proto::email_request(request);
+        request.unreadable.append(unreadable.next().unwrap_or_default());
+        request
+    })
+}
+
+/// Fails with the first error of a batch. Other emails can be stored if that error is a limit or a failure.
+fn check_strict_batch(answers: &[intake::Answer], send_call: &SendCall) -> Result<(), Status> {
+    let first_error = answers.iter().enumerate().find_map(|(index, answer)| Some((index, answer.as_ref().err()?)));
+    let Some((index, error)) = first_error else { return Ok(()) };
+    let mut accepted = 0;
+    for (index, answer) in answers.iter().enumerate() {
+        if matches!(answer, Ok(IntakeResult::New(_) | IntakeResult::Duplicate { .. })) {
+            send_call.set_accepted(index);
+            accepted += 1;
+        }
     }
+    Err(errors::batch_error(index, &Status::from(error.clone()), accepted))
 }
 
 fn correlation_id_of(caller: &Result<Caller, Status>) -> Option<&str> {

@@ -13,6 +13,7 @@ use crate::{
     intake,
     message::MessageId,
     operator::{self, ResendRefusal},
+    plural::counted,
     policy::Violations,
     proto::v1 as pb,
     refusal::{Refusal, reason},
@@ -242,6 +243,13 @@ pub(super) fn unknown_path() -> Status {
         .status("this version has no call at this path; a path is like /postrider.v1.EmailService/SendEmail")
 }
 
+pub(super) fn resend_route_not_supported(resource: &str) -> Status {
+    CALL_NOT_IMPLEMENTED.status(&format!(
+        "this route of /{resource} is not supported; of Resend's API, Postrider has POST /emails, POST /emails/batch, \
+         GET /emails/ID and POST /emails/ID/cancel"
+    ))
+}
+
 pub(super) fn method_not_allowed() -> Status {
     CALL_NOT_IMPLEMENTED.status(
         "a call is a POST to a path like /postrider.v1.EmailService/SendEmail; \
@@ -403,6 +411,16 @@ pub(super) fn batch_item_error(status: &Status) -> pb::BatchItemError {
         retry_delay: details.retry_info().and_then(|info| info.retry_delay?.try_into().ok()),
         message_id: details.resource_info().map(|info| info.resource_name.clone()).unwrap_or_default(),
     }
+}
+
+/// Makes the error of one email the error of its whole batch. `accepted` emails of the batch are stored nevertheless.
+pub(super) fn batch_error(index: usize, error: &Status, accepted: usize) -> Status {
+    let outcome = match accepted {
+        0 => String::new(),
+        _ => format!("; the batch has {} already", counted(accepted as u64, "accepted email", "accepted emails")),
+    };
+    let message = format!("emails[{index}]: {}{outcome}", error.message());
+    Status::with_details(error.code(), message, error.details().to_vec().into())
 }
 
 /// How long callers are asked to wait before they retry.

@@ -50,6 +50,13 @@ impl SendCall {
         self.set_requests(&requests, Some(&from_headers.correlation_id));
     }
 
+    /// Leaves an email out of the refusal of its call, because it was accepted.
+    pub(super) fn set_accepted(&self, index: usize) {
+        if let Some(email) = self.0.lock().get_mut(index) {
+            *email = None;
+        }
+    }
+
     /// Takes one entry for each email of the call. It is `None` for an email with `validate_only`, whose error is not a
     /// refusal.
     pub(super) fn take(&self) -> Vec<Option<EmailSummary>> {

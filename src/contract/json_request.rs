@@ -371,7 +371,7 @@ fn remove_nulls(value: &mut Value) -> bool {
 }
 
 /// Decodes base64 with or without line breaks and padding, in either alphabet (RFC 4648), also in a `data:` URL.
-fn decode_base64(text: &str) -> Option<Vec<u8>> {
+pub(super) fn decode_base64(text: &str) -> Option<Vec<u8>> {
     const ENGINE: GeneralPurpose = GeneralPurpose::new(
         &alphabet::STANDARD,
         GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),

@@ -5,4 +5,5 @@ pub(crate) mod email_summary;
 pub(crate) mod from_proto;
 pub(crate) mod json_request;
 pub(crate) mod json_text;
+pub(crate) mod resend_request;
 pub(crate) mod to_proto;

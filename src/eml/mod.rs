@@ -68,6 +68,11 @@ pub(crate) fn read(file: Vec<u8>) -> Result<Draft, EmlError> {
     panic::catch_unwind(|| parse(&source)).unwrap_or_else(|_| Err(Unreadable::Malformed.to_string())).map_err(EmlError)
 }
 
+/// Decodes the encoded words (RFC 2047) in the value of a header.
+pub(crate) fn decode_words(value: &str) -> String {
+    headers::Decoder::new(b"").text(value.as_bytes())
+}
+
 /// Whether an .eml file has the header that marks a sensitive email. A match in the body counts too.
 pub(crate) fn is_sensitive(file: Vec<u8>) -> bool {
     Source::new(file).is_ok_and(|source| header_end::has_sensitive_mark(&source.bytes))

@@ -180,6 +180,25 @@ impl Intake {
         Ok(self.answer_all(&client, requests, IdOrigin::Generated).await)
     }
 
+    /// Like [`Self::accept`], but stores nothing if a request is invalid or reuses an idempotency key. The answers are
+    /// then those of `validate_only`. A quota or a failure can still refuse some requests and not others.
+    pub(crate) async fn accept_if_all_valid(
+        &self,
+        caller: Caller,
+        requests: impl Iterator<Item = EmailRequest> + Send + 'static,
+        size_bytes: usize,
+    ) -> Result<Vec<Answer>, Error> {
+        let client = caller.client.clone();
+        let parser = self.parser_for_known_client(caller)?;
+        let requests = parse_requests(requests.map(move |request| parser.parse(request, None)), size_bytes).await?;
+        let trials = requests.iter().map(|request| ParsedRequest { validate_only: true, ..request.clone() }).collect();
+        let answers = self.answer_all(&client, trials, IdOrigin::Generated).await;
+        if answers.iter().any(Result::is_err) {
+            return Ok(answers);
+        }
+        Ok(self.answer_all(&client, requests, IdOrigin::Generated).await)
+    }
+
     /// Waits until all commits have finished, including those whose callers have disconnected.
     pub async fn finished(&self) {
         self.queue.finished().await;
@@ -359,6 +378,7 @@ impl ProblemSource for Intake {
 }
 
 /// A request after validation and routing.
+#[derive(Clone)]
 struct ParsedRequest {
     /// `None` if the request has no valid idempotency key.
     key: Option<IdempotencyKey>,

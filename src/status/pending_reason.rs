@@ -102,11 +102,14 @@ fn waiting_for_dispatcher(message: &MessageStatus, registry: &ProviderRegistry, 
     if reasons.is_empty() { "a free dispatcher".to_owned() } else { reasons.join("; ") }
 }
 
+/// How the text begins for a message that waits for its `send_at`.
+pub(crate) const SCHEDULED_TIME: &str = "its scheduled time";
+
 fn due_text(message: &MessageStatus, due: OffsetDateTime) -> String {
     let at = rfc3339::rounded_up(due);
     match message.status {
         _ if message.content_fault.is_some() => format!("the next try is at {at}"),
-        Status::NotYetSent if message.skipped.is_empty() => format!("its scheduled time, {at}"),
+        Status::NotYetSent if message.skipped.is_empty() => format!("{SCHEDULED_TIME}, {at}"),
         _ => format!("round {} at {at}", message.rounds + 1),
     }
 }

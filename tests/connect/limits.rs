@@ -49,7 +49,7 @@ async fn the_limit_of_a_request_applies_to_its_json() {
     assert_eq!(Socket::with(service.address, &endless).await.answer().await.error().2, "REQUEST_TOO_LARGE");
 }
 
-fn gzip(content: impl AsRef<[u8]>) -> Vec<u8> {
+pub(super) fn gzip(content: impl AsRef<[u8]>) -> Vec<u8> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
     encoder.write_all(content.as_ref()).unwrap();
     encoder.finish().unwrap()

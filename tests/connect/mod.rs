@@ -4,6 +4,7 @@ mod calls;
 mod errors;
 mod http1;
 mod limits;
+mod resend_api;
 
 use std::net::SocketAddr;
 

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use prost_reflect::MessageDescriptor;
 use tonic::{Status, body::Body};
 
-use super::{Codec, convert, json::JsonRequest};
+use super::{Codec, ResendCall, convert, json::JsonRequest};
 use crate::api::{
     errors,
     request_body::{Coding, Compressed, Limits, PREFIX_BYTES, one_frame, receive, with_length},
@@ -25,6 +25,8 @@ pub(super) struct Upload {
     pub(super) limits: Limits,
     /// `None` if the call sends no email.
     pub(super) send_call: Option<SendCall>,
+    /// `Some` if the JSON has the form of Resend's API.
+    pub(super) resend_call: Option<ResendCall>,
 }
 
 impl Upload {
@@ -40,13 +42,14 @@ impl Upload {
             Codec::Proto => self.read(PREFIX_BYTES).await?,
             Codec::Json => {
                 let send_call = self.send_call.take();
+                let resend_call = self.resend_call.take();
                 let json = self.read(0).await?;
                 let bytes = json.len();
                 // On a blocking thread, the conversion goes on after the call's deadline, and its memory must stay
                 // reserved until it ends.
                 let limits = limits.clone();
                 let conversion = move || {
-                    let request = JsonRequest::new(json, message)?.of_call(send_call);
+                    let request = JsonRequest::new(json, message, resend_call)?.of_call(send_call);
                     reserve_decoded(&limits, request.memory())?;
                     request.encode(vec![0; PREFIX_BYTES])
                 };

@@ -11,11 +11,12 @@ use serde_json::value::RawValue;
 use serde_path_to_error::{Path, Segment, Track};
 use tonic::Status;
 
+use super::ResendCall;
 use crate::{
     api::{context::check_count, errors, send_call::SendCall},
     contract::{
         json_request::{self, JsonError},
-        json_text,
+        json_text, resend_request,
     },
     policy::Violations,
     proto::v1 as pb,
@@ -41,21 +42,27 @@ pub(super) struct JsonRequest {
     message: MessageDescriptor,
     values: usize,
     send_call: Option<SendCall>,
+    resend_call: Option<ResendCall>,
 }
 
 impl JsonRequest {
-    /// Fails if the body is not UTF-8, or has too many values.
-    pub(super) fn new(body: Vec<u8>, message: MessageDescriptor) -> Result<Self, Status> {
+    /// Fails if the body is not UTF-8, or has too many values. With `resend_call`, the JSON has the form of Resend's API.
+    pub(super) fn new(
+        body: Vec<u8>,
+        message: MessageDescriptor,
+        resend_call: Option<ResendCall>,
+    ) -> Result<Self, Status> {
         let text = String::from_utf8(body).map_err(|error| {
             let position = error.utf8_error().valid_up_to() + 1;
             errors::invalid_field("request", format!("is not UTF-8 at byte {position}"))
         })?;
         let limit = if message.full_name() == SEND_EMAIL_BATCH { MAX_BATCH_VALUES } else { json_request::MAX_VALUES };
-        let values = json_text::count_values(text.as_bytes());
+        let count_values = if resend_call.is_some() { resend_request::count_values } else { json_text::count_values };
+        let values = count_values(text.as_bytes());
         if values > limit {
             return Err(errors::invalid_field("request", format!("has more than {limit} values")));
         }
-        Ok(Self { text, message, values, send_call: None })
+        Ok(Self { text, message, values, send_call: None, resend_call })
     }
 
     /// Names the call that is told which emails the request was about, if it cannot be decoded.
@@ -70,9 +77,15 @@ impl JsonRequest {
 
     /// Appends the request to the buffer, as protobuf. An empty text is an empty request, as it is in protobuf.
     pub(super) fn encode(self, buffer: Vec<u8>) -> Result<Vec<u8>, Status> {
-        let Self { text, message, send_call, .. } = self;
+        let Self { text, message, send_call, resend_call, .. } = self;
         let json = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&text);
         let json = if json.is_empty() { "{}" } else { json };
+        if let Some(call) = resend_call {
+            return Ok(match message.full_name() {
+                SEND_EMAIL_BATCH => encode(call.read_batch(json)?, text, buffer),
+                _ => encode(call.read_email(json)?, text, buffer),
+            });
+        }
         let describe = || {
             if let Some(call) = &send_call {
                 call.set_invalid_json(json.as_bytes());

@@ -2,12 +2,14 @@
 //! request.
 //!
 //! Each call is translated to gRPC and passes the same layers and services as a native gRPC call; its response is
-//! translated back. The methods come from the protobuf descriptors, so adding one needs no code here.
+//! translated back. The methods come from the protobuf descriptors, so adding one needs no code here. [`resend`] adds
+//! the routes of Resend's API to the same translation.
 
 mod body;
 mod body_drainer;
 mod descriptors;
 mod json;
+mod resend;
 mod response;
 
 use std::{
@@ -26,6 +28,7 @@ use prost_reflect::MethodDescriptor;
 use tonic::{Status, body::Body};
 use tower::Service;
 
+pub(super) use self::resend::{ResendCall, Route as ResendRoute};
 use self::{body::Upload, body_drainer::BodyDrainer};
 use super::{
     errors,
@@ -102,6 +105,15 @@ where
             return Either::Left(self.inner.call(request));
         }
         let request = self.translator.drainer.wrap(request);
+        if let Some(route) = ResendRoute::of(&request) {
+            let answer = route.to_grpc(request, &self.translator).map(|request| self.inner.call(request));
+            return Either::Right(Box::pin(async move {
+                match answer {
+                    Ok(answer) => Ok(resend::response::from_grpc(answer.await?, route).await),
+                    Err(refusal) => Ok(resend::response::error_response(&refusal)),
+                }
+            }));
+        }
         let call = match self.translator.check(&request) {
             Ok(call) => call,
             Err(rejection) => return Either::Right(Box::pin(ready(Ok(response::rejected(rejection))))),
@@ -126,12 +138,7 @@ impl Translator {
     /// Checks the HTTP method, the path and the headers. Authentication comes later, as for gRPC.
     fn check<B>(&self, request: &Request<B>) -> Result<Call, Rejection> {
         let headers = request.headers();
-        // Without configured clients there is no authentication, so any web page could make a visitor's browser call
-        // the API. Refuse requests with `Origin` then: browsers send `Origin` with every POST, even after DNS
-        // rebinding.
-        if headers.contains_key(ORIGIN) && self.clients.get().is_empty() {
-            return Err(errors::origin_not_allowed().into());
-        }
+        self.check_origin(headers)?;
         if request.method() != Method::POST {
             return Err(Rejection::Method);
         }
@@ -147,6 +154,15 @@ impl Translator {
             return Err(errors::invalid_field(PROTOCOL_VERSION_HEADER, "is not 1").into());
         }
         Ok(Call { method, codec, is_gzip, timeout_ms: timeout_ms(headers)? })
+    }
+
+    /// Without configured clients there is no authentication, so any web page could make a visitor's browser call the
+    /// API. Requests with `Origin` are refused then: browsers send `Origin` with every POST, even after DNS rebinding.
+    fn check_origin(&self, headers: &HeaderMap) -> Result<(), Status> {
+        if headers.contains_key(ORIGIN) && self.clients.get().is_empty() {
+            return Err(errors::origin_not_allowed());
+        }
+        Ok(())
     }
 
     /// Builds the gRPC request. Its body is read and converted lazily, when the service polls it.
@@ -170,7 +186,8 @@ impl Translator {
         parts.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
         parts.extensions.insert(ConnectCall);
         let send_call = parts.extensions.get().cloned();
-        let upload = Upload { body, length, is_gzip: call.is_gzip, limits, send_call };
+        let resend_call = parts.extensions.get().cloned();
+        let upload = Upload { body, length, is_gzip: call.is_gzip, limits, send_call, resend_call };
         Request::from_parts(parts, upload.into_grpc(call.method.input(), call.codec))
     }
 }

@@ -70,7 +70,7 @@ pub(super) fn rejected(rejection: Rejection) -> Response<Body> {
 }
 
 /// Reads the protobuf message of a unary response, and strips its gRPC prefix.
-async fn read_message(response: Response<Body>) -> Result<Bytes, Status> {
+pub(super) async fn read_message(response: Response<Body>) -> Result<Bytes, Status> {
     check_status(Status::from_header_map(response.headers()))?;
     let mut body = response.into_body();
     let mut pieces = Vec::new();
@@ -112,7 +112,7 @@ fn conversion_failed(message: &MessageDescriptor, error: String) -> Status {
     Status::from(operator::Error::Internal("the response could not be written as JSON".into()))
 }
 
-fn with_content(content: Bytes, media_type: &'static str) -> Response<Body> {
+pub(super) fn with_content(content: Bytes, media_type: &'static str) -> Response<Body> {
     let mut response = Response::new(Body::new(axum::body::Body::from(content)));
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(media_type));
     response
@@ -166,7 +166,7 @@ fn stream_error_response(status: &Status, codec: Codec) -> Response<Body> {
     with_content([&[END_OF_STREAM][..], &length, &json].concat().into(), codec.stream_media_type())
 }
 
-fn error_response(status: &Status) -> Response<Body> {
+pub(super) fn error_response(status: &Status) -> Response<Body> {
     let (_, http_status) = code_and_status(status.code());
     let mut json = serde_json::to_vec(&ErrorBody::from(status)).expect("details have only strings and valid durations");
     json.push(b'\n');

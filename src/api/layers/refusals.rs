@@ -12,7 +12,7 @@ use tower::Service;
 
 use super::span::is_server_error;
 use crate::{
-    api::{connections::peer::Peer, context::client_id, errors, send_call::SendCall},
+    api::{connect::ResendRoute, connections::peer::Peer, context::client_id, errors, send_call::SendCall},
     clients::{ClientDirectory, Credential},
     config::Reloadable,
     intake::{CallResults, Protocol, RefusalLog, RefusedCall},
@@ -51,7 +51,9 @@ where
     }
 
     fn call(&mut self, mut request: Request<B>) -> Self::Future {
-        if !SENDING_CALLS.contains(&request.uri().path()) {
+        let sends_email = SENDING_CALLS.contains(&request.uri().path())
+            || ResendRoute::of(&request).is_some_and(|route| route.sends_email());
+        if !sends_email {
             return Either::Left(self.inner.call(request));
         }
         let client = client_of(&request, &self.clients.get());

@@ -13,7 +13,7 @@ const IMPORT: &str = "postrider.v1.ImportSuppressionsRequest";
 
 /// The request as protobuf, or its violation as `field: description`.
 fn read(name: &str, json: impl Into<Vec<u8>>) -> Result<Vec<u8>, String> {
-    let request = JsonRequest::new(json.into(), descriptors::message(name).unwrap());
+    let request = JsonRequest::new(json.into(), descriptors::message(name).unwrap(), None);
     request.and_then(|request| request.encode(Vec::new())).map_err(|status| {
         let violation = &status.get_details_bad_request().unwrap().field_violations[0];
         format!("{}: {}", violation.field, violation.description)

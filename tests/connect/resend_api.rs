@@ -1,0 +1,259 @@
+//! The routes of Resend's API.
+
+use base64::{Engine as _, prelude::BASE64_STANDARD};
+use postrider::config::{ClientScope, KeyHash, Settings};
+use reqwest::{Method, RequestBuilder};
+use serde_json::{Value, json};
+
+use super::{KEY, admit, limits::gzip};
+use crate::support::{
+    caller::until,
+    json_caller::{JsonAnswer, JsonCaller},
+    service::{Service, service_with},
+};
+
+/// A service, and a caller with the key of the client `billing`, which may also inspect messages.
+struct Api {
+    service: Service,
+    caller: JsonCaller,
+}
+
+impl Api {
+    async fn start(change: impl FnOnce(&mut Settings)) -> Self {
+        let service = service_with(|settings| {
+            admit(settings).scopes.insert(ClientScope::Inspect);
+            change(settings);
+        })
+        .await;
+        Self { caller: JsonCaller::new(service.address), service }
+    }
+
+    fn anonymous(&self, method: Method, path: &str) -> RequestBuilder {
+        self.caller.client.request(method, format!("{}{path}", self.caller.url))
+    }
+
+    fn post(&self, path: &str, body: &Value) -> RequestBuilder {
+        self.anonymous(Method::POST, path).bearer_auth(KEY).json(body)
+    }
+
+    async fn send(&self, email: &Value) -> JsonAnswer {
+        JsonAnswer::to(self.post("/emails", email)).await
+    }
+
+    async fn batch(&self, emails: &Value, header: &str, value: &str) -> JsonAnswer {
+        JsonAnswer::to(self.post("/emails/batch", emails).header(header, value)).await
+    }
+
+    async fn call(&self, method: Method, path: &str) -> JsonAnswer {
+        JsonAnswer::to(self.anonymous(method, path).bearer_auth(KEY)).await
+    }
+
+    /// Sends an email, and returns it as it was stored.
+    async fn stored(&self, email: &Value) -> Value {
+        let id = json!({"messageId": self.send(email).await.ok()["id"]});
+        let request = self.caller.post("OperatorService/GetMessage").bearer_auth(KEY).json(&id);
+        JsonAnswer::to(request).await.ok()["request"]["email"].take()
+    }
+
+    async fn messages(&self) -> i64 {
+        self.service.database.count("message").await
+    }
+}
+
+/// A valid email with these further fields.
+fn email(fields: Value) -> Value {
+    let mut email = json!({"from": "shop@example.com", "to": "ada@example.net", "subject": "Invoice", "text": "Hello"});
+    email.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
+    email
+}
+
+#[track_caller]
+fn assert_error(answer: &JsonAnswer, status: u16, name: &str, text: &str) {
+    assert_eq!((answer.status, &answer.body["name"]), (status, &json!(name)), "{answer:?}");
+    assert_eq!(answer.body["statusCode"], status);
+    assert!(answer.body["message"].as_str().unwrap().contains(text), "{text}: {answer:?}");
+}
+
+#[tokio::test]
+async fn every_field_is_stored() {
+    let api = Api::start(|_| {}).await;
+    let fields = json!({
+        "from": "Shop (EU), Inc. <shop@example.com>",
+        "to": ["\"Lovelace, \\\"Ada\\\"\" <ada@example.net>", "=?utf-8?q?M=C3=BCller?= <m@example.net>"],
+        "cc": "<cc@example.net>", "bcc": ["bcc@example.net"], "reply_to": "help@example.com",
+        "html": "<img src=\"cid:logo\">", "headers": {"X-Order": "4711"}, "tags": [{"name": "order", "value": "4711"}],
+        "attachments": [
+            {"filename": "a.CSV", "content": "YSxi\nCg=="},
+            {"filename": "b.txt", "content": b"a,b\n", "content_type": "text/markdown", "path": null},
+            {"filename": "c.txt", "content": {"type": "Buffer", "data": b"a,b\n"}},
+            {"filename": "logo.gif", "content": BASE64_STANDARD.encode(b"GIF89a\x01\0\x01\0"), "content_id": "logo"},
+        ],
+        "template": null, "topic_id": "", "scheduled_at": null,
+    });
+    let stored = api.stored(&email(fields)).await;
+    for (pointer, expected) in [
+        ("/from/name", "Shop (EU), Inc."),
+        ("/to/0/name", "Lovelace, \"Ada\""),
+        ("/to/1/name", "Müller"),
+        ("/cc/0/address", "cc@example.net"),
+        ("/bcc/0/address", "bcc@example.net"),
+        ("/replyTo/0/address", "help@example.com"),
+        ("/subject", "Invoice"),
+        ("/text", "Hello"),
+        ("/html", "<img src=\"cid:logo\">"),
+        ("/headers/0/value", "4711"),
+        ("/metadata/order", "4711"),
+        ("/attachments/3/contentId", "logo"),
+    ] {
+        assert_eq!(stored.pointer(pointer), Some(&json!(expected)), "{pointer}");
+    }
+    for (index, media_type) in ["text/csv", "text/markdown", "text/plain"].into_iter().enumerate() {
+        let file = &stored["attachments"][index];
+        assert_eq!(file["content"], "YSxiCg==");
+        assert!(file["contentType"].as_str().unwrap().starts_with(media_type), "{file}");
+    }
+}
+
+#[tokio::test]
+async fn what_cannot_be_honored_is_refused_by_name_and_recorded() {
+    let api = Api::start(|_| {}).await;
+    let tag = json!({"name": "a", "value": "b"});
+    let long = "x".repeat(100_000);
+    let cases = [
+        (json!({"template": {"id": "welcome"}}), " template: is not supported"),
+        (json!({"topic_id": "news"}), " topic_id: is not supported"),
+        (json!({"attachments": [{"path": "http://127.0.0.1:1/a.pdf"}]}), " attachments[0].path: is not supported"),
+        (json!({"attachments": [{"filename": "a.txt", "content": [256]}]}), " attachments[0].content: is not base64"),
+        (json!({"attachments": [{"filename": "a.txt", "content": [long]}]}), " attachments[0].content: is not base64"),
+        (json!({"scheduled_at": "in 1 hour"}), " scheduled_at: is not a time"),
+        (json!({"scheduled_at": "2999-01-01T00:00:00Z"}), " scheduled_at: "),
+        (json!({"send_at": 1}), "has the unknown field \"send_at\""),
+        (json!({long.as_str(): 1}), "has the unknown field \"xxx"),
+        (json!({"cc": ["a@example.net", "nobody"]}), " cc[1]: has no"),
+        (json!({"cc": "a@example.net, B <b@example.net>"}), " cc: has several mailboxes"),
+        (json!({"cc": "\"A\" <a@example.net>, \"B\" <b@example.net>"}), " cc: has several mailboxes"),
+        (json!({"subject": 1}), " subject: is not a string"),
+        (json!({"headers": {"Message-ID": "<a@b>"}}), " headers: has \"Message-ID\""),
+        (json!({"tags": long}), " tags: is not a list"),
+        (json!({"tags": [tag, tag]}), " tags[1].name: is also"),
+        (json!({"tags": [{"name": "a", "value": "\n"}]}), " tags[\"a\"]: has a control"),
+    ];
+    for (fields, text) in &cases {
+        let answer = api.send(&email(fields.clone())).await;
+        assert_error(&answer, 422, "validation_error", text);
+        assert!(answer.body.to_string().len() < 1_000, "{text}");
+    }
+    let recorded = "refused_email where protocol = 'http' and client = 'billing' and recipients[1] = 'ada@example.net'";
+    until("the refusals are stored", async || api.service.database.count(recorded).await == cases.len() as i64).await;
+
+    let not_json = api.post("/emails", &Value::Null).body("{");
+    assert_error(&JsonAnswer::to(not_json).await, 422, "validation_error", "is not JSON");
+    for (method, path) in [(Method::POST, "/contacts"), (Method::GET, "/emails"), (Method::PATCH, "/emails/1")] {
+        assert_error(&api.call(method, path).await, 404, "not_found", "is not supported");
+    }
+    assert_eq!(api.messages().await, 0);
+}
+
+#[tokio::test]
+async fn a_strict_batch_stores_nothing_if_one_email_is_refused() {
+    let api = Api::start(|_| {}).await;
+    let (valid, other) = (email(json!({})), email(json!({"subject": "Other"})));
+    for invalid in [json!({"to": "nobody"}), json!({"template": {"id": "welcome"}})] {
+        let answer = api.batch(&json!([valid, email(invalid)]), "x-batch-validation", "strict").await;
+        assert_error(&answer, 422, "validation_error", "emails[1]: ");
+    }
+    assert_eq!(api.messages().await, 0);
+    until("all emails are recorded", async || api.service.database.count("refused_email").await == 4).await;
+
+    let first = api.batch(&json!([valid, other]), "idempotency-key", "k").await.ok();
+    assert_ne!(first["data"][0]["id"], first["data"][1]["id"]);
+    assert_eq!(api.batch(&json!([valid, other]), "idempotency-key", "k").await.ok(), first);
+    let changed = api.batch(&json!([valid, valid, valid]), "idempotency-key", "k").await;
+    assert_error(&changed, 409, "invalid_idempotent_request", "emails[1]: the Idempotency-Key was used");
+    assert_eq!(api.messages().await, 2);
+}
+
+#[tokio::test]
+async fn a_permissive_batch_stores_its_valid_emails() {
+    let api = Api::start(|_| {}).await;
+    let emails = json!([email(json!({"topic_id": "news"})), email(json!({})), 7]);
+    assert_error(&api.batch(&emails, "x-batch-validation", "lax").await, 422, "validation_error", "x-batch-validation");
+    let answer = api.batch(&emails, "x-batch-validation", "permissive").await.ok();
+    assert_eq!(answer["data"].as_array().unwrap().len(), 1);
+    assert_eq!([&answer["errors"][0]["index"], &answer["errors"][1]["index"]], [0, 2]);
+    assert_eq!(api.messages().await, 1);
+}
+
+#[tokio::test]
+async fn a_quota_that_ends_within_a_batch_says_how_many_were_accepted() {
+    let api = Api::start(|settings| admit(settings).messages_per_day = Some(2)).await;
+    let answer = api.batch(&json!(vec![email(json!({})); 3]), "idempotency-key", "k").await;
+    assert_error(&answer, 429, "daily_quota_exceeded", "the batch has 2 accepted emails already");
+    assert!(answer.headers.contains_key("retry-after"));
+    assert_eq!(api.messages().await, 2);
+    until("one email is recorded", async || api.service.database.count("refused_email").await == 1).await;
+}
+
+#[tokio::test]
+async fn a_client_reads_and_cancels_only_its_own_emails_within_its_scopes() {
+    let api = Api::start(|settings| {
+        for (name, scope) in [("sender", ClientScope::Send), ("reader", ClientScope::Read)] {
+            let client = settings.clients.entry(name.to_owned()).or_default();
+            (client.keys, client.scopes) = (vec![KeyHash::from_key(name.as_bytes())], [scope].into());
+        }
+    })
+    .await;
+    let tomorrow = time::OffsetDateTime::now_utc().date().next_day().unwrap();
+    let (at, tags) = (format!("{tomorrow}T12:00:00Z"), json!([{"name": "order", "value": "4711"}]));
+    let id = api.send(&email(json!({"scheduled_at": at, "tags": tags}))).await.ok()["id"].take();
+    let path = format!("/emails/{}", id.as_str().unwrap());
+    let cancel = format!("{path}/cancel");
+
+    for (key, method, path, status, name) in [
+        ("sender", Method::GET, path.as_str(), 401, "restricted_api_key"),
+        ("sender", Method::POST, cancel.as_str(), 404, "not_found"),
+        ("reader", Method::GET, path.as_str(), 404, "not_found"),
+        ("reader", Method::POST, "/emails", 401, "restricted_api_key"),
+        ("unknown", Method::POST, "/emails/batch", 403, "invalid_api_key"),
+        (KEY, Method::GET, "/emails/1", 422, "validation_error"),
+    ] {
+        let request = api.anonymous(method, path).bearer_auth(key).json(&json!({}));
+        assert_error(&JsonAnswer::to(request).await, status, name, "");
+    }
+    assert_error(&JsonAnswer::to(api.anonymous(Method::GET, &path)).await, 401, "missing_api_key", "");
+
+    let shown = api.call(Method::GET, &path).await.ok();
+    assert_eq!((&shown["id"], &shown["tags"], &shown["to"]), (&id, &tags, &json!(["ada@example.net"])));
+    assert_eq!([&shown["last_event"], &shown["scheduled_at"], &shown["subject"]], ["scheduled", at.as_str(), ""]);
+    assert_eq!(shown["text"], Value::Null);
+    assert_eq!(api.call(Method::POST, &cancel).await.ok(), json!({"object": "email", "id": id}));
+    assert_eq!(api.call(Method::GET, &path).await.ok()["last_event"], "canceled");
+}
+
+#[tokio::test]
+async fn a_server_without_clients_refuses_web_pages() {
+    let api = Api::start(|settings| settings.clients.clear()).await;
+    let from_page = api.post("/emails", &email(json!({}))).header("origin", "http://127.0.0.1");
+    assert_error(&JsonAnswer::to(from_page).await, 403, "validation_error", "origin");
+    api.send(&email(json!({}))).await.ok();
+}
+
+#[tokio::test]
+async fn bytes_count_toward_the_size_limit_and_other_values_toward_the_memory_limit() {
+    let api = Api::start(|settings| {
+        settings.server.max_request_bytes = 256 * 1024;
+        settings.server.max_inflight_bytes = 512 * 1024;
+    })
+    .await;
+    let with_bytes = |count| email(json!({"attachments": [{"filename": "a.txt", "content": vec![b'a'; count]}]}));
+    let compressed = |email: Value| {
+        JsonAnswer::to(api.post("/emails", &email).header("content-encoding", "gzip").body(gzip(email.to_string())))
+    };
+    api.send(&with_bytes(80_000)).await.ok();
+    compressed(with_bytes(80_000)).await.ok();
+    assert_error(&api.send(&with_bytes(90_000)).await, 422, "validation_error", "limit of 262144 bytes");
+    assert_error(&compressed(with_bytes(90_000)).await, 422, "validation_error", "limit of 262144 bytes");
+    assert_error(&api.send(&email(json!({"cc": vec![0; 10_000]}))).await, 422, "validation_error", "more memory");
+    assert_error(&api.send(&email(json!({"cc": vec![0; 60_000]}))).await, 422, "validation_error", "50000 values");
+    assert_eq!(api.messages().await, 2);
+}

@@ -1,0 +1,68 @@
+//! Resend's official SDKs and Django's Anymail, unchanged, with only the URL and the key set.
+
+use base64::{Engine as _, prelude::BASE64_STANDARD};
+use postrider::config::KeyHash;
+use serde_json::{Value, json};
+use tokio::process::Command;
+
+use super::{foreign, gateway, python};
+use crate::support::{
+    caller::PATIENCE,
+    installed::{installed, repository},
+    program::{Program, run},
+};
+
+const KEY: &str = "the-key-of-the-shop";
+
+/// Runs a client that sends an invoice and a batch of two, and retries both. `url_variable` names the variable for its
+/// base URL, and `stored` is the number of messages that it creates. Returns the invoice as the provider got it.
+async fn check(mut client: Command, url_variable: &str, stored: i64) -> Value {
+    let (sink, provider) = gateway().await;
+    let hash = KeyHash::from_key(KEY.as_bytes());
+    let program = Program::serve(&format!("[clients.shop]\nkeys = [\"{hash}\"]\n{provider}")).await;
+    client.env(url_variable, &program.address).env("RESEND_API_KEY", KEY).env("no_proxy", "*");
+    run(client).await.expect_success();
+
+    assert_eq!(program.database().count("message").await, stored);
+    let inbox = sink.inbox();
+    inbox.wait_until(|inbox| inbox.count() == 3, PATIENCE).await.expect("three emails arrive");
+    let mail = &inbox.by_recipient("ada@example.org")[0];
+    let invoice: Value = serde_json::from_slice(mail.content.bytes().expect("it is kept")).expect("JSON");
+    assert_eq!(invoice["from"]["name"], "Müller, Shop");
+    let pdf = [b"%PDF-1.7\n", &[0xfb; 200_000][..]].concat();
+    assert!(invoice["attachments"][0]["content"] == BASE64_STANDARD.encode(pdf));
+    assert_eq!(invoice["attachments"][1]["content_id"], "logo");
+    program.stop().await;
+    invoice
+}
+
+fn python_client(script: &str) -> Command {
+    let mut client = python(script);
+    client.env("PYTHONPATH", installed("target/peers/pip-resend"));
+    client
+}
+
+#[tokio::test]
+#[ignore = "needs node"]
+async fn the_sdk_for_node_sends_a_react_email_template() {
+    let mut client = foreign("node");
+    client.arg(repository("tests/peers/resend_api/sdk.js"));
+    client.env("NODE_PATH", installed("target/peers/npm-resend/node_modules"));
+    let invoice = check(client, "RESEND_BASE_URL", 4).await;
+    assert!(invoice["html"].as_str().unwrap().contains("Pay invoice 4711"), "{}", invoice["html"]);
+    assert_eq!(invoice["metadata"], json!({"order": "4711"}));
+}
+
+#[tokio::test]
+#[ignore = "needs python"]
+async fn the_sdk_for_python_sends_a_list_of_bytes() {
+    let invoice = check(python_client("resend_api/sdk.py"), "RESEND_API_URL", 4).await;
+    assert_eq!(invoice["metadata"], json!({"order": "4711"}));
+}
+
+#[tokio::test]
+#[ignore = "needs python"]
+async fn anymail_sends_from_django() {
+    let invoice = check(python_client("resend_api/django_app.py"), "RESEND_API_URL", 3).await;
+    assert!(invoice["headers"].to_string().contains("X-Metadata"), "{}", invoice["headers"]);
+}
