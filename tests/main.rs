@@ -40,6 +40,7 @@ mod reload;
 mod resend;
 mod routing;
 mod sandbox;
+mod search;
 mod sensitive;
 mod simulation;
 mod smtp;

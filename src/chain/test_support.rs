@@ -414,7 +414,7 @@ pub(super) fn message(recipients: u16) -> Message {
 /// A MIME email to one recipient, with an original in ASCII.
 pub(super) fn mime_message(mime: &'static [u8]) -> Message {
     let (mime, requirement) = (Bytes::from_static(mime), Requirement::SevenBit);
-    let original = Original { mime, requirement, mail_from: None, other_addresses: Vec::new() };
+    let original = Original { mime, requirement, mail_from: None, other_addresses: Vec::new(), filenames: Vec::new() };
     let mut message = message(1);
     (message.email.text, message.email.origin) = (None, Origin::Mime(Box::new(original)));
     message

@@ -19,6 +19,7 @@ use super::{
 use crate::{
     delivery::text_after_code,
     proto::v1::{DeliveryEventKind, ListMessagesRequest, MessageSummary},
+    wording::SEARCHED_FIELDS,
 };
 
 const MAX_PAGE_SIZE: usize = 1_000;
@@ -31,8 +32,9 @@ const HEADERS: [&str; 12] = [
 
 const DELIVERY_KIND_PREFIX: &str = "DELIVERY_EVENT_KIND_";
 
-/// The fields that a search covers, as told to the user when nothing is found.
-const SEARCHED_FIELDS: &str = "subjects, recipients' addresses and names, tags, document types, keys and IDs";
+/// For this long, a search holds back its partial matches, so that better ones on later pages are printed first.
+/// It is the default of `--search-time`.
+const RANKING_TIME: Duration = Duration::from_secs(5);
 
 /// The maximum width of a subject in the table, in characters.
 pub(super) const SUBJECT_WIDTH: usize = 60;
@@ -53,9 +55,10 @@ Examples:
   postrider list --delivery bounced --since 1h
   postrider list --delivery blocked --recipient-domain outlook.com")]
 pub(super) struct List {
-    /// Words of the subject or a recipient; or a key or an ID.
+    /// Words of the subject, a recipient, a key, the metadata or a file name; or an ID.
     ///
-    /// Letter case does not matter. Messages with that whole address, key or ID come first.
+    /// Letter case and accents do not matter. Messages with that whole address, key or ID come first, then those with
+    /// whole words.
     #[arg(long, value_name = "TEXT", value_parser = not_blank)]
     search: Option<String>,
     /// How long to look for partial matches of --search.
@@ -97,6 +100,7 @@ impl List {
         let mut table = Table::new(HEADERS);
         let mut remaining = self.limit;
         let mut shows_progress = false;
+        let mut found: Vec<MessageSummary> = Vec::new();
         let started_at = Instant::now();
 
         // A page may be short or empty although others follow.
@@ -111,11 +115,17 @@ impl List {
             remaining = remaining.saturating_sub(page.messages.len());
             request.page_token = page.next_page_token;
             let is_last = request.page_token.is_empty();
+            found.extend(page.messages);
+            let may_find_better = !is_last && remaining > 0 && found.iter().any(|message| message.partial_match);
+            if may_find_better && started_at.elapsed() < RANKING_TIME.min(self.search_time) {
+                continue;
+            }
+            found.sort_by_key(|message| message.partial_match);
 
             // Do not print an empty page unless it is the last. The header row must wait for the first messages,
             // because they determine the column widths.
-            let is_pipe_closed =
-                (is_last || !page.messages.is_empty()) && self.print(&mut table, &page.messages)?.is_break();
+            let is_pipe_closed = (is_last || !found.is_empty()) && self.print(&mut table, &found)?.is_break();
+            found.clear();
             let has_found_nothing = remaining == self.limit;
             if is_last && has_found_nothing {
                 self.note_empty_search(page.searched_since)?;
@@ -191,6 +201,7 @@ fn resume_time(searched_back_to: Option<prost_types::Timestamp>) -> String {
 }
 
 fn summary_json(message: &MessageSummary) -> Value {
+    let matched_recipient = message.matched_recipient.as_ref();
     json!({
         "message_id": message.message_id,
         "client": message.client,
@@ -210,6 +221,9 @@ fn summary_json(message: &MessageSummary) -> Value {
         "delivery": Some(delivery_name(message)).filter(|kind| *kind != "-"),
         "delivery_event": message.delivery_event.as_ref().map(delivery_json),
         "has_copy": message.has_copy,
+        "partial_match": message.partial_match,
+        "matched_recipient": matched_recipient.map(|to| json!({"address": to.address, "name": to.name})),
+        "matched_value": or_null(message.matched_value.clone()),
     })
 }
 
@@ -247,10 +261,16 @@ fn summary_row(message: &MessageSummary) -> [String; 12] {
     ]
 }
 
-/// The DETAIL column: whether the message was resent, and why it bounced or is delayed.
+/// The DETAIL column: what matched a search, whether the message was resent, and why it bounced or is delayed.
 fn detail_cell(message: &MessageSummary) -> String {
     let is_bounced_or_delayed = matches!(message.delivery(), DeliveryEventKind::Bounced | DeliveryEventKind::Delayed);
     let mut parts = Vec::new();
+    if let Some(recipient) = &message.matched_recipient {
+        parts.push(format!("{} <{}>", one_line(&recipient.name, SUBJECT_WIDTH), recipient.address));
+    }
+    if !message.matched_value.is_empty() {
+        parts.push(one_line(&message.matched_value, REPLY_WIDTH));
+    }
     if message.has_copy {
         parts.push("sent again".to_owned());
     }

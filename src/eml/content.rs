@@ -24,7 +24,7 @@ use crate::{
 const MAX_ESCAPED_BYTES: usize = 1024 * 1024;
 
 /// The longest file name in bytes, as in most file systems.
-const MAX_FILENAME_BYTES: usize = 255;
+pub(super) const MAX_FILENAME_BYTES: usize = 255;
 
 /// The bodies and attachments of an email, as a mail client shows them.
 pub(super) struct DecodedContent {

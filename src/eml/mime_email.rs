@@ -17,6 +17,7 @@ use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc2822};
 
 use super::{
     addresses::{Entry, entries, repair_lists},
+    content::MAX_FILENAME_BYTES,
     fields::{Field, HeaderSection, with_crlf},
     header_end::{self, read_header_section},
     headers::Decoder,
@@ -149,7 +150,9 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
     let header_bytes = header_section::find(&mime).len();
     let requirement = if has_only_addresses { requirement(&mime, header_bytes) } else { Requirement::Conversion };
     let (mail_from, other_addresses) = (mail_from.ok(), other_addresses(&section, &email));
-    email.origin = Origin::Mime(Box::new(Original { mime, requirement, mail_from, other_addresses }));
+    let filenames = parts.iter().filter_map(|part| part.filenames.first());
+    let filenames = filenames.map(|name| name[..name.floor_char_boundary(MAX_FILENAME_BYTES)].to_owned()).collect();
+    email.origin = Origin::Mime(Box::new(Original { mime, requirement, mail_from, other_addresses, filenames }));
     let has_id_and_date = has_value(&section, "Message-ID") && has_value(&section, "Date");
     Ok(MimeDraft { email, request: options, senders: other_senders(&section), parts, has_id_and_date })
 }

@@ -215,6 +215,7 @@ impl Email {
         let Self { from, to, cc, bcc, reply_to, subject, tags, document_type, mut origin, .. } = self;
         if let Origin::Mime(original) = &mut origin {
             original.mime = Bytes::from_static(b"\r\n");
+            original.filenames.clear();
         }
         Self { cc, bcc, reply_to, subject, tags, document_type, origin, ..Self::new(from, to) }
     }

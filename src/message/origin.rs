@@ -69,6 +69,8 @@ pub struct Original {
     /// messages of an address searches these addresses too. The policy refuses an email with more than
     /// [`MAX_OTHER_ADDRESSES`](crate::policy::MAX_OTHER_ADDRESSES).
     pub other_addresses: Vec<EmailAddress>,
+    /// The file names of its attachments, for searches. A stored original may lack some or all of them.
+    pub filenames: Vec<String>,
 }
 
 /// The MIME support that a provider needs to send an original unchanged. Each level includes the earlier levels.

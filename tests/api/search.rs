@@ -132,7 +132,7 @@ async fn one_text_finds_addresses_subjects_keys_and_ids_with_and_without_indexes
         ("Order/Seven", &[first]),
         ("order/SEVEN", &[first]),
         ("KEY-8", &[second]),
-        ("Order/S", &[]),
+        ("Order/S", &[first]),
         ("checkout-77", &[first]),
         ("ABababababababababababababababab", &[third]),
         ("invoice", &[first]),

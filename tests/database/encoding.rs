@@ -1,7 +1,7 @@
 //! An outbox in a database that is not UTF-8.
 
 use postrider::{
-    proto::v1::{SendEmailRequest, Status},
+    proto::v1::{ListMessagesRequest, SendEmailRequest, Status, operator_service_client::OperatorServiceClient},
     sandbox::postgres::Postgres,
 };
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
@@ -40,6 +40,15 @@ async fn each_is_sent_once(url: &str, stored: &str) -> Process {
     process
 }
 
+async fn finds_every_spelling(process: &Process) {
+    let id = process.send(SendEmailRequest { idempotency_key: "Müller-7".into(), ..email_to("jm@example.net") }).await;
+    for text in ["MÜLLER", "Mueller 7", "muller"] {
+        let request = ListMessagesRequest { search: text.into(), ..Default::default() };
+        let page = OperatorServiceClient::new(process.channel()).list_messages(request).await.unwrap().into_inner();
+        assert_eq!(page.messages[0].message_id, id, "{text}");
+    }
+}
+
 #[tokio::test]
 #[ignore = "slow"]
 async fn no_outbox_is_created_in_an_encoding_that_lacks_characters() {
@@ -48,7 +57,9 @@ async fn no_outbox_is_created_in_an_encoding_that_lacks_characters() {
         let error = connect(&database_in(&server, encoding).await).await.err().unwrap();
         assert!(error.contains(&format!("its encoding is {encoding}")) && error.contains("'UTF8'"), "{error}");
     }
-    each_is_sent_once(&database_in(&server, "SQL_ASCII").await, "принято").await.finish().await;
+    let process = each_is_sent_once(&database_in(&server, "SQL_ASCII").await, "принято").await;
+    finds_every_spelling(&process).await;
+    process.finish().await;
 }
 
 #[tokio::test]
@@ -64,5 +75,6 @@ async fn an_outbox_that_exists_in_such_an_encoding_sends_each_email_once() {
     let cyrillic = SendEmailRequest { idempotency_key: "заказ".to_owned(), ..email_to("ada@example.net") };
     let refusal = process.try_send(cyrillic).await.unwrap_err();
     assert!(refusal.message().contains("the database's encoding"), "{refusal:?}");
+    finds_every_spelling(&process).await;
     process.finish().await;
 }

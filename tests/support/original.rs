@@ -77,6 +77,7 @@ pub fn message_of(mime: &[u8], requirement: Requirement) -> Message {
         requirement,
         mail_from: EmailAddress::parse(MAIL_FROM).ok(),
         other_addresses: vec![EmailAddress::parse(STRANGER).unwrap()],
+        filenames: Vec::new(),
     }));
     message
 }

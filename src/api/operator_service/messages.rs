@@ -31,6 +31,7 @@ pub(super) fn skipped(message: NotRetryable) -> pb::SkippedMessage {
 pub(super) fn summary(message: Summary) -> pb::MessageSummary {
     let is_pending = message.status.is_some_and(delivery::Status::is_queued);
     let delivery = message.delivery.as_ref().map(|event| to_proto::delivery_kind(event.kind));
+    let matched = message.matched;
     pb::MessageSummary {
         message_id: message.id.to_string(),
         client: message.client.as_str().to_owned(),
@@ -50,6 +51,9 @@ pub(super) fn summary(message: Summary) -> pb::MessageSummary {
         delivery: delivery.unwrap_or_default().into(),
         delivery_event: message.delivery.map(to_proto::delivery_event),
         has_copy: message.has_copy,
+        partial_match: matched.is_partial,
+        matched_recipient: matched.address.zip(matched.name).map(|(address, name)| pb::Mailbox { address, name }),
+        matched_value: matched.value.unwrap_or_default(),
     }
 }
 
@@ -215,7 +219,7 @@ fn read_cause(value: i32) -> Option<EventCause> {
 }
 
 /// The first byte of a page token encodes the [`Phase`] in which the list continues. A search first lists its exact
-/// matches, and then the remaining, partial ones. A list without a search has only the second phase.
+/// matches, and then the remaining ones. A list without a search has only the second phase.
 const PHASE_REMAINING: u8 = 1;
 const PHASE_EXACT: u8 = 2;
 

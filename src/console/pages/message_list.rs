@@ -14,6 +14,7 @@ use crate::{
     console::{error::PageError, format, forms, parameters::link, request::PageContext, session::Access},
     delivery::{DeliveryEventKind, OutcomeClass, Status},
     store::{ListQuery, PageCursor, SearchText, Summary},
+    wording::SEARCHED_FIELDS,
 };
 
 /// After this time, no further query for matches is started. The aim is a page within 2 s, which leaves 0.8 s for the
@@ -53,9 +54,10 @@ impl MessageList {
             has_exact_matches |= part.has_exact_matches;
             // A search returns its exact matches first, and sets `searched_back_to` only after the last of them. If
             // there were exact matches, stop as soon as all of them are found. The user can continue the search for
-            // partial matches.
+            // other matches.
             let is_answered = has_exact_matches && list.searched_back_to.is_some();
             if !list.is_incomplete() || is_answered || started_at.elapsed() > SEARCH_TIME_LIMIT {
+                list.messages.sort_by_key(|message| message.matched.is_partial);
                 return Ok(list);
             }
         }
@@ -117,9 +119,10 @@ impl MessageList {
                 " matches “" (search.as_str()) "”" @if self.has_next_page() { " so far" } "."
             }
             p {
-                "Searched subjects, recipients' addresses and names, tags, document types, keys and IDs"
+                "Searched " (SEARCHED_FIELDS)
                 @if let Some(since) = self.searched_since { ", back to " (format::time(since)) }
-                ". Senders and bodies are not searched. Finished messages are kept for " (retention) "."
+                ". Senders and bodies are not searched, nor the metadata and file names of sensitive emails. "
+                "Finished messages are kept for " (retention) "."
             }
         }
     }
@@ -133,7 +136,7 @@ impl MessageList {
                     @if context.may(Access::Inspect) { th { "Subject" } th { "To" } } @else { th { "Message" } }
                     th { "Client" } th { "Accepted" } th { "Last answer" }
                 } }
-                tbody { @for message in &self.messages { (row(context, message, rows, self.search.as_ref())) } }
+                tbody { @for message in &self.messages { (row(context, message, rows)) } }
             }
         }
     }
@@ -163,7 +166,7 @@ fn is_unfinished(message: &Summary) -> bool {
     message.status.is_some_and(|status| !status.is_finished())
 }
 
-fn row(context: &PageContext, message: &Summary, rows: Rows, search: Option<&SearchText>) -> Markup {
+fn row(context: &PageContext, message: &Summary, rows: Rows) -> Markup {
     let id = message.id.to_string();
     let due_later = message.due_at.filter(|due| *due > context.now && message.status != Some(Status::InProcess));
     html! {
@@ -180,8 +183,11 @@ fn row(context: &PageContext, message: &Summary, rows: Rows, search: Option<&Sea
                 @if message.has_copy { " " small { "Sent again" } }
             }
             @if context.may(Access::Inspect) {
-                td data-label="Subject" { (subject(&id, message.subject.as_deref())) }
-                td data-label="To" { (recipients(context, message, search)) }
+                td data-label="Subject" {
+                    (subject(&id, message.subject.as_deref()))
+                    @if let Some(value) = &message.matched.value { " " small.reply { (value) } }
+                }
+                td data-label="To" { (recipients(context, message)) }
             } @else {
                 td data-label="Message" { (format::message_link(&id)) }
             }
@@ -211,17 +217,19 @@ fn subject(id: &str, subject: Option<&str>) -> Markup {
 
 /// Shows one recipient and counts the rest. The order of preference is: the recipient that was searched for, the
 /// recipient whose delivery state is shown, a recipient at the filtered domain, and the first recipient.
-fn recipients(context: &PageContext, message: &Summary, search: Option<&SearchText>) -> Markup {
+fn recipients(context: &PageContext, message: &Summary) -> Markup {
     let recipients = &message.recipients;
     let with_event = message.delivery.as_ref().and_then(|event| recipients.get(event.find_recipient(recipients)?));
     let shown = find_by_parameter(context, "address", recipients)
         .or_else(|| find_by_parameter(context, "recipient", recipients))
-        .or_else(|| search?.find_address(recipients))
+        .or(message.matched.address.as_ref())
         .or(with_event)
         .or_else(|| find_by_parameter(context, "recipient_domain", recipients))
         .or(recipients.first());
+    let name = message.matched.name.as_ref().filter(|_| shown == message.matched.address.as_ref());
     html! {
         @if let Some(shown) = shown {
+            @if let Some(name) = name { bdi { (name) } " " }
             (address_link::link_to(shown))
             @if recipients.len() > 1 { " " small { "and " (recipients.len() - 1) " more" } }
         }

@@ -12,6 +12,7 @@
 --  $7      case-folded words, all of which must be found
 --  $8      the maximum number of rows
 --  $9      the maximum number of rows for each client and reason
+--  $10     the loose spelling of each word of $7, which may be found in its place
 with matching as (
     select id, row_number() over (partition by client, reason order by id desc) as position
     from refused_email
@@ -21,7 +22,12 @@ with matching as (
         and ($4::timestamptz is null or refused_at < $4)
         and ($5::text is null or exists (select from unnest(recipients) as recipient where recipient ~ $5))
         and ($6::text is null or correlation_id = $6)
-        and not exists (select from unnest($7::text[]) as word where strpos(search_text, word) = 0)
+        and not exists (
+            select
+            from unnest($7::text[], $10::text[]) as word (exact, loose)
+            where strpos(search_text, word.exact) = 0
+                and strpos(search_text, word.loose) = 0
+        )
 ),
 page as (
     select id

@@ -161,7 +161,7 @@ impl RefusedEmails {
         limit_per_group: usize,
     ) -> Result<Vec<RefusedEmail>, StoreError> {
         let recipient = filter.recipient.as_deref().map(|address| AddressPattern::new(address).exact());
-        let words = search.as_ref().map(SearchText::folded_words).unwrap_or_default();
+        let (words, loose_words) = search.as_ref().map(SearchText::folded_words).unwrap_or_default();
         let statement = || {
             sqlx::query_file_as!(
                 RefusedEmail,
@@ -174,7 +174,8 @@ impl RefusedEmails {
                 filter.correlation_id.as_deref(),
                 &words,
                 i64::try_from(limit).unwrap_or(i64::MAX),
-                i64::try_from(limit_per_group).unwrap_or(i64::MAX)
+                i64::try_from(limit_per_group).unwrap_or(i64::MAX),
+                &loose_words
             )
             .fetch_all(&self.database.general_pool)
         };

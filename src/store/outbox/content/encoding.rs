@@ -23,6 +23,9 @@ const HTML_KEY: u8 = 8 << 3 | 2;
 /// the head ends. SQL statements read it from these bytes.
 const HEAD_LENGTH_FIELD: [u8; 6] = [14 << 3 | 2, 4, 0, 0, 0, 0];
 
+/// How many file names the head keeps for searches. The limit keeps the head short enough to be packed.
+const MAX_HEAD_FILENAMES: usize = 50;
+
 /// Encoded content that is neither compressed nor uploaded.
 pub(crate) struct PlainContent {
     pub(in crate::store::outbox) kind: ContentKind,
@@ -98,9 +101,12 @@ pub(super) fn encode(email: &Email, flags: stored::Content) -> PlainContent {
     PlainContent { kind, bytes, head: start..start + head_bytes }
 }
 
-/// Builds the head: all addresses, and everything else that [`Email::without_body`] keeps.
+/// Builds the head: all addresses, everything else that [`Email::without_body`] keeps, and the file names.
 fn head_of(email: &Email, flags: stored::Content) -> stored::Content {
+    let in_original = email.original().into_iter().flat_map(|original| &original.filenames);
+    let filenames = email.attachments.iter().map(|attachment| &attachment.filename).chain(in_original);
     let head = stored::Content {
+        filenames: if flags.sensitive { Vec::new() } else { filenames.take(MAX_HEAD_FILENAMES).cloned().collect() },
         from: Some(from_mailbox(&email.from)),
         to: from_mailboxes(&email.to),
         cc: from_mailboxes(&email.cc),
@@ -174,6 +180,7 @@ fn take_origin(content: &mut stored::Content) -> Result<Origin, StoreError> {
     Ok(Origin::Mime(Box::new(Original {
         requirement: into_requirement(content.requirement())?,
         mime: std::mem::take(&mut content.original),
+        filenames: std::mem::take(&mut content.filenames),
         mail_from: content.mail_from.take().map(into_address).transpose()?,
         other_addresses: content.other_addresses.drain(..).map(into_address).collect::<Result<_, _>>()?,
     })))

@@ -32,7 +32,13 @@ async fn read(content: &RowContent, reader: Reader) -> Result<Message, StoreErro
 fn packed_emails() -> [(Email, RowContent); 2] {
     let text = "Ihre Bestellung ist unterwegs. ".repeat(200);
     let (requirement, other_addresses) = (Requirement::SevenBit, vec![mailbox(None, "other@example.org").address]);
-    let original = Original { mime: text.clone().into(), requirement, mail_from: None, other_addresses };
+    let original = Original {
+        mime: text.clone().into(),
+        requirement,
+        mail_from: None,
+        other_addresses,
+        filenames: vec!["a.pdf".into()],
+    };
     let mime_email = Email { origin: Origin::Mime(original.into()), ..email().without_body() };
     [Email { html: Some(text), ..email() }, mime_email].map(|email| {
         let content = encoding::encode(&email, stored::Content::default()).compressed();
@@ -87,6 +93,7 @@ fn a_mime_email_is_read_back_and_says_where_its_original_begins() {
             requirement,
             mail_from: Some(mailbox(None, "bounces@example.com").address),
             other_addresses: vec![mailbox(None, "other@example.org").address; 20],
+            filenames: vec!["счёт.pdf".into()],
         };
         let (origin, attachments, headers) = (Origin::Mime(original.clone().into()), Vec::new(), Vec::new());
         let mime_email = Email { text: None, attachments, headers, origin, ..email() };

@@ -13,7 +13,7 @@ const EXACT_PREFIX: &str = "exact-";
 pub(crate) enum Phase {
     /// The exact matches of a search: messages that an index finds, by a whole address or an ID, for example.
     Exact,
-    /// The partial matches of a search, or all messages of a list without a search.
+    /// The other matches of a search, or all messages of a list without a search.
     Remaining,
 }
 

@@ -2,14 +2,17 @@
 //!
 //! A list goes through the days, newest first, one window at a time. A window is a batch of message ids: `window.rs`
 //! chooses the ids, and `summaries.rs` keeps the messages that match. A search does that twice: first for its exact
-//! matches, which an index finds (a whole address or an ID, for example), then for its partial matches, which need a
-//! scan (a word of the subject, for example).
+//! matches, which an index finds (a whole address or an ID, for example), then for its other matches, which need a
+//! scan (a word of the subject, for example). The matches of whole words are moved to the front only within a page:
+//! across pages, a part of a word would be found only after a scan of the whole outbox.
 //!
 //! Each day is one partition of the table `message`. A day that an older version created lacks the indexes for
 //! searches until maintenance has built them, and is scanned meanwhile.
 
 mod cursor;
 mod filter;
+mod folding;
+mod matching;
 mod search;
 mod summaries;
 mod texts;
@@ -26,6 +29,7 @@ use uuid::Uuid;
 
 pub(crate) use self::cursor::{PageCursor, Phase};
 pub use self::filter::{DeliveryFilter, Filter, LastProvider};
+use self::matching::SearchMatch;
 pub(crate) use self::search::SearchText;
 pub(crate) use self::summaries::Summary;
 use self::{
@@ -62,8 +66,8 @@ pub struct ListQuery {
 /// A part of a list.
 #[derive(Clone)]
 pub struct Page {
-    /// The matches, newest first, with the exact matches of a search in front. There may be fewer than requested, or
-    /// none, even if more follow.
+    /// The matches, newest first, with the exact matches of a search in front and its partial ones at the end. There
+    /// may be fewer than requested, or none, even if more follow.
     pub messages: Vec<Summary>,
     /// Where to continue; `None` at the end.
     pub next: Option<PageCursor>,
@@ -266,7 +270,9 @@ impl PageBuilder {
             return ControlFlow::Break(end);
         }
         let reply = message.delivery.as_ref().map(|event| &event.detail);
-        self.bytes += message.recipients.iter().chain(&message.subject).chain(reply).map(String::len).sum::<usize>();
+        let SearchMatch { address, name, value, .. } = &message.matched;
+        let texts = [&message.subject, address, name, value].into_iter().flatten();
+        self.bytes += texts.chain(&message.recipients).chain(reply).map(String::len).sum::<usize>();
         self.end = Some(PageCursor { phase, below: message.id.as_uuid() });
         self.has_exact_matches |= phase == Phase::Exact;
         self.messages.push(message);
@@ -274,7 +280,8 @@ impl PageBuilder {
     }
 
     fn finish(self, next: Option<PageCursor>) -> Page {
-        let Self { messages, has_exact_matches, .. } = self;
+        let Self { mut messages, has_exact_matches, .. } = self;
+        messages.sort_by_key(|message| message.matched.is_partial);
         Page {
             messages,
             next,

@@ -1,12 +1,12 @@
-//! The text of a search, and which messages match it.
+//! The text of a search.
 //!
-//! An exact match is a message that an index finds: `find_by_index.sql` finds it, and `summaries.sql` verifies it. All
-//! other matches are partial. They are decided here in Rust, so that case folding does not depend on the locale of the
-//! database.
+//! An exact match is a message that an index finds: `find_by_index.sql` finds it, and `summaries.sql` verifies it. The
+//! other matches are decided in Rust, by `matching.rs`, so that they do not depend on the locale of the database.
 
-use unicode_normalization::UnicodeNormalization as _;
-
-use super::{texts::MessageTexts, window::Lookup};
+use super::{
+    folding::{Folded, fold},
+    window::Lookup,
+};
 use crate::{
     message::{EmailAddress, MessageId},
     store::address_pattern::AddressPattern,
@@ -14,8 +14,11 @@ use crate::{
 
 const MAX_BYTES: usize = 1_000;
 
-/// The minimum number of hexadecimal digits for a match on the end of a message ID. Fewer would match by chance.
-const MIN_ID_SUFFIX_DIGITS: usize = 6;
+/// The minimum number of hexadecimal digits for a match on a part of a random ID. Fewer would match by chance.
+pub(super) const MIN_ID_PART_DIGITS: usize = 6;
+
+/// What callers put between the words of a key, as in `invoice-4711`.
+const KEY_SEPARATORS: [&str; 4] = ["-", "_", "/", ":"];
 
 /// A parsed search text. No `Debug`, since it may be an address or a subject.
 #[derive(Clone)]
@@ -23,14 +26,14 @@ pub struct SearchText {
     /// The text as it was entered, trimmed.
     whole: String,
     /// The address if the text has the form `Name <address>`, otherwise the whole text.
-    bare: String,
+    pub(super) bare: String,
     /// The text without surrounding quotation marks, case-folded by [`fold`].
-    folded: String,
-    folded_bare: String,
+    pub(super) folded: String,
+    pub(super) folded_bare: Folded,
     /// The case-folded words. The list is never empty.
-    words: Vec<String>,
+    pub(super) words: Vec<Folded>,
     /// If the text could be the end of a message ID: the value of its digits, and their bit mask.
-    id_suffix: Option<(u128, u128)>,
+    pub(super) id_suffix: Option<(u128, u128)>,
 }
 
 impl SearchText {
@@ -50,8 +53,8 @@ impl SearchText {
         }
         let text = if text.contains('@') { trim_address(text) } else { text };
         let bare = bare_address(text);
-        let words = words(&folded);
-        let folded_bare = fold(bare);
+        let words = words(&folded).iter().map(|word| Folded::new(word)).collect();
+        let folded_bare = Folded::new(bare);
         Ok(Self { whole: whole.into(), bare: bare.into(), folded, folded_bare, words, id_suffix: id_suffix(whole) })
     }
 
@@ -76,7 +79,15 @@ impl SearchText {
         // Providers differ in whether their IDs have angle brackets.
         let mut names = vec![self.whole.clone(), self.bare.clone(), format!("<{}>", self.bare)];
         names.dedup();
-        let keys = vec![self.whole.clone(), self.whole.to_lowercase(), self.whole.to_uppercase()];
+        let mut keys = vec![self.whole.clone(), self.whole.to_lowercase(), self.whole.to_uppercase()];
+        // So "invoice 4711" finds its key without a scan. Folding may give a letter that the database's encoding lacks.
+        if self.words.len() > 1 && self.whole.is_ascii() {
+            let words: Vec<&str> = self.words.iter().map(|word| word.exact.as_str()).collect();
+            for joined in KEY_SEPARATORS.map(|separator| words.join(separator)) {
+                keys.extend([joined.to_uppercase(), joined.clone()]);
+                names.push(joined);
+            }
+        }
         Lookup {
             address: self.address().map(|address| AddressPattern::new(address.as_str())),
             names: names.iter().map(|name| name.to_ascii_lowercase()).collect(),
@@ -85,37 +96,22 @@ impl SearchText {
         }
     }
 
-    /// Returns the first address that contains the whole text, or else the first that contains one of its words.
-    pub(crate) fn find_address<'a>(&self, addresses: &'a [String]) -> Option<&'a String> {
-        let mut parts = std::iter::once(&self.folded_bare).chain(&self.words);
-        parts.find_map(|part| addresses.iter().find(|address| fold_address(address).contains(part.as_str())))
-    }
-
-    /// Joins and case-folds texts, so that a statement can search them for [`folded_words`](Self::folded_words).
+    /// Joins texts in both spellings, so that a statement can search them for [`folded_words`](Self::folded_words).
     pub(in crate::store) fn fold_for_storage(addresses: &[String], texts: &[&String]) -> String {
-        let addresses = addresses.iter().map(|address| fold_address(address).replace('\0', " "));
-        addresses.chain(texts.iter().map(|text| fold(text))).collect::<Vec<_>>().join(" ")
+        let addresses = addresses.iter().map(|address| Folded::address(address));
+        let mut spellings: Vec<String> = addresses
+            .chain(texts.iter().map(|text| Folded::new(text)))
+            .flat_map(|text| [text.exact, text.loose])
+            .collect();
+        spellings.dedup();
+        spellings.join(" ").replace('\0', " ")
     }
 
-    /// The words that a matching text contains. Of `Name <address>`, only the address counts.
-    pub(in crate::store) fn folded_words(&self) -> Vec<String> {
-        self.address().map_or_else(|| self.words.clone(), |address| vec![fold(address.as_str())])
-    }
-
-    /// Whether the message is a partial match. It may be an exact one too.
-    pub(super) fn matches(&self, message: &MessageTexts) -> bool {
-        let addresses: Vec<String> = message.recipients.iter().map(|address| fold_address(address)).collect();
-        let phrases: Vec<String> = message.subject.iter().chain(&message.names).map(|text| fold(text)).collect();
-        let has_word = |word: &String| addresses.iter().chain(&phrases).any(|text| text.contains(word.as_str()));
-        self.words.iter().all(has_word)
-            || (self.bare.contains('@') && addresses.iter().any(|address| address.contains(&self.folded_bare)))
-            || message.labels.iter().any(|label| self.is_label(&fold(label.trim())))
-            || self.id_suffix.is_some_and(|(end, mask)| message.id.as_u128() & mask == end)
-    }
-
-    /// Whether the search text equals a case-folded label (a tag, for example), ignoring punctuation around the text.
-    fn is_label(&self, label: &str) -> bool {
-        label == self.folded || matches!(self.words.as_slice(), [word] if word == label)
+    /// The words that a matching text contains, in the exact or in the loose spelling. Of `Name <address>`, only the
+    /// address counts.
+    pub(in crate::store) fn folded_words(&self) -> (Vec<String>, Vec<String>) {
+        let words = self.address().map_or_else(|| self.words.clone(), |address| vec![Folded::new(address.as_str())]);
+        words.iter().map(|word| (word.exact.clone(), word.loose_part().unwrap_or(&word.exact).to_owned())).unzip()
     }
 }
 
@@ -153,31 +149,10 @@ fn trim_address(text: &str) -> &str {
     text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\'')).unwrap_or(text)
 }
 
-/// Case-folds an address. For an international domain the result has both the Punycode and the Unicode form, separated
-/// by NUL, which no search text contains.
-fn fold_address(address: &str) -> String {
-    match address.rsplit_once('@') {
-        Some((local, domain)) if domain.contains("xn--") => {
-            fold(&format!("{address}\0{local}@{}", idna::domain_to_unicode(domain).0))
-        }
-        _ => fold(address),
-    }
-}
-
-/// Normalizes letter case and Unicode form (NFKC). The detour through upper case turns "ß" into "ss" and "ς" into
-/// "σ". The Turkish "İ" loses its dot, and a typographic apostrophe becomes a plain one.
-fn fold(text: &str) -> String {
-    if text.is_ascii() {
-        return text.to_ascii_lowercase();
-    }
-    let letters = text.nfkc().flat_map(char::to_lowercase).flat_map(char::to_uppercase).flat_map(char::to_lowercase);
-    letters.filter(|&letter| letter != '\u{307}').map(|letter| if letter == '’' { '\'' } else { letter }).collect()
-}
-
 /// Parses the last digits of a message ID, with or without the ellipsis that the console puts before them.
 fn id_suffix(text: &str) -> Option<(u128, u128)> {
     let digits = text.trim_start_matches(['…', '.']).replace('-', "");
-    if !(MIN_ID_SUFFIX_DIGITS..=32).contains(&digits.len()) || !digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {
+    if !(MIN_ID_PART_DIGITS..=32).contains(&digits.len()) || !digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {
         return None;
     }
     Some((u128::from_str_radix(&digits, 16).ok()?, u128::MAX >> (128 - 4 * digits.len())))
@@ -185,21 +160,28 @@ fn id_suffix(text: &str) -> Option<(u128, u128)> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::{
+        super::{Phase, folding::Fit, texts::MessageTexts},
+        *,
+    };
 
     fn search(text: &str) -> SearchText {
         SearchText::read(text).unwrap()
     }
 
-    #[test]
-    fn each_word_may_match_the_subject_an_address_or_a_name() {
-        let message = MessageTexts {
+    fn message() -> MessageTexts {
+        MessageTexts {
             id: uuid::Uuid::nil(),
             recipients: vec!["countess@example.org".into(), "jo@xn--bcher-kva.example".into()],
-            names: vec!["Ada Lovelace".into(), "Zoë O'Neill".into()],
+            names: vec![Some("Ada Lovelace".into()), Some("Zoë O'Neill".into())],
             labels: vec!["order-77".into(), "#rush".into()],
+            values: Vec::new(),
             subject: Some("Your invoice 4711 (100%)".into()),
-        };
+        }
+    }
+
+    #[test]
+    fn each_word_may_match_the_subject_an_address_or_a_name() {
         for (text, is_found) in [
             ("Ada invoice 4711", true),
             ("Lovelace, Ada", true),
@@ -224,7 +206,7 @@ mod tests {
             ("#", false),
             ("? !", false),
         ] {
-            assert_eq!(search(text).matches(&message), is_found, "{text}");
+            assert_eq!(search(text).fit(&message()) != Fit::Missing, is_found, "{text}");
         }
     }
 
@@ -238,9 +220,12 @@ mod tests {
 
     #[test]
     fn the_address_that_was_searched_for_is_found_among_several() {
-        let addresses = ["bob@example.org".to_owned(), "ada@example.org".to_owned()];
-        for (text, expected) in [("Bob <ADA@example.org>", Some(1)), ("invoice, Ada", Some(1)), ("invoice", None)] {
-            assert_eq!(search(text).find_address(&addresses), expected.map(|index| &addresses[index]), "{text}");
+        let message = message();
+        for (text, expected) in
+            [("Ada Lovelace <JO@bücher.example>", Some(1)), ("invoice, Zoe", Some(1)), ("invoice", None)]
+        {
+            let found = search(text).explain(&message, Phase::Remaining);
+            assert_eq!(found.address.as_ref(), expected.map(|index| &message.recipients[index]), "{text}");
         }
     }
 }

@@ -7,7 +7,9 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{
-    DeliveryFilter, LastProvider, ListQuery, Phase, texts,
+    DeliveryFilter, LastProvider, ListQuery, Phase, SearchMatch,
+    folding::Fit,
+    texts::{self, MessageTexts},
     window::{IdWindow, Lookup, sql_limit},
 };
 use crate::{
@@ -61,6 +63,8 @@ pub struct Summary {
     pub delivery: Option<DeliveryEvent>,
     /// Whether it was sent again.
     pub has_copy: bool,
+    /// Why a search has found it; empty without a search.
+    pub matched: SearchMatch,
 }
 
 /// The criteria that the messages of a window must match.
@@ -126,11 +130,11 @@ impl Outbox {
             let mut ids = window.ids.clone();
             let mut message_texts = Vec::new();
 
-            // Partial matches are found by comparing the texts here, not in SQL.
+            // The remaining matches are found by comparing the texts here, not in SQL.
             if let (Some(search), Phase::Remaining) = (&criteria.query.search, criteria.phase) {
                 window.truncate_to_read_limit(|_| true);
                 message_texts = texts::read(&mut tx, window.ids.clone()).await?;
-                message_texts.retain(|message| search.matches(message));
+                message_texts.retain(|message| search.fit(message) != Fit::Missing);
                 ids = message_texts.iter().map(|message| message.id).collect();
                 ids.sort_unstable_by(|one, other| other.cmp(one));
             }
@@ -146,9 +150,14 @@ impl Outbox {
         };
         let (rows, message_texts, examined) = self.database.slow_query_pool.with_retries("examine", statement).await?;
 
-        let mut subjects: HashMap<Uuid, String> =
-            message_texts.into_iter().filter_map(|message| Some((message.id, message.subject?))).collect();
-        let summaries = rows.into_iter().map(|row| row.into_summary(&mut subjects)).collect::<Result<_, _>>()?;
+        let mut by_id: HashMap<Uuid, MessageTexts> = message_texts.into_iter().map(|texts| (texts.id, texts)).collect();
+        let mut summaries = Vec::with_capacity(rows.len());
+        for row in rows {
+            let texts = by_id.remove(&row.id);
+            let search = criteria.query.search.as_ref().zip(texts.as_ref());
+            let matched = search.map(|(search, texts)| search.explain(texts, criteria.phase)).unwrap_or_default();
+            summaries.push(row.into_summary(texts.and_then(|texts| texts.subject), matched)?);
+        }
         Ok((summaries, examined))
     }
 }
@@ -200,7 +209,7 @@ async fn read_matching(
 }
 
 impl SummaryRow {
-    fn into_summary(mut self, subjects: &mut HashMap<Uuid, String>) -> Result<Summary, StoreError> {
+    fn into_summary(mut self, subject: Option<String>, matched: SearchMatch) -> Result<Summary, StoreError> {
         let delivery = self.take_event();
         Ok(Summary {
             id: MessageId::from_uuid(self.id).map_err(unreadable)?,
@@ -217,9 +226,10 @@ impl SummaryRow {
             correlation_id: self.correlation_id,
             document_type: self.document_type,
             recipients: self.recipients,
-            subject: subjects.remove(&self.id),
+            subject,
             delivery,
             has_copy: self.has_copy,
+            matched,
         })
     }
 

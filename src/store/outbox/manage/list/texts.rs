@@ -1,54 +1,76 @@
-//! Reads the texts that a search compares. The subject and the recipients' names are at the beginning of the content.
+//! Reads the texts that a search compares. The subject, the recipients' names and the file names are in the head of the
+//! content.
 
-use std::ops::RangeInclusive;
-
-use prost::encoding::{WireType, decode_key, decode_varint};
+use prost::{
+    Message as _,
+    encoding::{WireType, decode_key, decode_varint},
+};
 use uuid::Uuid;
 
-use crate::store::{database::Tx, day::id_range};
+use crate::{
+    proto::stored,
+    store::{ERASED_ADDRESS, Metadata, database::Tx, day::id_range},
+};
 
-/// How many bytes of each message's content the first statement reads. This includes the subject if there are few
-/// recipients.
-const INITIAL_PREFIX_BYTES: i32 = 384;
+/// How many bytes of each message's content the first statement reads. This includes the head if there are few
+/// recipients and attachments.
+const INITIAL_PREFIX_BYTES: i32 = 512;
 
-/// The protobuf field number of `subject` in `stored::Content`. In the encoded content, only the mailboxes and the
-/// optional field `head_length` come before the subject.
-const SUBJECT_FIELD: u32 = 6;
-const HEAD_LENGTH_FIELD: u32 = 14;
+/// The protobuf field numbers of the body in `stored::Content`, plain or packed. They follow the head.
+const BODY_FIELDS: [u32; 8] = [7, 8, 9, 10, 12, 18, 21, 22];
 
-/// The fields `to`, `cc` and `bcc` of `stored::Content`.
-const RECIPIENT_FIELDS: RangeInclusive<u32> = 2..=4;
-
-/// The field `name` of `stored::Mailbox`.
-const NAME_FIELD: u32 = 2;
+/// The prefixes of the idempotency keys that Postrider generates. Such a key is neither shown nor searched in parts,
+/// since it may be the hash of a sensitive body, with which an operator could test guesses.
+const GENERATED_KEY_PREFIXES: [&str; 2] = ["smtp:", "copy:"];
 
 /// The searchable texts of a message. No `Debug`, since it has addresses and a subject.
 pub(super) struct MessageTexts {
     pub id: Uuid,
     pub recipients: Vec<String>,
-    /// The display names of those recipients that have one.
-    pub names: Vec<String>,
-    /// Its tags, document type, idempotency key and correlation ID.
+    /// The display name of each recipient. The list is empty if the content is gone.
+    pub names: Vec<Option<String>>,
+    /// The texts that match as a whole: its tags, document type, idempotency key and correlation ID.
     pub labels: Vec<String>,
+    /// The texts that match in parts too: the key and the correlation ID if the client chose them, the metadata as
+    /// `key: value`, and the file names.
+    pub values: Vec<String>,
     /// `None` if the content is gone.
     pub subject: Option<String>,
 }
 
-/// Reads the texts of these messages, in any order. Runs one SQL statement, and more if a subject comes after many
-/// mailboxes.
+struct TextsRow {
+    id: Uuid,
+    recipients: Vec<String>,
+    labels: Vec<String>,
+    idempotency_key: Option<String>,
+    correlation_id: String,
+    is_correlation_id_chosen: bool,
+    is_erased: bool,
+    metadata: Option<Vec<u8>>,
+    prefix: Vec<u8>,
+}
+
+/// Reads the texts of these messages, in any order. Runs one SQL statement, and more if a head is long.
 pub(super) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<MessageTexts>> {
     let (mut texts, mut length) = (Vec::with_capacity(ids.len()), INITIAL_PREFIX_BYTES);
     while !ids.is_empty() {
         let (min_id, max_id) = id_range(&ids);
-        let rows = sqlx::query!(
+        let rows = sqlx::query_as!(
+            TextsRow,
             r#"
-            select wanted.id as "id!", found.recipients as "recipients!", found.labels as "labels!", found.head as "head!"
+            select
+                wanted.id as "id!", found.recipients as "recipients!", found.labels as "labels!",
+                found.idempotency_key as "idempotency_key?", found.correlation_id as "correlation_id!",
+                found.is_correlation_id_chosen as "is_correlation_id_chosen!", found.is_erased as "is_erased!",
+                found.metadata as "metadata?", found.prefix as "prefix!"
             from unnest($1::uuid[]) as wanted (id)
             cross join lateral (
                 select
-                    recipients,
-                    array_remove(tags || array[document_type, idempotency_key, correlation_id], null) as labels,
-                    substring(content for $4::integer) as head
+                    recipients, idempotency_key, correlation_id, metadata,
+                    array_remove(tags || document_type, null) as labels,
+                    correlation_id not in (substr(traceparent, 4, 32), id::text) as is_correlation_id_chosen,
+                    $5::text = any (recipients || sender) as is_erased,
+                    substring(content for $4::integer) as prefix
                 from message
                 where message.id = wanted.id
                     and message.id >= $2
@@ -59,62 +81,63 @@ pub(super) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<Me
             &ids,
             min_id,
             max_id,
-            length
+            length,
+            ERASED_ADDRESS
         )
         .fetch_all(&mut *tx)
         .await?;
         ids.clear();
         for row in rows {
-            let is_whole = i32::try_from(row.head.len()).is_ok_and(|read| read < length);
-            let mut names = Vec::new();
-            let subject = read_head(&row.head, &mut names);
-            if subject.is_none() && !is_whole {
+            let is_whole = i32::try_from(row.prefix.len()).is_ok_and(|read| read < length);
+            match head_length(&row.prefix).or(is_whole.then_some(row.prefix.len())) {
+                Some(head_length) => texts.push(row.into_texts(head_length)),
                 // The next statement reads a longer prefix.
-                ids.push(row.id);
-                continue;
+                None => ids.push(row.id),
             }
-            let subject = if row.head.is_empty() { None } else { Some(subject.unwrap_or_default()) };
-            texts.push(MessageTexts { id: row.id, recipients: row.recipients, names, labels: row.labels, subject });
         }
         length = length.saturating_mul(8);
     }
     Ok(texts)
 }
 
-/// Parses a prefix of encoded content: adds the recipients' names to `names`, and returns the subject, or `None` if the
-/// prefix is too short. An empty subject is not encoded, so reaching a later field means that the subject is empty.
-fn read_head(mut head: &[u8], names: &mut Vec<String>) -> Option<String> {
+impl TextsRow {
+    fn into_texts(self, head_length: usize) -> MessageTexts {
+        // Damaged content has no texts, and does not fail the search.
+        let head = stored::Content::decode(&self.prefix[..head_length]).unwrap_or_default();
+        let mut values = Vec::new();
+        // An erasure leaves the key and the correlation ID, which may have the person's name.
+        if !self.is_erased {
+            let is_generated = |key: &String| GENERATED_KEY_PREFIXES.iter().any(|prefix| key.starts_with(prefix));
+            values.extend(self.idempotency_key.clone().filter(|key| !is_generated(key)));
+            values.extend(self.is_correlation_id_chosen.then(|| self.correlation_id.clone()));
+        }
+        let metadata = Metadata::decode(self.metadata.unwrap_or_default());
+        values.extend(metadata.for_operator().into_iter().flatten().map(|(key, value)| format!("{key}: {value}")));
+        values.extend(head.filenames);
+        MessageTexts {
+            id: self.id,
+            recipients: self.recipients,
+            names: head.to.into_iter().chain(head.cc).chain(head.bcc).map(|mailbox| mailbox.name).collect(),
+            labels: self.labels.into_iter().chain(self.idempotency_key).chain([self.correlation_id]).collect(),
+            values,
+            subject: (!self.prefix.is_empty()).then_some(head.subject),
+        }
+    }
+}
+
+/// Returns where the body begins in a prefix of encoded content, or `None` if the prefix does not reach it.
+fn head_length(prefix: &[u8]) -> Option<usize> {
+    let mut rest = prefix;
     loop {
-        let (field, wire_type) = decode_key(&mut head).ok()?;
-        if wire_type != WireType::LengthDelimited || (field > SUBJECT_FIELD && field != HEAD_LENGTH_FIELD) {
-            return Some(String::new());
+        let offset = prefix.len() - rest.len();
+        let (field, wire_type) = decode_key(&mut rest).ok()?;
+        if BODY_FIELDS.contains(&field) {
+            return Some(offset);
         }
-        let value = take_value(&mut head)?;
-        if field == SUBJECT_FIELD {
-            return Some(String::from_utf8_lossy(value).into_owned());
-        }
-        if RECIPIENT_FIELDS.contains(&field) {
-            names.extend(name_in(value));
-        }
-    }
-}
-
-/// The display name in an encoded mailbox, whose fields are all texts.
-fn name_in(mut mailbox: &[u8]) -> Option<String> {
-    while !mailbox.is_empty() {
-        let (field, _) = decode_key(&mut mailbox).ok()?;
-        let value = take_value(&mut mailbox)?;
-        if field == NAME_FIELD {
-            return Some(String::from_utf8_lossy(value).into_owned());
+        // Each field of the head is a varint, or has its length as one.
+        let number = decode_varint(&mut rest).ok()?;
+        if wire_type == WireType::LengthDelimited {
+            rest = rest.get(usize::try_from(number).ok()?..)?;
         }
     }
-    None
-}
-
-/// Takes a length-delimited protobuf value from the front of `bytes`.
-fn take_value<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
-    let length = usize::try_from(decode_varint(bytes).ok()?).ok()?;
-    let (value, rest) = bytes.split_at_checked(length)?;
-    *bytes = rest;
-    Some(value)
 }
