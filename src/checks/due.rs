@@ -65,10 +65,12 @@ fn is_check_due(interval: Duration, provider: &config::Provider, record: &Provid
         return false;
     }
     if !evidence.has_recent_failure() {
-        let is_idle = !happened_within(evidence.checked_at(), interval, now)
+        return !happened_within(evidence.checked_at(), interval, now)
             && !happened_within(evidence.accepted_at, interval, now);
-        // If an operator has cleared the provider's problems since the failed check, check again immediately.
-        return is_idle || evidence.is_failed_check_cleared();
+    }
+    // The operator expects that the cause is gone, and a check can confirm that.
+    if evidence.is_unchecked_since_clearing() {
+        return true;
     }
     // Do not retry early: some relays count even a temporary login failure toward a ban.
     if provider.may_ban_for_failed_logins() && record.failed_step == "login" {

@@ -188,11 +188,9 @@ impl Evidence {
         self.check.map(|(at, _)| at)
     }
 
-    /// Whether the last check failed, no email was accepted since, and an operator has cleared the provider's problems
-    /// after that check.
-    pub(crate) fn is_failed_check_cleared(&self) -> bool {
-        let Some((at, StepResult::Failed)) = self.check else { return false };
-        !self.accepted_since(at) && self.cleared_at.is_some_and(|cleared_at| cleared_at > at)
+    /// Whether an operator has set the provider to `on`, and no check has begun since.
+    pub(crate) fn is_unchecked_since_clearing(&self) -> bool {
+        self.cleared_at.is_some_and(|cleared_at| self.checked_at().is_none_or(|at| at < cleared_at))
     }
 
     fn check_problem(&self) -> Option<ProviderProblem> {
@@ -262,11 +260,7 @@ impl Evidence {
     /// Whether a later check shows that the cause of a failed email is gone, even if no check noticed the failure.
     fn is_ended_by_check(&self, kind: FailureKind, failure: &Failure) -> bool {
         match kind {
-            // An inconclusive check shows that the provider answers, and some accounts allow no better one.
-            FailureKind::Outage => {
-                let answered_at = self.checked_at().filter(|_| !self.last_check_failed());
-                self.passed_at.into_iter().chain(answered_at).any(|at| at > failure.at + MIN_OUTAGE)
-            }
+            FailureKind::Outage => self.answered_after(failure.at + MIN_OUTAGE),
             // A start or a reload may have corrected the settings.
             FailureKind::Setup => self.first_passed_at.is_some_and(|at| at > failure.at),
             FailureKind::Refusal => false,
@@ -293,9 +287,17 @@ impl Evidence {
         self.account_changed_at.is_some_and(|changed_at| changed_at > time)
     }
 
-    /// Whether the failure still counts, and no email was accepted since.
+    /// Whether the failure still counts, and no email was accepted since. An operator's word ends it only together
+    /// with a check: the provider may still be down.
     fn is_current(&self, failure: &Failure) -> bool {
-        !self.is_cleared_or_outdated(failure) && !self.accepted_since(failure.at)
+        let is_cleared = self.is_cleared_or_outdated(failure) && self.answered_after(failure.at);
+        !is_cleared && !self.predates_account_change(failure.at) && !self.accepted_since(failure.at)
+    }
+
+    /// An inconclusive check shows that the provider answers, and some accounts allow no better one.
+    fn answered_after(&self, time: OffsetDateTime) -> bool {
+        let answered_at = self.checked_at().filter(|_| !self.last_check_failed());
+        self.passed_at.into_iter().chain(answered_at).any(|at| at > time)
     }
 
     /// Whether an operator has cleared the failure, or it happened before the account changed.
@@ -437,7 +439,9 @@ mod tests {
             (&[(0, "accepted"), (1, "failed")], Failing),
             (&[(0, "accepted"), (1, "failed"), (2, "inconclusive")], Unknown),
             (&[(0, "failed"), (1, "accepted")], Working),
-            (&[(0, "failed"), (1, "on")], Unknown),
+            (&[(0, "failed"), (1, "on")], Failing),
+            (&[(0, "accepted"), (1, "email OUTAGE"), (2, "on")], Failing),
+            (&[(0, "email REFUSAL"), (1, "on"), (2, "passed")], Working),
             (&[(0, "passed"), (1, "accepted"), (2, "changed"), (3, "inconclusive")], Unknown),
             (&[(0, "accepted"), (1, "changed"), (2, "passed")], Working),
             (&[(0, "email REFUSAL"), (1, "accepted"), (2, "changed")], Unknown),
