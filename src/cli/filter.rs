@@ -37,7 +37,7 @@ pub(super) struct FilterArgs {
     /// Whose last attempt was at this provider.
     #[arg(long, value_name = "NAME", value_parser = not_blank)]
     provider: Option<String>,
-    /// With a failed attempt at this provider, even if another one has sent it.
+    /// With any failed attempt at this provider.
     #[arg(long, value_name = "NAME", value_parser = not_blank)]
     failed_provider: Option<String>,
     /// With this address among the recipients.
