@@ -172,6 +172,7 @@ async fn a_failing_channel_is_listed_with_its_explanation_until_the_test_passes(
     }
     *service.reader.lock() = slack;
     until("it ends", || async { !list().await.contains(FAILING) }).await;
+    assert!(!service.has_shown("alerts.webhook_url"), "a channel that works is not told to repair itself");
     program.stop().await;
 
     // No notice is due within an hour, so only the test can end the problem. Email is not set up, so it is not listed.

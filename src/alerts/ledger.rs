@@ -163,7 +163,12 @@ impl Ledger {
         for problem in problems {
             let Some(open) = self.open.get(&problem.key()).filter(|open| open.is_confirmed) else { continue };
             let is_critical = open.is_confirmed_critical && problem.severity == Severity::Critical;
-            let problem = Problem { since: from_millis(open.description.since), ..problem.clone() };
+            let mut problem = Problem { since: from_millis(open.description.since), ..problem.clone() };
+            // A channel learns of its own failure only once it works.
+            if problem.code == ProblemCode::AlertChannelFailing && problem.subject.name.as_deref() == Some(channel) {
+                "Earlier notices did not arrive here, but this channel works again".clone_into(&mut problem.summary);
+                problem.next_step.clear();
+            }
             match open.reported.get(channel) {
                 // The problem was already reported, and has not become critical since.
                 Some(reported) if reported.as_critical || !is_critical => {
@@ -185,7 +190,16 @@ impl Ledger {
                 notice.ended.extend(ended.description.problem());
             }
         }
-        (notice != Notice::default()).then_some(notice)
+        // A problem that is part of a reported outage waits for the next notice, or for the end of that outage.
+        let has_news = notice.begun.iter().any(|problem| !self.is_part_of_reported_outage(problem, channel));
+        (has_news || !notice.lasting.is_empty() || !notice.ended.is_empty()).then_some(notice)
+    }
+
+    fn is_part_of_reported_outage(&self, problem: &Problem, channel: &str) -> bool {
+        let reported = self.open.values().filter(|open| open.reported.contains_key(channel));
+        let mut others =
+            reported.filter_map(|open| open.description.problem()).filter(|other| other.code != problem.code);
+        others.any(|other| other.code == ProblemCode::NothingSent && other.supersedes(problem))
     }
 
     /// Records that a channel has accepted a notice.

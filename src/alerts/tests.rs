@@ -78,7 +78,8 @@ fn play(spans: &[Span], channel: Channel) -> Vec<String> {
 
 #[test]
 fn a_problem_is_reported_when_it_has_lasted_each_day_and_when_it_is_over() {
-    let cases: [(&str, &[Span], &[&str]); 17] = [
+    let cases: [(&str, &[Span], &[&str]); 18] = [
+        ("part of an outage", &[('N', 0..20), ('A', 5..40)], &["1 +N", "25 +A -N", "45 -A"]),
         ("a warning", &[('a', 0..20)], &["5 +a", "25 -a"]),
         ("a critical one", &[('A', 0..20)], &["1 +A", "25 -A"]),
         ("brief ones", &[('a', 0..5), ('B', 10..11), ('a', 20..25)], &[]),

@@ -218,8 +218,8 @@ impl ClientResults {
             Some(client) => (
                 format!("Emails of client {client} are being refused, the last one as {reason}"),
                 format!(
-                    "Correct the application or the client's settings. `postrider list --refused --of-client {client}` \
-                     shows the emails: have those sent again that were not accepted later."
+                    "Correct the application or the client's settings. Have the application send the refused emails \
+                     again, unless it has done so. `postrider list --refused --of-client {client}` lists them."
                 ),
             ),
             None => (

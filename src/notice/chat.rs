@@ -126,8 +126,12 @@ fn escape_around_commands(text: &str) -> String {
 }
 
 fn escape(text: &str) -> String {
-    let words = text.split(' ').map(|word| if is_plain(word) { word.to_owned() } else { code_span(word) });
-    words.collect::<Vec<_>>().join(" ")
+    text.split(' ').map(escape_word).collect::<Vec<_>>().join(" ")
+}
+
+fn escape_word(word: &str) -> String {
+    let (name, punctuation) = word.split_at(word.trim_end_matches(['.', ':', ',', ';']).len());
+    if is_plain(word) { word.to_owned() } else { code_span(name) + punctuation }
 }
 
 /// Whether a word is safe outside a code span. A dot or a colon inside a word could create a link or an emoji.
@@ -166,7 +170,8 @@ mod tests {
             ("<!channel> @here", "`‹!channel›` `＠here`"),
             ("<https://a.example|sign in>", "`‹https://a.example|sign` `in›`"),
             ("[pay](https://a.example) a.example", "`[pay](https://a.example)` `a.example`"),
-            ("*a* _b_ ~c :tada: #d &lt;", "`*a*` `_b_` `~c` `:tada:` `#d` `&amp;lt;`"),
+            ("*a* _b_ ~c :tada: #d &lt;", "`*a*` `_b_` `~c` `:tada`: `#d` `&amp;lt`;"),
+            ("Check alerts.from, and alerts.to.", "Check `alerts.from`, and `alerts.to`."),
             ("a`b", "`a'b`"),
         ] {
             assert_eq!(literal(text, WebhookFormat::Json, escape), expected);

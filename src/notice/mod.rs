@@ -17,7 +17,7 @@ use crate::{
     config::{Reloadable, Settings},
     delivery::named_enum,
     message::Clock,
-    problem::{Problem, ProblemCode, Situation},
+    problem::{Problem, Situation},
     provider::registry::build,
     provider_health::registry::ProviderRegistry,
     store::{Notifier, Store},
@@ -127,8 +127,7 @@ impl NoticeSender {
             Channel::Webhook => self.post(notice).await,
         };
         // While no email is sent at all, a failure of this one is part of that incident.
-        let mut present = notice.begun.iter().chain(&notice.lasting);
-        let is_expected = channel == Channel::Email && present.any(|problem| problem.code == ProblemCode::NothingSent);
+        let is_expected = channel == Channel::Email && notice.situation.is_stopped();
         if result.is_ok() || !is_expected {
             self.record(channel, result.as_ref().err().map(String::as_str)).await;
         }

@@ -45,6 +45,8 @@ impl Situation {
                 lead_subject.name.as_deref() == Some(Role::Maintain.as_str())
             }
             (Code::NothingSent, Code::LaneDelayed) => lead.supersedes(problem),
+            // Only an outage in which emails are rejected has messages of its own.
+            (Code::NothingSent, Code::MessagesFailed) => lead.messages.is_some() && self.is_in_chain(problem, lead),
             (Code::NothingSent, _) => affects_whole_provider(problem) && self.is_in_chain(problem, lead),
             (Code::ProviderDemoted, Code::EventsRefused) | (Code::EventsRefused, Code::EventsMissing) => {
                 subject.provider == lead_subject.provider
@@ -82,7 +84,7 @@ pub(crate) fn steps(next_step: &str) -> Vec<Step> {
     let mut steps = Vec::new();
     let mut text = String::new();
     for sentence in next_step.split_inclusive(". ") {
-        let Some((before, arguments, after)) = split_at_command(sentence) else {
+        let Some((before, command, after)) = split_at_command(sentence) else {
             text += sentence;
             continue;
         };
@@ -91,7 +93,7 @@ pub(crate) fn steps(next_step: &str) -> Vec<Step> {
             Some(introduction) if after.is_empty() => format!("{introduction}:"),
             _ => capitalized(&format!("{before}this command{after}:")),
         };
-        steps.push(Step { text: std::mem::take(&mut text), command: Some(format!("postrider {arguments}")) });
+        steps.push(Step { text: std::mem::take(&mut text), command: Some(command.to_owned()) });
     }
     if !text.is_empty() {
         steps.push(Step { text, command: None });
@@ -110,9 +112,9 @@ pub(crate) fn steps_text(next_step: &str, text: impl Fn(&str) -> String, command
 }
 
 fn split_at_command(sentence: &str) -> Option<(&str, &str, &str)> {
-    let (before, rest) = sentence.split_once("`postrider ")?;
-    let (arguments, after) = rest.split_once('`')?;
-    Some((before, arguments, after))
+    let start = sentence.find("`postrider ").or_else(|| sentence.find("`select "))?;
+    let (command, after) = sentence[start + 1..].split_once('`')?;
+    Some((&sentence[..start], command, after))
 }
 
 fn affects_whole_provider(problem: &Problem) -> bool {

@@ -354,6 +354,9 @@ impl Problem {
             (Code::NothingSent, Code::ProviderFailing | Code::ProviderSlow | Code::ManyAttemptsFailed) => {
                 (Sometimes, subject.chain.is_none())
             }
+            (Code::NothingSent, Code::AlertChannelFailing) => {
+                (Always, subject.chain.is_none() && other_subject.name.as_deref() == Some("email"))
+            }
             (
                 Code::ProviderOff,
                 Code::ProviderFailing | Code::ProviderSlow | Code::ManyAttemptsFailed | Code::EventsMissing,
@@ -449,6 +452,8 @@ mod tests {
             ("EMAILS_REFUSED client=shop", "RECENT_REFUSALS client=shop", 1),
             ("EMAILS_REFUSED", "RECENT_REFUSALS client=shop", 2),
             ("NOTHING_SENT", "PROVIDER_FAILING provider=p", 2),
+            ("NOTHING_SENT", "ALERT_CHANNEL_FAILING name=email", 1),
+            ("NOTHING_SENT", "ALERT_CHANNEL_FAILING name=webhook", 2),
         ] {
             let found = [problem(first), problem(second)];
             assert_eq!(without_replaced(&found), found[..count], "{first}, {second}");

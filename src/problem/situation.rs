@@ -2,6 +2,8 @@
 
 use super::{Problem, ProblemCode as Code, Severity};
 
+const STOPPED: &str = "No email is going out.";
+
 /// How many obstacles the headline names.
 const MAX_OBSTACLES: usize = 2;
 
@@ -43,6 +45,11 @@ impl Situation {
         let (severity, headline) = judge(problems, &routes);
         Self { headline, severity, routes }
     }
+
+    /// Whether no chain sends, although the database works.
+    pub(crate) fn is_stopped(&self) -> bool {
+        self.headline == STOPPED
+    }
 }
 
 fn judge(problems: &[Problem], routes: &[Route]) -> (Option<Severity>, String) {
@@ -54,7 +61,7 @@ fn judge(problems: &[Problem], routes: &[Route]) -> (Option<Severity>, String) {
     let is_stopped = !routes.is_empty() && routes.iter().all(Route::is_stopped);
     if is_stopped || problems.iter().any(|problem| problem.code == Code::NothingSent && problem.subject.chain.is_none())
     {
-        return critical("No email is going out.");
+        return critical(STOPPED);
     }
     if routes.is_empty() || problems.iter().any(|problem| problem.code.makes_list_incomplete()) {
         return (Some(Severity::Warning), "It is not known whether email is going out.".to_owned());
@@ -114,6 +121,7 @@ fn clause(problem: &Problem) -> String {
         (Code::LanePaused, Some(client)) => format!("emails of client {client} are paused"),
         (Code::LaneDelayed, Some(client)) => format!("emails of client {client} are delayed"),
         (Code::EmailsRefused, Some(client)) => format!("emails of client {client} are refused"),
+        (Code::ManyAttemptsFailed, _) => "many emails are rejected".to_owned(),
         _ => {
             let mut letters = problem.summary.chars();
             letters.next().into_iter().flat_map(char::to_lowercase).chain(letters).collect()

@@ -73,7 +73,8 @@ fn problems_with_one_cause_are_one_incident() {
     let situation = Situation::new(&[], vec![route("a", &[], &[])]);
     let domain = ["PROVIDER_DEMOTED provider=p recipient_domain=x", "PROVIDER_DEMOTED provider=q recipient_domain=x"];
     // The number of problems that each incident shows.
-    let cases: [(&[&str], &[usize]); 12] = [
+    let cases: [(&[&str], &[usize]); 13] = [
+        (&["!NOTHING_SENT count=0", "MANY_ATTEMPTS_FAILED provider=p", "MESSAGES_FAILED provider=q"], &[3]),
         (&["NO_SECOND_PROVIDER chain=a", "PROVIDER_FAILING provider=p"], &[1]),
         (&["NO_SECOND_PROVIDER chain=a", "PROVIDER_FAILING provider=r"], &[1, 1]),
         (&["PROVIDER_FAILING provider=p", "PROVIDER_SLOW provider=p", "PROVIDER_SLOW provider=q"], &[2, 1]),
@@ -102,6 +103,7 @@ fn a_command_follows_the_sentence_that_refers_to_it() {
         ("Resume it: `postrider lanes resume a`.", "Resume it:[postrider lanes resume a]"),
         ("Cancel. `postrider list` lists them. Wait.", "Cancel. This command lists them:[postrider list]Wait.[]"),
         ("Run `postrider migrate`, and wait.", "Run this command, and wait:[postrider migrate]"),
+        ("In psql: `select 1`. Wait.", "In psql:[select 1]Wait.[]"),
         ("Run `postrider li…", "Run `postrider li…[]"),
     ] {
         let shown =

@@ -48,6 +48,7 @@ cases! {
     "ROLE_MISSING" => process::a_process_with_the_missing_role_is_started,
     "NOTHING_SENT" => providers::the_provider_at_which_emails_hang_is_shown,
     "NOTHING_SENT" => providers::both_stopped_providers_are_shown,
+    "NOTHING_SENT" => providers::emails_that_all_providers_reject_are_listed,
     "NO_SECOND_PROVIDER" => providers::the_stopped_backup_is_shown,
     "PROVIDER_OFF" => providers::a_provider_is_turned_on,
     "PROVIDER_FAILING" => providers::a_failing_provider_is_tested_and_put_back,

@@ -52,8 +52,48 @@ pub async fn the_provider_at_which_emails_hang_is_shown(code: &str) {
     let [show] = commands(&system.problem_after(Duration::seconds(31), is_stall).await);
     let shown = system.run(&show).await;
     assert!(shown.out.contains("the answer of provider primary"), "{shown:#?}");
+    let all = problems(&system.app).await;
+    let suggests_draining = all.iter().any(|problem| problem.next_step.contains("drain"));
+    assert!(!(all.iter().any(is_stall) && suggests_draining), "{all:#?}");
     slow.release_answers();
     system.app.wait_for_all(&ids, Status::SuccessSent).await;
+    system.app.finish().await;
+}
+
+pub async fn emails_that_all_providers_reject_are_listed(code: &str) {
+    let system = System::start().await;
+    let (app, database) = (&system.app, &system.app.database);
+    let is_listed = async || problems(app).await.iter().any(|problem| problem.code == code);
+    set_fault(&system.primary, "status:dot:552 5.3.4 too big");
+    set_fault(&system.backup, "status:dot:552 5.3.4 too big");
+    let ids = system.send("rejected", 10, Status::FailedNotRetryable).await;
+    database.execute("update pending set failed_at = now()").await;
+    assert!(!is_listed().await, "one bad batch is no outage");
+    let spread = format!("update pending set failed_at = now() - interval '30 seconds' where id = '{}'", ids[0]);
+    database.execute(&spread).await;
+    let [list] = system.advice(code).await;
+    system.assert_lists(&list, &ids).await;
+    let shown = system.run("postrider problems").await.out;
+    assert!(shown.starts_with("No email is going out.") && !shown.contains("WARNING"), "{shown}");
+
+    // Once a good email is among them, further bad ones are no outage.
+    set_fault(&system.backup, "none");
+    system.send("good", 1, Status::SuccessSent).await;
+    not_listed(app, code).await;
+    set_fault(&system.backup, "status:dot:552 5.3.4 too big");
+    system.send("bad", 10, Status::FailedNotRetryable).await;
+    assert!(!is_listed().await);
+
+    // Unless that goes on for minutes.
+    let minutes = "update provider_traffic set accepted_at = now() - interval '10 minutes';
+        update pending set failed_at = now() - interval '1 day' where id = (select id from pending order by id limit 1);
+        insert into statistics_provider
+        select 1, floor(extract(epoch from now()) / 60) - ago, 'backup', 0, 2, array[2::bigint]
+        from generate_series(4, 8) as ago";
+    for statement in minutes.split(';') {
+        database.execute(statement).await;
+    }
+    listed(app, code, |_| true).await;
     system.app.finish().await;
 }
 
@@ -73,7 +113,11 @@ pub async fn a_failing_provider_is_tested_and_put_back(code: &str) {
     let [test, put_back] = system.advice(code).await;
     let tested = system.run(&test).await;
     assert!(tested.code == 1 && tested.out.contains("down for repairs"), "{tested:#?}");
+    // Turning it on is no proof that it works.
+    system.run(&put_back).await.expect_success();
+    assert!(problems(&system.app).await.iter().any(|problem| problem.code == code));
     set_fault(&system.primary, "none");
+    system.run(&test).await.expect_success();
     system.run(&put_back).await.expect_success();
     not_listed(&system.app, code).await;
     system.app.finish().await;

@@ -59,7 +59,7 @@ async fn the_card_of_a_loop_shows_the_masked_address_and_pauses_the_client() {
     {
         let visitor = Visitor::signed_in(&api, scope).await;
         let overview = visitor.get("").await;
-        overview.assert(200, "sends unusually many emails to one address");
+        overview.assert(200, "sends unusually many emails to one address At least");
         assert!(!overview.body.contains("ada@"), "{scope}");
         assert_eq!(overview.body.contains("a…@example.net"), sees_address, "{scope}");
         assert_eq!(overview.body.contains(&pause.replace('&', "&amp;")), may_pause, "{scope}");

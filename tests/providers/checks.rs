@@ -108,7 +108,10 @@ async fn postmark_is_asked_for_its_server() {
     let maintenance = response(503, JSON, r#"{"ErrorCode":100,"Message":"Maintenance"}"#);
     let peer = HttpPeer::start(&[Behaviour::Answer(maintenance)]).await.scripting_checks();
     let check = build(&(postmark::SUBJECT.settings)(&Way::to(&peer.base()))).check().await;
-    assert_eq!((&*summary(&check), detail(&check)), (DOWN, "503 100 Maintenance"));
+    assert_eq!(
+        (&*summary(&check), detail(&check)),
+        (DOWN, "503 100 Maintenance (a server error, not a refused login)")
+    );
     assert_eq!(check.cause.unwrap().as_str(), "503 100");
 }
 

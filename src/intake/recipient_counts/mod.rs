@@ -73,6 +73,8 @@ struct MailLoop {
     last_email_at: Instant,
     /// A recent message to the address. Addresses are not kept here, so an operator finds the address through it.
     example: Option<MessageId>,
+    /// The most emails to one address that this process has accepted within an hour.
+    count: u32,
     /// Whether the hourly limit has refused many of the emails.
     is_limited: bool,
 }
@@ -212,12 +214,13 @@ impl RecipientReservation {
         let counts = self.counts.clone();
         let mut state = counts.0.state.lock();
         let now_ms = counts.now_ms();
-        let mut is_unusual = false;
         for &(key, _) in &self.keys {
-            is_unusual |= state.table.find_or_add(key, now_ms).add_accepted(id, self.limit, now_ms);
-        }
-        if is_unusual {
-            state.record_loop(&self.client, Some(id));
+            let entry = state.table.find_or_add(key, now_ms);
+            let is_unusual = entry.add_accepted(id, self.limit, now_ms);
+            let count = entry.accepted(now_ms);
+            if is_unusual && let Some(mail_loop) = state.record_loop(&self.client, Some(id)) {
+                mail_loop.count = mail_loop.count.max(count);
+            }
         }
         self.release(&mut state.table);
     }
@@ -250,7 +253,8 @@ impl State {
             return None;
         }
         let now = Instant::now();
-        let new_loop = MailLoop { began_at: now, since: None, last_email_at: now, example, is_limited: false };
+        let new_loop =
+            MailLoop { began_at: now, since: None, last_email_at: now, example, count: 0, is_limited: false };
         let mail_loop = self.loops.entry(client.clone()).or_insert(new_loop);
         mail_loop.last_email_at = now;
         mail_loop.example = example;
@@ -273,7 +277,9 @@ impl MailLoop {
             )
         };
         let hint = self.example.map(|id| format!("`postrider show {id}` shows the address. ")).unwrap_or_default();
+        let count = (self.count > 1).then(|| format!("At least {} emails within an hour.", self.count));
         Problem {
+            detail: count.unwrap_or_default(),
             subject: ProblemSubject { client: Some(client.to_string()), ..ProblemSubject::default() },
             since: Some(*self.since.get_or_insert(now - self.began_at.elapsed())),
             example: self.example,

@@ -9,8 +9,7 @@ use crate::{
 
 /// Returns a problem for each channel of the settings on which the last notice has failed.
 ///
-/// The failing channel is told of its problem too, so it is retried until it works. It gets that notice only then,
-/// which is why the summary is in the past tense.
+/// The failing channel is told of its problem too, so it is retried until it works.
 pub(super) async fn find(operator: &Operator) -> Result<Vec<Problem>, ReadError> {
     let channels = operator.notice_sender.as_ref().map(NoticeSender::channels).unwrap_or_default();
     let mut problems = Vec::new();
@@ -18,13 +17,13 @@ pub(super) async fn find(operator: &Operator) -> Result<Vec<Problem>, ReadError>
         return Ok(problems);
     }
     for failing in operator.store.cluster.failing_channels().await? {
-        let (way, settings) = match Channel::parse(&failing.channel).filter(|channel| channels.contains(channel)) {
-            Some(Channel::Email) => ("by email", "alerts.from and alerts.to"),
+        let (way, causes) = match Channel::parse(&failing.channel).filter(|channel| channels.contains(channel)) {
+            Some(Channel::Email) => ("by email", "that a provider works, and then alerts.from and alerts.to"),
             Some(Channel::Webhook) => ("to the webhook", "alerts.webhook_url and alerts.webhook_format"),
             None => continue,
         };
         let summary = format!("Notices about problems could not be sent {way}");
-        let next_step = format!("Check {settings}, and then run `postrider problems --test`.");
+        let next_step = format!("Check {causes}. Try the channel: `postrider problems --test`.");
         problems.push(Problem {
             subject: ProblemSubject { name: Some(failing.channel), ..ProblemSubject::default() },
             since: Some(failing.since),

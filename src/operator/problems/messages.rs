@@ -132,6 +132,8 @@ fn failed_group(group: &FailedGroup) -> Problem {
 fn failure_cause(group: &FailedGroup) -> String {
     let cause = match (&group.last_provider, group.last_outcome) {
         (_, None) => "No provider was tried.".to_owned(),
+        (None, Some(OutcomeClass::Declined)) => "No provider can send such an email.".to_owned(),
+        (Some(last), Some(OutcomeClass::Declined)) => format!("No provider took them. The last one tried was {last}."),
         (None, Some(outcome)) => format!("Last outcome: {}, before any provider was called.", outcome_label(outcome)),
         (Some(provider), Some(outcome)) => format!("Last outcome: {}, at provider {provider}.", outcome_label(outcome)),
     };

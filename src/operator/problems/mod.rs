@@ -15,6 +15,7 @@ mod messages;
 mod process;
 mod providers;
 mod refusals;
+mod rejections;
 mod routes;
 mod stalls;
 mod suppressions;
@@ -48,6 +49,8 @@ const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How many affected clients a problem lists by name. For the rest, it gives only their number.
 const MAX_NAMED_CLIENTS: usize = 5;
+
+const RELOAD: &str = "To reload the settings, send SIGHUP to each process.";
 
 /// An error that keeps the text of a store error for the log. `operator::Error` is not used, because it drops that text
 /// to hide it from callers.
@@ -162,10 +165,10 @@ impl Operator {
         let last_hour = store.statistics.read(1).await?;
         let backlog = self.backlog.get().await?;
         problems.extend(providers::slow_or_failing_often(&snapshot, &last_hour));
-        providers::advise_on_slow(self, &snapshot, problems);
         let mut lanes = lanes::find(&snapshot, &backlog);
-        let stalls = stalls::find(self, &snapshot, &backlog, problems);
+        let stalls = stalls::find(self, &snapshot, &backlog, &last_hour, problems);
         problems.extend(stalls);
+        providers::advise_on_slow(self, &snapshot, problems);
         if has_dispatcher {
             chains::merge_delayed_lanes(problems, &mut lanes);
         }
@@ -197,10 +200,14 @@ impl ReadFailureLog {
 }
 
 impl Snapshot {
+    fn clients(&self, chain: &str) -> BTreeSet<&str> {
+        let lanes = self.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == chain);
+        lanes.map(|lane| lane.client.as_str()).collect()
+    }
+
     /// A sentence that names the clients of a chain, with a leading space. Empty if the chain has no clients.
     fn affected_clients(&self, chain: &str) -> String {
-        let lanes = self.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == chain);
-        let clients: BTreeSet<&str> = lanes.map(|lane| lane.client.as_str()).collect();
+        let clients = self.clients(chain);
         if clients.is_empty() {
             String::new()
         } else {

@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use time::{Duration, OffsetDateTime};
 
+use super::RELOAD;
 use crate::{
     config::Role,
     problem::{Problem, ProblemCode, ProblemSubject, Severity},
@@ -55,8 +56,11 @@ pub(super) fn list_incomplete(cause: &str) -> Problem {
 
 pub(super) fn no_dispatcher(since: Option<OffsetDateTime>) -> Problem {
     let summary = "Nothing is sent: no process with the role dispatch is running";
-    let next_step = "Start a process with that role. If one has stopped, its log says why.";
-    Problem { since, ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, next_step) }
+    Problem { since, ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, start_step(Role::Dispatch)) }
+}
+
+fn start_step(role: Role) -> String {
+    format!("Start one: `postrider serve --roles {}`. If one has stopped, its log says why.", role.as_str())
 }
 
 pub(super) fn no_api(since: OffsetDateTime) -> Problem {
@@ -72,9 +76,9 @@ pub(super) fn no_maintainer(since: OffsetDateTime, now: OffsetDateTime) -> Optio
 }
 
 fn missing_role(role: Role, severity: Severity, since: OffsetDateTime, effect: &str, detail: &str) -> Problem {
+    let next_step = start_step(role);
     let role = role.as_str();
     let summary = format!("{effect}: no process with the role {role} is running");
-    let next_step = format!("Start one: `postrider serve --roles {role}`. If one has stopped, its log says why.");
     Problem {
         subject: ProblemSubject { name: Some(role.to_owned()), ..ProblemSubject::default() },
         since: Some(since),
@@ -86,7 +90,7 @@ fn missing_role(role: Role, severity: Severity, since: OffsetDateTime, effect: &
 /// The problem to report if no process deletes unused objects from the content store, which is called sweeping.
 pub(super) fn no_sweeper() -> Problem {
     let summary = "The content store is not swept: no process with the role maintain is running";
-    Problem::new(ProblemCode::ContentStoreNotSwept, Severity::Warning, summary, "Start a process with that role.")
+    Problem::new(ProblemCode::ContentStoreNotSwept, Severity::Warning, summary, start_step(Role::Maintain))
 }
 
 /// `failures` has one entry for each process. The detail has each error once, the oldest first.
@@ -99,7 +103,7 @@ pub(super) fn reload_failed(mut failures: Vec<ReloadFailure>) -> Option<Problem>
         1 => "A process could not reload its settings, and keeps the previous ones".to_owned(),
         processes => format!("{processes} processes could not reload their settings, and keep the previous ones"),
     };
-    let next_step = "Correct the settings until `postrider check-config` passes, and reload them.";
+    let next_step = format!("Correct the settings until `postrider check-config` passes. {RELOAD}");
     Some(Problem {
         detail: errors.collect::<Vec<_>>().join("; "),
         since: Some(oldest.at),

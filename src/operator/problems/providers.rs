@@ -2,7 +2,7 @@
 
 use time::{Duration, OffsetDateTime};
 
-use super::{Snapshot, command};
+use super::{RELOAD, Snapshot, command};
 use crate::{
     delivery::{Status, StepResult},
     operator::{Availability, Fallback, Operator, ProviderView, TrafficEffect},
@@ -69,7 +69,7 @@ pub(super) fn near_daily_limit(view: &ProviderView) -> Option<Problem> {
     let summary = format!("Provider {name} has used {used} of its daily limit of {limit}");
     let stopped = if usage.is_reached() { "emails" } else { "BULK emails" };
     let reset = rfc3339::rounded_up(usage.resets_at());
-    let next_step = format!("If its plan allows more, raise `providers.{name}.messages_per_day` and reload.");
+    let next_step = format!("If its plan allows more, raise `providers.{name}.messages_per_day`. {RELOAD}");
     Some(Problem {
         subject: ProblemSubject::provider(name),
         detail: format!("It gets no {stopped} until {reset}. They go to the next provider, or wait."),
@@ -81,7 +81,7 @@ pub(super) fn slow_or_failing_often(snapshot: &Snapshot, last_hour: &Statistics)
     let mut problems = Vec::new();
     for view in &snapshot.providers {
         let name = &view.provider.name;
-        if let Some((since, median)) = slow_since(name, last_hour) {
+        if let Some((since, median)) = slow_since(name, last_hour).filter(|_| view.problem().is_none()) {
             let detail = format!("The median attempt takes {}.", wording::duration(median));
             problems.push(Problem::slow_provider(name, since, detail));
         }
@@ -91,8 +91,10 @@ pub(super) fn slow_or_failing_often(snapshot: &Snapshot, last_hour: &Statistics)
 }
 
 /// Completes the problems of slow providers. Draining is suggested only if each of the provider's chains has another
-/// one that works and is not slow. Otherwise it would stop or delay the emails.
+/// one that works and is not slow, and still sends. Otherwise it would stop or delay the emails.
 pub(super) fn advise_on_slow(operator: &Operator, snapshot: &Snapshot, problems: &mut [Problem]) {
+    let stopped = problems.iter().filter(|problem| problem.code == ProblemCode::NothingSent);
+    let stopped = Vec::from_iter(stopped.map(|problem| problem.subject.chain.clone()));
     let slow = Vec::from_iter(problems.iter_mut().filter(|problem| problem.code == ProblemCode::ProviderSlow));
     let slow_names = Vec::from_iter(slow.iter().filter_map(|problem| problem.subject.provider.clone()));
     let available = snapshot.providers.iter().filter(|view| view.state == Availability::Available);
@@ -103,7 +105,11 @@ pub(super) fn advise_on_slow(operator: &Operator, snapshot: &Snapshot, problems:
         let mut own_chains = chains.iter().filter(|chain| {
             chain.working.contains(name) || chain.failing.contains(name) || chain.unknown.contains(name)
         });
-        problem.next_step += &if own_chains.all(|chain| chain.working.iter().any(|other| fast.contains(&other))) {
+        let can_be_drained = own_chains.all(|chain| {
+            let is_stopped = stopped.iter().any(|name| name.as_ref().is_none_or(|name| *name == chain.chain));
+            !is_stopped && chain.working.iter().any(|other| fast.contains(&other))
+        });
+        problem.next_step += &if can_be_drained {
             format!(" `postrider providers set {name} drain` moves emails away.")
         } else {
             " Leave it on: no other provider is known to be faster.".to_owned()
@@ -146,7 +152,7 @@ fn impaired_provider(operator: &Operator, snapshot: &Snapshot, view: &ProviderVi
     } else {
         let remedy = if provider.is_misconfigured || view.state == Availability::PartlyAvailable {
             format!(
-                "Waiting will not help: correct its account, or its key or settings in `providers.{name}` and reload."
+                "Waiting will not help: correct its account, or its key or settings in `providers.{name}`. {RELOAD}"
             )
         } else {
             "If it is down, wait: Postrider keeps trying it. If it refuses the login, correct the settings.".to_owned()
@@ -196,13 +202,13 @@ fn stops_chain(state: Availability, condition: Condition, fallback: Fallback) ->
 }
 
 /// Returns when the provider's current run of slow minutes began, and the median attempt duration in the latest slow
-/// minute. Minutes without attempts are skipped.
+/// minute. Minutes without attempts are skipped, and so are those in which most failed: a timeout is no slow answer.
 fn slow_since(provider: &str, last_hour: &Statistics) -> Option<(OffsetDateTime, std::time::Duration)> {
     let minutes = last_hour.providers.get(provider)?;
     // The index and the median of each slow minute, the latest first.
     let mut slow = Vec::new();
     for (index, minute) in minutes.iter().enumerate().rev() {
-        let Some(median) = minute.percentile(50) else { continue };
+        let Some(median) = minute.percentile(50).filter(|_| minute.sent >= minute.failures) else { continue };
         // Fast calls end first, so a low median in the unfinished minute does not prove that the provider has
         // recovered.
         let is_complete = index + 1 < minutes.len();

@@ -6,13 +6,13 @@
 
 use time::{Duration, OffsetDateTime};
 
-use super::Snapshot;
+use super::{Snapshot, rejections};
 use crate::{
     message::MessageId,
     operator::{Operator, ProviderView},
     problem::{Problem, ProblemCode, ProblemSubject, Severity},
     provider_health::{ChainCondition, FailureKind},
-    store::Backlog,
+    store::{Backlog, Statistics},
 };
 
 /// For this long, an email must have waited and none must have been accepted.
@@ -37,18 +37,25 @@ struct Progress {
     has_slow_provider: bool,
 }
 
-/// Returns a problem for each stalled chain, unless `listed` already says that it sends nothing. `listed` must have
-/// the slow providers.
-pub(super) fn find(operator: &Operator, snapshot: &Snapshot, backlog: &Backlog, listed: &[Problem]) -> Vec<Problem> {
+/// Returns a problem for each chain that is stalled or rejects every email, unless `listed` already says that it sends
+/// nothing. `listed` must have the slow providers.
+pub(super) fn find(
+    operator: &Operator,
+    snapshot: &Snapshot,
+    backlog: &Backlog,
+    last_hour: &Statistics,
+    listed: &[Problem],
+) -> Vec<Problem> {
     let chains = operator.chains(snapshot.providers.iter().map(|view| &view.provider));
     let mut problems = Vec::new();
     for chain in &chains {
-        let Some(progress) = Progress::read(chain, snapshot, backlog, listed) else { continue };
         // The key is the one that `chains.rs` gives to the same outage, so that it stays one problem.
-        let problem = progress.problem((chains.len() > 1).then_some(chain.chain.as_str()));
-        if progress.is_stalled(snapshot.now) && !listed.iter().any(|other| other.supersedes(&problem)) {
-            problems.push(problem);
-        }
+        let key = (chains.len() > 1).then_some(chain.chain.as_str());
+        let problem = match Progress::read(chain, snapshot, backlog, listed) {
+            Some(progress) if progress.is_stalled(snapshot.now) => Some(progress.problem(key)),
+            _ => rejections::find(chain, key, snapshot, backlog, last_hour),
+        };
+        problems.extend(problem.filter(|problem| !listed.iter().any(|other| other.supersedes(problem))));
     }
     problems
 }

@@ -113,7 +113,7 @@ fn classify_response(api: &dyn Api, response: &ApiResponse) -> CheckFinding {
     let line = reply_line(verdict);
     let cause = outcome.health_cause().or_else(|| HealthCause::from_code(&status.to_string()));
     match (status, verdict.class) {
-        (500.., _) => CheckFinding::failed(line, signal, cause),
+        (500.., _) => CheckFinding::failed(format!("{line} (a server error, not a refused login)"), signal, cause),
         (429, _) | (_, OutcomeClass::Throttled) => CheckFinding { signal, ..CheckFinding::inconclusive(line) },
         (_, OutcomeClass::Accepted) => CheckFinding::passed(line),
         (_, OutcomeClass::Misconfigured) => CheckFinding::failed(line, ProviderSignal::Misconfigured, cause),

@@ -271,7 +271,8 @@ impl CheckStore {
             sqlx::query_as!(
                 FailedAttempt,
                 r#"
-                select message_id, at, concat_ws(' ', code, nullif(detail, '')) as "reply!"
+                select message_id, at,
+                    concat_ws(case when code ~ '^[0-9]' then ' ' else ': ' end, code, nullif(detail, '')) as "reply!"
                 from event
                 where message_id = any ($1)
                     and provider = $2

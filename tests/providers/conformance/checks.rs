@@ -59,8 +59,8 @@ async fn a_wrong_key_fails() {
 async fn an_outage_fails_with_its_text_and_throttling_is_inconclusive() {
     for subject in SUBJECTS {
         let table = [
-            (response(503, "", "Maintenance"), "failed", "503 Maintenance"),
-            (response(502, "", "Bad\r\nGateway"), "failed", "502 Bad  Gateway"),
+            (response(503, "", "Maintenance"), "failed", "503 Maintenance (a server error, not a refused login)"),
+            (response(502, "", "Bad\r\nGateway"), "failed", "502 Bad  Gateway (a server error, not a refused login)"),
             (response(404, "", ""), "failed", "404"),
             (response(302, "", ""), "failed", "302 a redirect"),
             (response(200, "", "<!doctype html>"), "failed", "200 a web page"),
