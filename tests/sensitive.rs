@@ -47,6 +47,7 @@ fn request(address: &str) -> SendEmailRequest {
     let email = request.email.as_mut().unwrap();
     (email.subject, email.text, email.html) = ("Reset".into(), SECRET.into(), format!("<p>{SECRET}</p>"));
     email.headers = vec![Header { name: "X-Code".into(), value: SECRET.into() }];
+    email.metadata = [("code".to_owned(), SECRET.to_owned())].into();
     let (filename, content) = (format!("{SECRET}.txt"), SECRET.into());
     email.attachments = vec![Attachment { filename, content, content_type: "text/plain".into(), ..Default::default() }];
     request

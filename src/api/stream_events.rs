@@ -270,7 +270,7 @@ fn streamed_event(stored: ClientEvent, cursor: String) -> pb::StreamedEvent {
         idempotency_key: stored.idempotency_key.unwrap_or_default(),
         copy_of: stored.copy_of.map(|id| id.to_string()).unwrap_or_default(),
         tags: stored.tags,
-        metadata: stored.metadata.for_client().clone().into_iter().collect(),
+        metadata: stored.metadata.0.into_iter().collect(),
         received_at: Some(to_proto::timestamp(stored.received_at)),
         delivery,
         status,

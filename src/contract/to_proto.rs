@@ -48,7 +48,7 @@ pub(crate) fn message_status(message: MessageStatus, waiting_for: Option<String>
         correlation_id: message.correlation_id,
         document_type: message.document_type.unwrap_or_default(),
         tags: message.tags,
-        metadata: message.metadata.for_client().clone().into_iter().collect(),
+        metadata: message.metadata.0.into_iter().collect(),
         skipped: message.skipped.into_iter().map(skipped).collect(),
         chain: message.chain,
     }

@@ -221,12 +221,12 @@ fn search_fields(request: &EmailRequest, limits: ListLimits) -> SearchFields {
 
     let recipients = email.to.iter().chain(&email.cc).chain(&email.bcc);
     let entries = email.metadata.iter().take(limits.metadata).filter(|(key, value)| is_metadata_entry(key, value));
-    let entries = entries.map(|(key, value)| (key.clone(), value.clone())).collect();
+    let entries = entries.map(|(key, value)| (key.clone(), value.clone()));
     SearchFields {
         sender: email.from.as_ref().and_then(valid_address),
         recipients: recipients.take(limits.recipients).filter_map(valid_address).collect(),
         tags: email.tags.iter().take(limits.tags).filter(|tag| is_valid_tag_or_document_type(tag)).cloned().collect(),
-        metadata: Metadata::new(entries, request.sensitive),
+        metadata: if request.sensitive { Metadata::default() } else { Metadata(entries.collect()) },
         document_type: is_valid_tag_or_document_type(&email.document_type).then(|| email.document_type.clone()),
         correlation_id,
     }

@@ -21,7 +21,7 @@ pub(super) fn payload(stored: &ClientEvent) -> Value {
     data["idempotency_key"] = json!(stored.idempotency_key);
     data["copy_of"] = json!(stored.copy_of.map(|id| id.to_string()));
     data["tags"] = json!(stored.tags);
-    data["metadata"] = json!(stored.metadata.for_client());
+    data["metadata"] = json!(stored.metadata.0);
     data["received_at"] = json!(timestamp(stored.received_at));
     data["kind"] = json!(kind);
     json!({ "type": format!("email.{}", kind.to_ascii_lowercase()), "timestamp": timestamp(at), "data": data })

@@ -8,7 +8,7 @@ use std::{
 
 use postrider::{
     proto::v1::{
-        EraseMessagesRequest, GetMessageRequest, ResendMessageRequest, SendEmailRequest, StreamEventsRequest,
+        EraseMessagesRequest, ResendMessageRequest, SendEmailRequest, StreamEventsRequest,
         operator_service_client::OperatorServiceClient,
     },
     sandbox::smtp::{SmtpOptions, SmtpServer},
@@ -176,12 +176,12 @@ async fn they_return_for_copies_and_while_the_content_store_is_down() {
 }
 
 #[tokio::test]
-async fn the_metadata_of_a_sensitive_email_returns_only_to_its_client() {
+async fn the_metadata_of_a_sensitive_email_returns_nowhere_and_is_removed_with_its_body() {
     let (app, _relay, mut endpoint) = start(|setup| setup.set("retention.interval", "200ms")).await;
     let mut valid = json_request();
     valid["sensitive"] = json!(true);
     let mut invalid = valid.clone();
-    invalid["email"]["metadata"]["too long"] = json!("a".repeat(501));
+    invalid["email"]["to"][0]["address"] = json!("ada@example..net");
     let mime = "X-Postrider-Sensitive: true\r\nX-Postrider-Tags: invoice, eu\r\n\
                 X-Postrider-Metadata: {\"orderId\": \"Hemlig-4711\"}\r\n\r\nEnclosed.\r\n";
     let ids = [
@@ -198,12 +198,8 @@ async fn the_metadata_of_a_sensitive_email_returns_only_to_its_client() {
     }
     assert_eq!(app.database.count("message where metadata = ''").await, 4);
 
-    let request = GetMessageRequest { message_id: ids[0].clone(), ..Default::default() };
-    let shown = OperatorServiceClient::new(app.channel()).get_message(request).await.unwrap().into_inner();
-    assert!(!format!("{shown:?}").contains("Hemlig"), "{shown:?}");
-    assert_eq!(run(command(app.url(), "list --json --search Hemlig-4711")).await.expect_success(), "");
-    let stored = app.database.store.outbox.status(&[ids[0].parse().unwrap()], None).await.unwrap();
-    assert!(!format!("{stored:?}").contains("Hemlig"), "{stored:?}");
+    until("the bodies are removed", || async { app.database.count("sensitive_message").await == 0 }).await;
+    assert_eq!(app.database.count("message where position('Hemlig' in content) > 0").await, 0);
     app.finish().await;
 }
 

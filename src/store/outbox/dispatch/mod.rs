@@ -247,7 +247,7 @@ pub struct MessageStatus {
     pub document_type: Option<String>,
     /// Its tags; none after an erasure.
     pub tags: Vec<String>,
-    /// The caller's own keys and values; none after an erasure.
+    /// The caller's own keys and values; none for a sensitive email, or after an erasure.
     pub metadata: super::Metadata,
     /// Its recipients: to, cc, bcc.
     pub recipients: Vec<EmailAddress>,

@@ -112,7 +112,7 @@ impl TextsRow {
             values.extend(self.is_correlation_id_chosen.then(|| self.correlation_id.clone()));
         }
         let metadata = Metadata::decode(self.metadata.unwrap_or_default());
-        values.extend(metadata.for_operator().into_iter().flatten().map(|(key, value)| format!("{key}: {value}")));
+        values.extend(metadata.0.iter().map(|(key, value)| format!("{key}: {value}")));
         values.extend(head.filenames);
         MessageTexts {
             id: self.id,
