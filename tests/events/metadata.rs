@@ -253,6 +253,12 @@ async fn events_with_much_metadata_fit_the_default_limit_of_a_grpc_client() {
     assert_eq!(next(&mut stream).await.unwrap().unwrap().events[0].metadata, metadata);
     drop(stream);
     assert_eq!(read(app.url(), "default", "").await.unwrap().len(), 50);
+
+    // In a row of an older version, the metadata is compressed.
+    app.database.execute("update message set metadata = null").await;
+    let (mut stream, _) = open(app.url(), "default", StreamEventsRequest::default()).await.unwrap();
+    assert_eq!(next(&mut stream).await.unwrap().unwrap().events[0].metadata, metadata);
+    drop(stream);
     app.finish().await;
 }
 

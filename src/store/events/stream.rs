@@ -150,13 +150,21 @@ impl EventLog {
         if self.read_bounds(slice::from_ref(stream)).await?.iter().any(|row| row.bounds().has_gap_after(after)) {
             return Ok(None);
         }
-        let (mut recipients, mut metadata_bytes) = (0, 0);
+        let mut recipients = 0;
         let fitting = rows.iter().take_while(|row| {
             recipients += row.recipients;
-            metadata_bytes += row.metadata.as_ref().map_or(0, Vec::len);
-            recipients <= MAX_RECIPIENTS && metadata_bytes <= MAX_METADATA_BYTES
+            recipients <= MAX_RECIPIENTS
         });
         rows.truncate(fitting.count().max(1));
-        self.read_events(rows).await.map(Some)
+
+        // Metadata is measured once it is decoded, because a row of an older version has it in its compressed body.
+        let mut events = self.read_events(rows).await?;
+        let mut metadata_bytes = 0;
+        let fitting = events.iter().take_while(|event| {
+            metadata_bytes += event.metadata.size_bytes();
+            metadata_bytes <= MAX_METADATA_BYTES
+        });
+        events.truncate(fitting.count().max(1));
+        Ok(Some(events))
     }
 }

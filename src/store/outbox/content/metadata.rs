@@ -20,6 +20,10 @@ impl Metadata {
         if message.sensitive { Self::default() } else { Self(message.email.metadata.clone()) }
     }
 
+    pub(in crate::store) fn size_bytes(&self) -> usize {
+        self.0.iter().map(|(key, value)| key.len() + value.len()).sum()
+    }
+
     pub(in crate::store) fn encode(self) -> Vec<u8> {
         stored::Content { metadata: self.0.into_iter().collect(), ..Default::default() }.encode_to_vec()
     }
