@@ -5,7 +5,7 @@
 -- Safe while an older version runs: it leaves the column null, its retention copies the column, and the trigger makes
 -- its erasure clear it. No row is rewritten.
 
--- A `postrider.stored.v1.Content` with only `metadata` and `sensitive`. It is empty if there is no metadata.
+-- A `postrider.stored.v1.Content` with only `metadata`. It is empty if there is none, or the email is sensitive.
 alter table message
     add column metadata bytea,
     alter metadata set storage main;
@@ -20,6 +20,14 @@ as $$
         when octet_length(content) <= 32 * 1024 and size_bytes <= 256 * 1024 then content
         else ''
     end
+$$;
+
+-- The cost of reading a message for a list, in bytes of content. Metadata counts more, because all of it reaches the
+-- process, and only the beginning of the content does.
+create function read_cost(content_bytes bigint, metadata_bytes bigint) returns bigint
+language sql immutable parallel safe
+as $$
+    select content_bytes + 16 * coalesce(metadata_bytes, 0)
 $$;
 
 create function erase_metadata() returns trigger

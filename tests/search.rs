@@ -317,3 +317,16 @@ async fn what_is_sensitive_removed_or_erased_is_not_found() {
     }
     app.finish().await;
 }
+
+#[tokio::test]
+async fn one_page_reads_a_limited_amount_of_metadata() {
+    let (app, _relay) = start().await;
+    for _ in 0..6 {
+        app.send(request(("", "ada@example.net", "Hello", Nothing))).await;
+    }
+    // Each row stands for a hundred emails with the most metadata that is allowed.
+    app.database.execute("update message set metadata = decode(repeat('00', 10000000), 'hex')").await;
+    let first = page(&app, ListMessagesRequest { search: "goodbye".into(), ..Default::default() }).await;
+    assert!(first.messages.is_empty() && !first.next_page_token.is_empty());
+    app.finish().await;
+}

@@ -117,7 +117,10 @@ select
     (select count(*) from unordered) < $8 as is_complete,
     coalesce(array_agg(newest.id order by newest.id desc), '{}') as ids,
     coalesce(
-        array_agg(coalesce((select size_bytes from MESSAGES where id = newest.id), 0) order by newest.id desc),
+        array_agg(
+            coalesce((select read_cost(size_bytes, octet_length(metadata)) from MESSAGES where id = newest.id), 0)
+            order by newest.id desc
+        ),
         '{}'
     ) as sizes
 from newest

@@ -10,7 +10,7 @@ select
     coalesce(array_agg(size_bytes order by id desc), '{}') as "sizes!"
 from (
     (
-        select id, octet_length(content)::bigint as size_bytes
+        select id, read_cost(octet_length(content), octet_length(metadata)) as size_bytes
         from message
         where id >= $1
             and id < $2

@@ -27,7 +27,7 @@ from (
     limit $3
 ) as newest
 cross join lateral (
-    select octet_length(content)::bigint as size_bytes
+    select read_cost(octet_length(content), octet_length(metadata)) as size_bytes
     from message
     where message.id = newest.id
         and message.id >= $1

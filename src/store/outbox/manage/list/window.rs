@@ -73,7 +73,7 @@ pub(super) struct Bounds {
 pub(super) struct IdWindow {
     /// Newest first.
     pub ids: Vec<Uuid>,
-    /// The content size of each message in `ids`.
+    /// The content size of each message in `ids`, with a surcharge for its metadata (the SQL function `read_cost`).
     sizes: Vec<i64>,
     /// The work of reading the content of these messages, in the unit of [`MAX_WINDOW_WORK`].
     pub read_work: usize,
