@@ -97,7 +97,7 @@ impl OperatorService for OperatorApi {
             content.map(|MessageContent { message, mime, .. }| (messages::original_request(message), mime)).unzip();
         let acceptance = self.operator().acceptance(&found).await?;
         let now = self.context.store.outbox.clock().now();
-        // An operator sees metadata only with the content, whose views are audited.
+        // The whole metadata is shown only with the content, whose views are audited.
         let found = MessageStatus { metadata: Metadata::default(), ..found };
 
         let answer = pb::GetMessageResponse {
