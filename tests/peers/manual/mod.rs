@@ -6,12 +6,12 @@ mod every_field;
 mod reader;
 mod receivers;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use self::reader::Reader;
 use crate::support::{
     dev::Dev,
-    documents::{all_blocks, read},
+    documents::{all_blocks, blocks, read},
     http_peer::{Behaviour, HttpPeer, response},
     json_caller::{JsonAnswer, client_builder},
     program::terminate,
@@ -39,6 +39,7 @@ async fn all_examples_work_one_after_the_other() {
     let mut reader = Reader::new(&dev);
 
     run_the_examples_of_the_description(&mut reader).await;
+    check_the_error_of_resends_api(&dev).await;
     for page in PAGES {
         let before = reader.emails;
         for (language, block) in all_blocks(page) {
@@ -69,6 +70,15 @@ async fn run_the_examples_of_the_description(reader: &mut Reader<'_>) {
             reader.expect_an_email(path).await;
         }
     }
+}
+
+/// The page shows this answer without its request.
+async fn check_the_error_of_resends_api(dev: &Dev) {
+    let email = json!({"from": "shop@example.com", "to": "ada@example.org", "subject": 1, "text": "Hi"});
+    let request = client_builder().build().unwrap().post(format!("{}/emails", dev.caller.url()));
+    let response = request.bearer_auth("any").json(&email).send().await.expect("answered");
+    let shown: Value = serde_json::from_str(&blocks("docs/resend-api.md", "json")[0]).expect("JSON");
+    assert_eq!(response.json::<Value>().await.expect("JSON"), shown);
 }
 
 /// Checks that the real answer has all that an example shows. The example may leave out fields and the end of a list.
