@@ -55,7 +55,7 @@ Examples:
   postrider list --delivery bounced --since 1h
   postrider list --delivery blocked --recipient-domain outlook.com")]
 pub(super) struct List {
-    /// Words of the subject, a recipient, a key, the metadata or a file name; or an ID.
+    /// Words of the subject, recipients, keys, metadata or file names.
     ///
     /// Letter case and accents do not matter. Messages with that whole address, key or ID come first, then those with
     /// whole words.
