@@ -1,8 +1,8 @@
 -- Lists refusals, newest first, each with the message as which its email was probably accepted after all.
 --
 -- That message is looked up here, and not when it is accepted, so accepting costs nothing, and it does not matter which
--- process or version got the retry. It has the refusal's idempotency key. Without a usable key, it is the next message
--- of the client with the same recipients and subject.
+-- process or version got the retry. It has the refusal's idempotency key. Without a key, it is the next message of the
+-- client with the same recipients and subject. A reused key belongs to another email, so its refusal has no message.
 --
 --  $1      list only ids below this one
 --  $2      the client
@@ -45,7 +45,8 @@ from page
 join refused_email as refused on refused.id = page.id
 cross join lateral (
     select
-        refused.idempotency_key <> '' and refused.reason <> 'IDEMPOTENCY_KEY_REUSED' as has_key,
+        refused.idempotency_key <> '' as has_key,
+        refused.reason = 'IDEMPOTENCY_KEY_REUSED' as is_key_reused,
         hashtext(lower(refused.recipients[1])) as recipient_hash,
         convert_to(refused.subject, 'UTF8') as subject,
         -- After these refusals, the commit of the refused call itself may have succeeded.
@@ -70,6 +71,7 @@ left join lateral (
     from idempotency
     join message on message.id = idempotency.message_id
     where wanted.has_key
+        and not wanted.is_key_reused
         and idempotency.client = refused.client
         and idempotency.key = refused.idempotency_key
         -- A temporary refusal may have met the retry of an email that was accepted before.
@@ -83,6 +85,7 @@ left join lateral (
         select id, client, accepted_at, recipients, content
         from message
         where not wanted.has_key
+            and not wanted.is_key_reused
             and id >= encoded.min_id
             and (hashtext(lower(recipients[1])), id) >= (wanted.recipient_hash, encoded.min_id)
             and hashtext(lower(recipients[1])) <= wanted.recipient_hash
