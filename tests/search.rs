@@ -249,13 +249,13 @@ async fn a_row_shows_the_name_and_the_value_that_matched_as_text() {
 }
 
 #[tokio::test]
-async fn whole_words_come_first_on_each_page_and_no_message_is_skipped_or_repeated() {
+async fn whole_words_come_first_and_no_message_is_skipped_or_repeated() {
     let (app, _relay) = start().await;
     let mut ids = Vec::new();
     for subject in ["4711", "47110", "4711", "14711", "47111"] {
         ids.push(app.send(request(("", "ada@example.com", subject, Nothing))).await);
     }
-    for (page_size, order) in [(1, [4, 3, 2, 1, 0]), (3, [2, 4, 3, 0, 1]), (5, [2, 0, 4, 3, 1])] {
+    for (page_size, order) in (1..=5).map(|page_size| (page_size, [2, 0, 4, 3, 1])) {
         let mut request = ListMessagesRequest { search: "4711".into(), page_size, ..Default::default() };
         let mut found = Vec::new();
         while found.len() < ids.len() {
@@ -267,6 +267,49 @@ async fn whole_words_come_first_on_each_page_and_no_message_is_skipped_or_repeat
         assert_eq!(found, order.map(|index| ids[index].clone()), "pages of {page_size}");
         assert_eq!(request.page_token, "");
     }
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_whole_word_comes_before_more_than_a_page_of_newer_partial_matches() {
+    let (app, _relay) = start().await;
+    let wanted = app.send(request(("", "ada@example.com", "Hello", Key("invoice-471")))).await;
+    for order in 47_100..47_155 {
+        let mut request = request(("", "bob@example.com", "Hello", Nothing));
+        request.email.as_mut().unwrap().metadata = [("order".to_owned(), order.to_string())].into();
+        app.send(request).await;
+    }
+    assert!(list(&app, &["--json", "--search", "471"]).await.lines().next().unwrap().contains(&wanted));
+
+    let visitor = Visitor::signed_in(&app, "k3y").await;
+    let first = visitor.get(&search_page("471")).await.body;
+    assert_eq!(&first.split_once(r#"href="message?id="#).unwrap().1[..36], wanted);
+    let token = first.split_once("page=").unwrap().1.split(['"', '&']).next().unwrap();
+    let second = visitor.get(&format!("{}&page={token}", search_page("471"))).await.body;
+    assert!(!second.contains(&wanted));
+    for order in 47_100..47_155 {
+        let value = format!("order: {order}");
+        assert_ne!(first.contains(&value), second.contains(&value), "{value}");
+    }
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_refusal_is_found_by_a_part_of_its_key_and_a_reused_key_is_never_accepted_later() {
+    let (app, _relay) = start().await;
+    app.send(request(("", "ada@example.com", "Offer", Key("refkey-5555")))).await;
+    app.try_send(request(("", "ada@example.com", "Invoice", Key("refkey-5555")))).await.unwrap_err();
+    let invalid = SendEmailRequest { priority: 77, ..request(("", "ada@example.com", "Invoice", Key("other-5555"))) };
+    app.try_send(invalid).await.unwrap_err();
+    until("the refusals are stored", || async { app.database.count("refused_email").await == 2 }).await;
+    app.send(request(("", "ada@example.com", "Invoice", Nothing))).await;
+
+    let listed = list(&app, &["--refused", "--json", "--search", "5555"]).await;
+    assert_eq!(listed.lines().count(), 2);
+    for line in listed.lines() {
+        assert_eq!(serde_json::from_str::<Value>(line).unwrap()["accepted_as"], Value::Null, "{line}");
+    }
+    Visitor::signed_in(&app, "k3y").await.get(&search_page("5555")).await.assert(200, "other-5555");
     app.finish().await;
 }
 
@@ -315,6 +358,7 @@ async fn what_is_sensitive_removed_or_erased_is_not_found() {
     for text in ["oncology", "lovelace", "byron"] {
         assert!(find(&app, text).await.is_empty(), "{text}");
     }
+    assert_eq!(find_ids(&app, "letter-lovelace").await, ids);
     app.finish().await;
 }
 

@@ -228,9 +228,9 @@ const QUERY_HASH_BYTES: usize = 8;
 
 /// Builds the token for the next page. It is valid only with the same `filter`, `search` and `delivery`.
 pub(super) fn write_page_token(list: &pb::ListMessagesRequest, cursor: PageCursor) -> String {
-    let (phase, below_id) = cursor.into_parts();
+    let (phase, ids) = cursor.into_parts();
     let first = if phase == Phase::Exact { PHASE_EXACT } else { PHASE_REMAINING };
-    URL_SAFE_NO_PAD.encode([&[first][..], &below_id, &query_hash(list)].concat())
+    URL_SAFE_NO_PAD.encode([&[first][..], &ids[..], &query_hash(list)].concat())
 }
 
 /// Reads a page token; `None` stands for the beginning of the list.
@@ -244,14 +244,12 @@ pub(super) fn read_page_token(list: &pb::ListMessagesRequest, token: &str) -> Re
         Some((&PHASE_EXACT, rest)) => (Phase::Exact, rest),
         _ => return Err(unknown_token()),
     };
-    let (&below_id, hash) = rest.split_first_chunk::<16>().ok_or_else(unknown_token)?;
-    if hash.len() != QUERY_HASH_BYTES {
-        return Err(unknown_token());
-    }
+    let (ids, &hash) = rest.split_last_chunk::<QUERY_HASH_BYTES>().ok_or_else(unknown_token)?;
+    let cursor = PageCursor::from_parts(phase, ids).ok_or_else(unknown_token)?;
     if hash != query_hash(list) {
         return Err(errors::invalid_field("page_token", "belongs to a list with another filter"));
     }
-    Ok(Some(PageCursor::from_parts(phase, below_id)))
+    Ok(Some(cursor))
 }
 
 pub(super) fn unknown_token() -> Status {
@@ -285,7 +283,7 @@ mod tests {
     #[test]
     fn a_token_is_valid_only_for_the_same_list() {
         for phase in [Phase::Exact, Phase::Remaining] {
-            let cursor = PageCursor::from_parts(phase, [7; 16]);
+            let cursor = PageCursor::from_parts(phase, &[7; 16]).unwrap();
             let token = write_page_token(&list("shop", "a"), cursor);
             assert_eq!(read_page_token(&list("shop", "a"), &token).unwrap(), Some(cursor));
             for other in [list("other", "a"), list("shop", "b"), list("shop", ""), Default::default()] {
@@ -302,7 +300,7 @@ mod tests {
     #[test]
     fn invalid_tokens_are_refused() {
         let all = list("", "");
-        let token = write_page_token(&all, PageCursor::from_parts(Phase::Remaining, [7; 16]));
+        let token = write_page_token(&all, PageCursor::from_parts(Phase::Remaining, &[7; 16]).unwrap());
         let cut_off = &token[..token.len() - 2];
         let of_another_form = URL_SAFE_NO_PAD.encode([&[3][..], &[7; 16], &query_hash(&all)].concat());
         for wrong in ["x", "not base64!", cut_off, &format!("{token}AA"), &of_another_form] {

@@ -123,7 +123,7 @@ impl Outbox {
             count: 0,
             as_sender: candidates.to_erase.iter().filter(|id| candidates.from_address.contains(id)).count() as u64,
             to_be_sent: candidates.to_be_sent,
-            next: Some(PageCursor { phase: Phase::Remaining, below: end }),
+            next: Some(PageCursor::new(Phase::Remaining, end)),
         };
 
         // Erase the linked messages first. They are found through the messages in `to_erase`, which lose the address

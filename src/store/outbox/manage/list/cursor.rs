@@ -23,24 +23,33 @@ pub(crate) enum Phase {
 pub struct PageCursor {
     pub(in crate::store) phase: Phase,
     pub(in crate::store) below: Uuid,
+    /// Set if a search has looked ahead: its matches of whole words are listed already, down to this id.
+    pub(super) whole_below: Option<Uuid>,
 }
 
 impl PageCursor {
-    /// Rebuilds a cursor from the result of [`Self::into_parts`].
-    pub(crate) fn from_parts(phase: Phase, below: [u8; 16]) -> Self {
-        Self { phase, below: Uuid::from_bytes(below) }
+    pub(in crate::store) fn new(phase: Phase, below: Uuid) -> Self {
+        Self { phase, below, whole_below: None }
     }
 
-    /// Splits the cursor into its phase and the bytes of its id.
-    pub(crate) fn into_parts(self) -> (Phase, [u8; 16]) {
-        (self.phase, self.below.into_bytes())
+    /// Rebuilds a cursor from the result of [`Self::into_parts`]. Returns `None` unless the bytes are one or two ids.
+    pub(crate) fn from_parts(phase: Phase, ids: &[u8]) -> Option<Self> {
+        let (&below, rest) = ids.split_first_chunk::<16>()?;
+        let whole_below = if rest.is_empty() { None } else { Some(Uuid::from_slice(rest).ok()?) };
+        Some(Self { phase, below: Uuid::from_bytes(below), whole_below })
+    }
+
+    /// Splits the cursor into its phase and the bytes of its ids.
+    pub(crate) fn into_parts(self) -> (Phase, Vec<u8>) {
+        (self.phase, std::iter::once(self.below).chain(self.whole_below).flat_map(Uuid::into_bytes).collect())
     }
 
     /// Formats the cursor for use in a link.
     pub fn token(self) -> String {
-        match self.phase {
-            Phase::Exact => format!("{EXACT_PREFIX}{}", self.below),
-            Phase::Remaining => self.below.to_string(),
+        match (self.phase, self.whole_below) {
+            (Phase::Exact, _) => format!("{EXACT_PREFIX}{}", self.below),
+            (Phase::Remaining, None) => self.below.to_string(),
+            (Phase::Remaining, Some(whole_below)) => format!("{}_{whole_below}", self.below),
         }
     }
 
@@ -50,7 +59,11 @@ impl PageCursor {
             Some(id) => (Phase::Exact, id),
             None => (Phase::Remaining, token),
         };
-        Some(Self { phase, below: Uuid::parse_str(id).ok()? })
+        let (id, whole_below) = match id.split_once('_') {
+            Some((id, whole_below)) => (id, Some(Uuid::parse_str(whole_below).ok()?)),
+            None => (id, None),
+        };
+        Some(Self { phase, below: Uuid::parse_str(id).ok()?, whole_below })
     }
 
     /// Returns the time of the cursor's id: all newer matches were already listed. `None` in the phase of exact
@@ -67,6 +80,6 @@ impl PageCursor {
 
 impl From<MessageId> for PageCursor {
     fn from(id: MessageId) -> Self {
-        Self { phase: Phase::Remaining, below: id.as_uuid() }
+        Self::new(Phase::Remaining, id.as_uuid())
     }
 }

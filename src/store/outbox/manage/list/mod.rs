@@ -3,8 +3,9 @@
 //! A list goes through the days, newest first, one window at a time. A window is a batch of message ids: `window.rs`
 //! chooses the ids, and `summaries.rs` keeps the messages that match. A search does that twice: first for its exact
 //! matches, which an index finds (a whole address or an ID, for example), then for its other matches, which need a
-//! scan (a word of the subject, for example). The matches of whole words are moved to the front only within a page:
-//! across pages, a part of a word would be found only after a scan of the whole outbox.
+//! scan (a word of the subject, for example). A page that is full and has partial matches spends the rest of its
+//! work on looking ahead for matches of whole words, which take their places. Listing all of those first would show a
+//! part of a word only after a scan of the whole outbox.
 //!
 //! Each day is one partition of the table `message`. A day that an older version created lacks the indexes for
 //! searches until maintenance has built them, and is scanned meanwhile.
@@ -108,13 +109,14 @@ impl Outbox {
         from: Option<PageCursor>,
         limit: usize,
     ) -> Result<Page, StoreError> {
-        let mut page = PageBuilder::new(limit);
+        let mut page = PageBuilder::new(limit, from.and_then(|from| from.whole_below));
         let exact = self.exact_lookup(query).await?;
         let filter_lookup = Lookup::for_filter(&query.filter);
         let has_lookup = query.search.is_some() || filter_lookup.is_some();
         let without_indexes = if has_lookup { self.days_without_indexes().await? } else { BTreeSet::new() };
         let days = self.days_with_messages(&query.filter).await?;
-        let from = from.unwrap_or(PageCursor { phase: Phase::Exact, below: Uuid::max() });
+        let from = from.unwrap_or(PageCursor::new(Phase::Exact, Uuid::max()));
+        let whole_below = from.whole_below.unwrap_or(Uuid::max());
 
         let mut phases = Vec::new();
         if query.search.is_some() && from.phase == Phase::Exact {
@@ -128,7 +130,7 @@ impl Outbox {
 
         let (min_id, below) = query.filter.ids();
         for (phase, lookup) in phases {
-            let criteria = Criteria { query, phase, exact: &exact, subjects };
+            let criteria = Criteria { query, phase, exact: &exact, subjects, whole_below, wants_partial: true };
             let below = if phase == from.phase { below.min(from.below) } else { below };
             for &day in &days {
                 let lookup = if without_indexes.contains(&day) { None } else { lookup };
@@ -152,27 +154,35 @@ impl Outbox {
             }
         }
 
-        let mut searched_since = None;
+        let mut page = page.finish(None);
         if query.search.is_some()
+            && page.next.is_none()
             && let Some(oldest_day) = days.last()
         {
             let start = oldest_day.start();
-            searched_since = Some(query.filter.accepted_after.map_or(start, |after| after.max(start)));
+            page.searched_since = Some(query.filter.accepted_after.map_or(start, |after| after.max(start)));
         }
-        Ok(Page { searched_since, ..page.finish(None) })
+        Ok(page)
     }
 
     /// Adds the matches of one day to the page. Breaks with where to continue if the page ends.
     async fn fill_page(
         &self,
         page: &mut PageBuilder,
-        criteria: Criteria<'_>,
+        mut criteria: Criteria<'_>,
         mut lookup: Option<&Lookup>,
         mut bounds: Bounds,
     ) -> Result<ControlFlow<PageCursor>, StoreError> {
-        while bounds.min_id < bounds.below {
+        loop {
+            if page.left_out.is_some() {
+                criteria.wants_partial = false;
+                bounds.below = bounds.below.min(criteria.whole_below);
+            }
+            if bounds.min_id >= bounds.below {
+                return Ok(ControlFlow::Continue(()));
+            }
             if page.is_budget_used_up() {
-                return Ok(ControlFlow::Break(PageCursor { phase: criteria.phase, below: bounds.below }));
+                return Ok(ControlFlow::Break(PageCursor::new(criteria.phase, bounds.below)));
             }
             bounds.size = bounds.size.min(MAX_WINDOW_WORK).min(MAX_PAGE_WORK - page.work);
             let found = match lookup {
@@ -189,18 +199,20 @@ impl Outbox {
             };
 
             // Ask for one extra message, to learn whether there is a next page.
-            let wanted = page.limit + 1 - page.messages.len();
+            let wanted = page.limit + 1 - page.messages.iter().filter(|message| !message.matched.is_partial).count();
             let (matches, window) = self.examine(criteria, window, wanted).await?;
             page.work += window.ids.len() + window.read_work + if lookup.is_some() { LOOKUP_WORK } else { 0 };
+            // After the last wanted match, the window may have further ones.
+            let last_wanted = matches.get(wanted - 1).map(|message| message.id.as_uuid());
+            let last_examined = window.ids.last().copied().filter(|_| !window.is_last);
             let added = matches.into_iter().try_for_each(|message| page.add(criteria.phase, message));
-            match window.ids.last() {
-                Some(&last) if added.is_continue() && !window.is_last => bounds.below = last,
+            match last_wanted.or(last_examined) {
+                Some(last) if added.is_continue() => bounds.below = last,
                 _ => return Ok(added),
             }
             // The first window is just large enough if every message matches. Later windows grow.
             bounds.size = bounds.size.saturating_mul(4);
         }
-        Ok(ControlFlow::Continue(()))
     }
 
     /// Builds the index lookup for the exact matches of the search. It has an id only if the text names a known
@@ -242,6 +254,10 @@ struct PageBuilder {
     messages: Vec<Summary>,
     /// The position after the last of them.
     end: Option<PageCursor>,
+    /// The newest partial match that has found no room. The next page begins with it.
+    left_out: Option<Uuid>,
+    /// How far earlier pages have looked ahead.
+    whole_below: Option<Uuid>,
     has_exact_matches: bool,
     limit: usize,
     bytes: usize,
@@ -251,10 +267,12 @@ struct PageBuilder {
 }
 
 impl PageBuilder {
-    fn new(limit: usize) -> Self {
+    fn new(limit: usize, whole_below: Option<Uuid>) -> Self {
         Self {
             messages: Vec::new(),
             end: None,
+            left_out: None,
+            whole_below,
             has_exact_matches: false,
             limit: limit.max(1),
             bytes: 0,
@@ -263,24 +281,41 @@ impl PageBuilder {
         }
     }
 
-    /// Adds a message, or breaks with where to continue if the page is full.
+    /// Adds a message, or breaks with where to continue if the page is full. A whole match displaces a partial one.
     fn add(&mut self, phase: Phase, message: Summary) -> ControlFlow<PageCursor> {
         let is_full = self.messages.len() == self.limit || self.bytes > MAX_PAGE_BYTES;
         if is_full && let Some(end) = self.end {
-            return ControlFlow::Break(end);
+            let last_partial = self.messages.iter().rposition(|listed| listed.matched.is_partial);
+            let Some(index) = last_partial.filter(|_| self.bytes <= MAX_PAGE_BYTES) else {
+                return ControlFlow::Break(end);
+            };
+            if message.matched.is_partial {
+                self.left_out.get_or_insert(message.id.as_uuid());
+                return ControlFlow::Continue(());
+            }
+            self.left_out = Some(self.messages.remove(index).id.as_uuid());
         }
         let reply = message.delivery.as_ref().map(|event| &event.detail);
         let SearchMatch { address, name, value, .. } = &message.matched;
         let texts = [&message.subject, address, name, value].into_iter().flatten();
         self.bytes += texts.chain(&message.recipients).chain(reply).map(String::len).sum::<usize>();
-        self.end = Some(PageCursor { phase, below: message.id.as_uuid() });
+        self.end = Some(PageCursor::new(phase, message.id.as_uuid()));
         self.has_exact_matches |= phase == Phase::Exact;
         self.messages.push(message);
         ControlFlow::Continue(())
     }
 
-    fn finish(self, next: Option<PageCursor>) -> Page {
-        let Self { mut messages, has_exact_matches, .. } = self;
+    /// `stopped_at` is `None` if the page has looked as far as the end of the list.
+    fn finish(self, stopped_at: Option<PageCursor>) -> Page {
+        let Self { mut messages, has_exact_matches, left_out, whole_below, .. } = self;
+        let next = match left_out {
+            Some(id) => {
+                let reached = stopped_at.map_or(Uuid::nil(), |cursor| cursor.below);
+                let whole_below = Some(whole_below.map_or(reached, |earlier| earlier.min(reached)));
+                Some(PageCursor { phase: Phase::Remaining, below: Uuid::from_u128(id.as_u128() + 1), whole_below })
+            }
+            None => stopped_at.map(|cursor| PageCursor { whole_below, ..cursor }),
+        };
         messages.sort_by_key(|message| message.matched.is_partial);
         Page {
             messages,

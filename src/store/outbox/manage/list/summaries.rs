@@ -76,6 +76,10 @@ pub(super) struct Criteria<'a> {
     /// The lookup that identifies the exact matches of the search.
     pub exact: &'a Lookup,
     pub subjects: Subjects,
+    /// Matches of whole words count only below this id. An earlier page has the others.
+    pub whole_below: Uuid,
+    /// Whether the page still takes partial matches.
+    pub wants_partial: bool,
 }
 
 /// Whether summaries include their subjects, which requires reading the content.
@@ -134,7 +138,11 @@ impl Outbox {
             if let (Some(search), Phase::Remaining) = (&criteria.query.search, criteria.phase) {
                 window.truncate_to_read_limit(|_| true);
                 message_texts = texts::read(&mut tx, window.ids.clone()).await?;
-                message_texts.retain(|message| search.fit(message) != Fit::Missing);
+                message_texts.retain(|message| match search.fit(message) {
+                    Fit::Whole => message.id < criteria.whole_below,
+                    Fit::Part => criteria.wants_partial,
+                    Fit::Missing => false,
+                });
                 ids = message_texts.iter().map(|message| message.id).collect();
                 ids.sort_unstable_by(|one, other| other.cmp(one));
             }
