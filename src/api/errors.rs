@@ -243,9 +243,9 @@ pub(super) fn unknown_path() -> Status {
         .status("this version has no call at this path; a path is like /postrider.v1.EmailService/SendEmail")
 }
 
-pub(super) fn resend_route_not_supported(resource: &str) -> Status {
+pub(super) fn resend_route_not_supported(route: &str) -> Status {
     CALL_NOT_IMPLEMENTED.status(&format!(
-        "this route of /{resource} is not supported; of Resend's API, Postrider has POST /emails, POST /emails/batch, \
+        "{route} is not supported; of Resend's API, Postrider has POST /emails, POST /emails/batch, \
          GET /emails/ID and POST /emails/ID/cancel"
     ))
 }

@@ -56,7 +56,7 @@ pub(crate) fn entries(value: &RawValue) -> Option<Vec<&RawValue>> {
 pub(crate) fn read(email: &RawValue) -> (pb::SendEmailRequest, Violations) {
     let mut reader = Reader::default();
     let request = reader.request(email);
-    (request, reader.violations)
+    (request, reader.violations.into_root_cause())
 }
 
 /// Reads values, and collects their faults. A faulty value is read as empty.

@@ -175,6 +175,7 @@ pub struct Violations {
     bytes: usize,
     count: usize,
     is_too_large: bool,
+    is_root_cause: bool,
 }
 
 impl Violations {
@@ -206,8 +207,17 @@ impl Violations {
         self.add("email", description);
     }
 
-    /// Adds all violations of another list.
+    /// Marks these violations as the cause of any others, such as a field that is empty because it could not be read.
+    pub(crate) fn into_root_cause(self) -> Self {
+        Self { is_root_cause: !self.is_empty(), ..self }
+    }
+
+    /// Adds all violations of another list. If that list is the root cause, it replaces this one.
     pub fn append(&mut self, other: Self) {
+        if other.is_root_cause {
+            *self = other;
+            return;
+        }
         let unlisted = other.count - other.listed.len();
         other.listed.into_iter().for_each(|Violation { field, description }| self.add(field, description));
         self.count += unlisted;

@@ -148,10 +148,44 @@ async fn what_cannot_be_honored_is_refused_by_name_and_recorded() {
 
     let not_json = api.post("/emails", &Value::Null).body("{");
     assert_error(&JsonAnswer::to(not_json).await, 422, "validation_error", "is not JSON");
-    for (method, path) in [(Method::POST, "/contacts"), (Method::GET, "/emails"), (Method::PATCH, "/emails/1")] {
-        assert_error(&api.call(method, path).await, 404, "not_found", "is not supported");
+    for (method, path, name) in [
+        (Method::DELETE, "/contacts/ada@example.net", "DELETE /contacts/ID"),
+        (Method::GET, "/emails", "GET /emails"),
+        (Method::PATCH, "/emails/1", "PATCH /emails/ID"),
+        (Method::GET, "/emails/1/attachments", "GET /emails/ID/attachments"),
+    ] {
+        assert_error(&api.call(method, path).await, 404, "not_found", &format!("{name} is not supported"));
     }
     assert_eq!(api.messages().await, 0);
+}
+
+#[tokio::test]
+async fn a_value_that_cannot_be_read_is_not_also_called_empty() {
+    let api = Api::start(|_| {}).await;
+    for (fields, cause) in [
+        (
+            json!({"attachments": [{"filename": "a.txt", "content": "Hello World"}]}),
+            "attachments[0].content: is not base64 or a list of bytes",
+        ),
+        (
+            json!({"attachments": [{"path": "http://127.0.0.1:1/a.pdf"}]}),
+            "attachments[0].path: is not supported; send the file as content",
+        ),
+        (json!({"template": {"id": "welcome"}, "text": null}), "template: is not supported; send html or text"),
+        (json!({"from": 1}), "from: is not a string"),
+    ] {
+        assert_eq!(api.send(&email(fields)).await.body["message"], format!("the request is invalid: {cause}"));
+    }
+}
+
+#[tokio::test]
+async fn the_key_of_a_batch_applies_to_each_position() {
+    let api = Api::start(|_| {}).await;
+    let one = email(json!({}));
+    api.batch(&json!([one, one]), "idempotency-key", "k").await.ok();
+    api.batch(&json!([one, one, one]), "idempotency-key", "k").await.ok();
+    JsonAnswer::to(api.post("/emails", &one).header("idempotency-key", "k")).await.ok();
+    assert_eq!(api.messages().await, 4);
 }
 
 #[tokio::test]

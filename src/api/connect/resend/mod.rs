@@ -21,11 +21,14 @@ use crate::{
         request_body::{PREFIX_BYTES, one_frame, with_length},
     },
     contract::{json_request::JsonError, resend_request},
-    policy::Violations,
+    policy::{Violations, request::truncate_with_ellipsis},
     proto::v1 as pb,
 };
 
 const BATCH_VALIDATION_HEADER: &str = "x-batch-validation";
+
+/// How much of the name of a route an error quotes.
+const QUOTED_ROUTE_BYTES: usize = 100;
 
 /// The first segments of the paths in Resend's API. Their errors have Resend's form.
 const RESOURCES: &str = "api-keys audiences automations broadcasts contact-properties contacts domains emails events \
@@ -37,8 +40,8 @@ pub(in crate::api) enum Route {
     SendBatch,
     Get(String),
     Cancel(String),
-    /// Any other route of this resource.
-    Unsupported(&'static str),
+    /// Any other route of Resend's API, named by its method and path.
+    Unsupported(String),
 }
 
 /// What a call of Resend's API tells the service besides its protobuf request. It is an extension of the request, and
@@ -67,7 +70,7 @@ impl Route {
             ("POST", "emails", ["batch"]) => Self::SendBatch,
             ("POST", "emails", [id, "cancel"]) => Self::Cancel((*id).to_owned()),
             ("GET", "emails", [id]) if !matches!(*id, "metrics" | "receiving") => Self::Get((*id).to_owned()),
-            _ => Self::Unsupported(resource),
+            _ => Self::Unsupported(route_name(request.method(), resource, &rest)),
         })
     }
 
@@ -83,7 +86,7 @@ impl Route {
             Self::SendBatch => "/postrider.v1.EmailService/SendEmailBatch",
             Self::Get(_) => "/postrider.v1.EmailService/GetStatus",
             Self::Cancel(_) => "/postrider.v1.EmailService/CancelEmail",
-            Self::Unsupported(resource) => return Err(errors::resend_route_not_supported(resource)),
+            Self::Unsupported(name) => return Err(errors::resend_route_not_supported(name)),
         };
         let headers = request.headers();
         if self.sends_email() && Codec::from_headers(headers, Codec::media_type) != Some(Codec::Json) {
@@ -129,6 +132,17 @@ impl ResendCall {
         self.unreadable.lock().push(violations);
         request
     }
+}
+
+/// Names a route, as in `PATCH /emails/ID`. Only words are quoted, since a contact's ID can be an address.
+fn route_name(method: &http::Method, resource: &str, rest: &[&str]) -> String {
+    let mut name = format!("{method} /{resource}");
+    for &segment in rest {
+        let is_word = segment.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-');
+        name.push('/');
+        name.push_str(if is_word { segment } else { "ID" });
+    }
+    truncate_with_ellipsis(name, QUOTED_ROUTE_BYTES)
 }
 
 fn parse(json: &str) -> Result<&RawValue, Violations> {

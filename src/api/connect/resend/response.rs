@@ -77,7 +77,7 @@ fn to_json(message: Bytes, route: &Route) -> Result<Value, Status> {
             }
             Ok(json!({"object": "email", "id": id}))
         }
-        Route::Unsupported(resource) => Err(errors::resend_route_not_supported(resource)),
+        Route::Unsupported(name) => Err(errors::resend_route_not_supported(name)),
     }
 }
 
