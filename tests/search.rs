@@ -363,14 +363,22 @@ async fn what_is_sensitive_removed_or_erased_is_not_found() {
 }
 
 #[tokio::test]
-async fn one_page_reads_a_limited_amount_of_metadata() {
+async fn one_page_reads_a_limited_amount_of_metadata_and_the_search_goes_on() {
     let (app, _relay) = start().await;
-    for _ in 0..6 {
+    let oldest = app.send(request(("", "ada@example.net", "Goodbye", Nothing))).await;
+    for _ in 0..5 {
         app.send(request(("", "ada@example.net", "Hello", Nothing))).await;
     }
     // Each row stands for a hundred emails with the most metadata that is allowed.
     app.database.execute("update message set metadata = decode(repeat('00', 10000000), 'hex')").await;
-    let first = page(&app, ListMessagesRequest { search: "goodbye".into(), ..Default::default() }).await;
-    assert!(first.messages.is_empty() && !first.next_page_token.is_empty());
+    let mut request = ListMessagesRequest { search: "goodbye".into(), ..Default::default() };
+    let mut found = page(&app, request.clone()).await;
+    assert!(found.messages.is_empty());
+    while found.messages.is_empty() {
+        assert_ne!(found.next_page_token, "");
+        request.page_token = found.next_page_token;
+        found = page(&app, request.clone()).await;
+    }
+    assert_eq!(found.messages[0].message_id, oldest);
     app.finish().await;
 }

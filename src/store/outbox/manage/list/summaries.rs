@@ -148,7 +148,7 @@ impl Outbox {
             }
 
             let mut rows = read_matching(&mut tx, criteria, &ids, wanted).await?;
-            if message_texts.is_empty() && criteria.subjects == Subjects::Read {
+            if !rows.is_empty() && message_texts.is_empty() && criteria.subjects == Subjects::Read {
                 let matched: HashSet<Uuid> = rows.iter().map(|row| row.id).collect();
                 window.truncate_to_read_limit(|id| matched.contains(id));
                 rows.retain(|row| window.ids.last().is_some_and(|oldest| row.id >= *oldest));
