@@ -9,6 +9,7 @@ use super::{KEY, admit, limits::gzip};
 use crate::support::{
     caller::until,
     json_caller::{JsonAnswer, JsonCaller},
+    program::{NOBODY, Program},
     service::{Service, service_with},
 };
 
@@ -115,7 +116,7 @@ async fn every_field_is_stored() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_honored_is_refused_by_name_and_recorded() {
+async fn what_cannot_be_honored_is_refused_by_name() {
     let api = Api::start(|_| {}).await;
     let tag = json!({"name": "a", "value": "b"});
     let long = "x".repeat(100_000);
@@ -143,8 +144,6 @@ async fn what_cannot_be_honored_is_refused_by_name_and_recorded() {
         assert_error(&answer, 422, "validation_error", text);
         assert!(answer.body.to_string().len() < 1_000, "{text}");
     }
-    let recorded = "refused_email where protocol = 'http' and client = 'billing' and recipients[1] = 'ada@example.net'";
-    until("the refusals are stored", async || api.service.database.count(recorded).await == cases.len() as i64).await;
 
     let not_json = api.post("/emails", &Value::Null).body("{");
     assert_error(&JsonAnswer::to(not_json).await, 422, "validation_error", "is not JSON");
@@ -197,7 +196,6 @@ async fn a_strict_batch_stores_nothing_if_one_email_is_refused() {
         assert_error(&answer, 422, "validation_error", "emails[1]: ");
     }
     assert_eq!(api.messages().await, 0);
-    until("all emails are recorded", async || api.service.database.count("refused_email").await == 4).await;
 
     let first = api.batch(&json!([valid, other]), "idempotency-key", "k").await.ok();
     assert_ne!(first["data"][0]["id"], first["data"][1]["id"]);
@@ -225,7 +223,6 @@ async fn a_quota_that_ends_within_a_batch_says_how_many_were_accepted() {
     assert_error(&answer, 429, "daily_quota_exceeded", "the batch has 2 accepted emails already");
     assert!(answer.headers.contains_key("retry-after"));
     assert_eq!(api.messages().await, 2);
-    until("one email is recorded", async || api.service.database.count("refused_email").await == 1).await;
 }
 
 #[tokio::test]
@@ -290,4 +287,27 @@ async fn bytes_count_toward_the_size_limit_and_other_values_toward_the_memory_li
     assert_error(&api.send(&email(json!({"cc": vec![0; 10_000]}))).await, 422, "validation_error", "more memory");
     assert_error(&api.send(&email(json!({"cc": vec![0; 60_000]}))).await, 422, "validation_error", "50000 values");
     assert_eq!(api.messages().await, 2);
+}
+
+#[tokio::test]
+async fn refused_emails_are_recorded_and_accepted_ones_are_not() {
+    let hash = KeyHash::from_key(KEY.as_bytes());
+    let program =
+        Program::serve(&format!("[clients.billing]\nkeys = [\"{hash}\"]\nmessages_per_day = 1\n{NOBODY}")).await;
+    let caller = JsonCaller::new(program.address.trim_start_matches("http://").parse().unwrap());
+    let unsupported = email(json!({"topic_id": "news"}));
+    let later = format!("{}T12:00:00Z", time::OffsetDateTime::now_utc().date().next_day().unwrap());
+    let valid = email(json!({"scheduled_at": later}));
+    for (path, body, status) in [
+        ("/emails", unsupported.clone(), 422),
+        ("/emails/batch", json!([valid, unsupported]), 422),
+        ("/emails/batch", json!([valid, valid]), 429),
+    ] {
+        let request = caller.client.post(format!("{}{path}", caller.url)).bearer_auth(KEY).json(&body);
+        assert_eq!(JsonAnswer::to(request).await.status, status);
+    }
+    let recorded = "refused_email where protocol = 'http' and client = 'billing' and recipients[1] = 'ada@example.net'";
+    until("the refusals are stored", async || program.database().count(recorded).await >= 4).await;
+    assert_eq!(program.database().count("refused_email").await, 4);
+    program.stop().await;
 }
