@@ -86,7 +86,7 @@ fn row(context: &PageContext, entry: &AuditEntry) -> Markup {
             td data-label="Who" { (entry.client) " " span.muted { "(" (source) ")" } }
             td data-label="Action" { (format::label(&entry.action)) }
             td data-label="Target" {
-                (format::with_times(context.hide_if_address(&entry.target)))
+                (context.hide_if_address(&entry.target))
                 @if let Some(private) = &entry.private { p { (context.hide_from_monitor(private)) } }
                 @for id in entry.messages.iter().take(MAX_LINKS) { " " (format::message_link(&id.to_string())) }
                 @if entry.messages.len() > MAX_LINKS { " and " (entry.messages.len() - MAX_LINKS) " more" }
