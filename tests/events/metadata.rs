@@ -181,7 +181,7 @@ async fn the_metadata_of_a_sensitive_email_returns_nowhere_and_is_removed_with_i
     let mut valid = json_request();
     valid["sensitive"] = json!(true);
     let mut invalid = valid.clone();
-    invalid["email"]["to"][0]["address"] = json!("ada@example..net");
+    invalid["email"]["metadata"]["too long"] = json!("a".repeat(501));
     let mime = "X-Postrider-Sensitive: true\r\nX-Postrider-Tags: invoice, eu\r\n\
                 X-Postrider-Metadata: {\"orderId\": \"Hemlig-4711\"}\r\n\r\nEnclosed.\r\n";
     let ids = [
