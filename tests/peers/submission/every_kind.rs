@@ -110,11 +110,12 @@ async fn an_xml_invoice_and_an_empty_csv_file_of_django_arrive() {
     django.env("PORT", service.port().to_string()).env("POSTRIDER_API_KEY", KEY);
     run(django).await.expect_success();
     for (kind, email) in service.finish(String::new).await {
-        assert_eq!(
-            (email.subject.as_str(), email.body.trim()),
-            ("Invoice 4711", "Your invoice is attached."),
-            "{kind}"
-        );
+        // Brevo gets the text as HTML too, since it would otherwise make HTML by rules of its own.
+        let body = match kind {
+            "brevo" => r#"<div style="white-space: pre-wrap">Your invoice is attached.</div>"#,
+            _ => "Your invoice is attached.",
+        };
+        assert_eq!((email.subject.as_str(), email.body.trim()), ("Invoice 4711", body), "{kind}");
         let [(xml, invoice), (csv, orders)] = &email.files[..] else { panic!("{kind}: {:?}", email.files) };
         assert_eq!((xml.as_str(), invoice.as_slice()), ("invoice.xml", INVOICE.as_bytes()), "{kind}");
         assert_eq!((csv.as_str(), orders.trim_ascii()), ("orders.csv", &b""[..]), "{kind}");
