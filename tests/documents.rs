@@ -67,29 +67,17 @@ fn the_table_of_problems_has_exactly_their_codes() {
 }
 
 #[test]
-fn the_table_of_log_targets_has_exactly_the_constants() {
-    let rows = rows("docs/monitoring.md");
-    let rows = rows.iter().skip_while(|(head, _)| head != "module").skip(2);
-    let rows = rows.take_while(|(module, _)| module.starts_with('`'));
-    let unquoted = |cell: &str| cell.trim_matches(['`', ' ', '|']).to_owned();
-    let documented: BTreeSet<_> = rows.map(|(module, target)| (unquoted(module), unquoted(target))).collect();
-
-    let mut declared = BTreeSet::new();
-    for file in files(Path::new("src")).iter().filter(|file| file.extension().is_some_and(|ending| ending == "rs")) {
-        let source = read(file);
-        assert!(!source.contains("target: \"postrider"), "{} has a log target without a constant", file.display());
-        for rest in source.split("LOG_TARGET: &str =").skip(1) {
-            let target = rest.split('"').nth(1).expect("the constant is a string");
-            declared.insert((module_path(file), target.to_owned()));
+fn every_log_target_comes_from_the_table() {
+    let is_checked = |file: &&PathBuf| file.extension() == Some("rs".as_ref()) && !file.ends_with("log_targets.rs");
+    for file in files(Path::new("src")).iter().filter(is_checked) {
+        let source: String = read(file).split_whitespace().collect();
+        for name in ["error", "warn", "info", "debug", "trace", "event", "span", "info_span", "debug_span"] {
+            for arguments in source.split(&format!("tracing::{name}!(")).skip(1) {
+                assert!(arguments.starts_with("target:log::target!"), "{} uses tracing::{name}!", file.display());
+            }
         }
+        assert!(!source.contains("target:\"postrider"), "{} has a log target of its own", file.display());
     }
-    assert_eq!(documented, declared);
-}
-
-/// The module of a source file: `src/net/tls.rs` gives `net::tls`.
-fn module_path(file: &Path) -> String {
-    let path = file.strip_prefix("src").expect("the file is in src").with_extension("");
-    path.to_string_lossy().trim_end_matches("/mod").replace('/', "::")
 }
 
 #[test]

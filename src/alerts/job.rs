@@ -27,6 +27,7 @@ use crate::{
     problem::{Problem, ProblemCode, Severity},
     readiness::DatabaseState,
     store::{NoticeLease, StoreError},
+    telemetry::log,
 };
 
 /// The time limit for each query during shutdown.
@@ -187,7 +188,7 @@ impl AlertJob {
             return;
         }
         self.tracker.ledger = serde_json::from_str(&stored).unwrap_or_else(|error| {
-            tracing::warn!(%error, "the record of notices cannot be read; problems may be told again");
+            log::warn!(%error, "the record of notices cannot be read; problems may be told again");
             Ledger::default()
         });
         self.saved_json = Some(stored);
@@ -226,7 +227,7 @@ impl AlertJob {
         }
         self.fault.get_or_insert_with(|| unusable_ledger(error));
         if !self.has_logged_failure {
-            tracing::warn!(%error, "the record of notices cannot be used, so none is sent; it is tried again");
+            log::warn!(%error, "the record of notices cannot be used, so none is sent; it is tried again");
             self.has_logged_failure = true;
         }
     }

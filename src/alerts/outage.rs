@@ -20,6 +20,7 @@ use crate::{
     problem::{Problem, ProblemCode},
     readiness::{DatabaseState, SharedProcessState},
     store::{Store, StoreError},
+    telemetry::log,
 };
 
 /// The delay between two attempts to connect, while the process starts.
@@ -48,7 +49,7 @@ impl OutageAlerts {
         let Some(url) = settings.database.url.as_ref() else { return };
         let since = OffsetDateTime::now_utc();
         let Some(error) = try_connect(settings, url).await else { return };
-        tracing::warn!(%error, "the start waits until the database is available");
+        log::warn!(%error, "the start waits until the database is available");
         let sender = NoticeSender::without_database(settings);
         let timing = Timing { confirm_after: settings.alerts.after };
         loop {

@@ -13,6 +13,7 @@ use crate::{
     notice::{Channel, Notice, NoticeSender},
     operator::Operator,
     problem::{Problem, ProblemCode, Situation},
+    telemetry::log,
 };
 
 /// A ledger, and the tasks that are sending its notices. Dropping the tracker aborts the tasks.
@@ -62,7 +63,7 @@ impl Tracker {
         let (channel, notice, result) = match joined {
             Ok(ended) => ended,
             Err(error) => {
-                tracing::error!(%error, "the task that sends a notice has failed");
+                log::error!(%error, "the task that sends a notice has failed");
                 self.sends = JoinSet::new();
                 self.busy_channels.clear();
                 return;
@@ -72,11 +73,11 @@ impl Tracker {
         match result {
             Ok(()) => {
                 let (begun, lasting, ended) = (notice.begun.len(), notice.lasting.len(), notice.ended.len());
-                tracing::info!(channel = channel.as_str(), begun, lasting, ended, "a notice was sent");
+                log::info!(channel = channel.as_str(), begun, lasting, ended, "a notice was sent");
                 self.ledger.record_sent(channel, &notice, self.clock.now());
             }
             Err(error) => {
-                tracing::warn!(channel = channel.as_str(), %error, "a notice could not be sent; it is tried again");
+                log::warn!(channel = channel.as_str(), %error, "a notice could not be sent; it is tried again");
                 self.ledger.record_failure(channel, timing, self.clock.now());
             }
         }
@@ -94,7 +95,7 @@ impl Tracker {
             }
         };
         if timeout(limit, record_all).await.is_err() {
-            tracing::warn!("the process stops while a notice is being sent");
+            log::warn!("the process stops while a notice is being sent");
         }
     }
 }

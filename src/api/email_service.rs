@@ -24,6 +24,7 @@ use crate::{
     message::MessageId,
     policy::{EmailRequest, request::truncate_with_ellipsis},
     proto::{v1 as pb, v1::email_service_server::EmailService},
+    telemetry::log,
 };
 
 /// How many bytes of an invalid message ID are quoted in the response.
@@ -154,7 +155,7 @@ impl EmailService for EmailApi {
             status = outbox.cancel(&[original], Some(&client)).await?.pop().flatten();
         }
         let status = status.ok_or_else(|| self.context.not_found(&client, id))?;
-        tracing::debug!(message_id = %id, status = status.as_str(), "a message was canceled");
+        log::debug!(message_id = %id, status = status.as_str(), "a message was canceled");
         let may_have_been_sent = !matches!(status, delivery::Status::Canceled | delivery::Status::Expired);
         Ok(Response::new(pb::CancelEmailResponse { status: to_proto::status(status).into(), may_have_been_sent }))
     }

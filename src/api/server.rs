@@ -34,6 +34,7 @@ use crate::{
         self,
         v1::{email_service_server::EmailServiceServer, operator_service_server::OperatorServiceServer},
     },
+    telemetry::log,
 };
 
 /// Why the server could not serve.
@@ -142,7 +143,7 @@ impl Api {
         };
         tokio::select! {
             () = drained => {}
-            () = stop_timeout => tracing::warn!("the time limit for stopping has passed; open calls are cut off"),
+            () = stop_timeout => log::warn!("the time limit for stopping has passed; open calls are cut off"),
         }
         Ok(())
     }

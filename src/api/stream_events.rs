@@ -30,6 +30,7 @@ use crate::{
     message::ClientId,
     proto::v1 as pb,
     store::{ClientEvent, EventBody, EventLog, StoreError, StreamBounds, StreamPosition, StreamSelection},
+    telemetry::log,
 };
 
 /// Events to send, or the error that ends the stream.
@@ -174,7 +175,7 @@ impl EventStreams {
         let found = match self.events.poll_streams(selections).await {
             Ok(found) => found,
             Err(error) => {
-                tracing::debug!(%error, "events could not be polled; trying again");
+                log::debug!(%error, "events could not be polled; trying again");
                 return MAX_POLL_DELAY;
             }
         };

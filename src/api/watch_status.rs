@@ -31,6 +31,7 @@ use crate::{
     message::{ClientId, MessageId},
     proto::v1 as pb,
     store::{MessageStatus, Outbox, StatusSnapshot, StatusVersion, StoreError},
+    telemetry::log,
 };
 
 /// A status to send, or the error that ends the stream.
@@ -274,7 +275,7 @@ impl StatusPoller {
                 true
             }
             Err(error) => {
-                tracing::debug!(%error, watched = versions.len(), "watched messages could not be polled; trying again");
+                log::debug!(%error, watched = versions.len(), "watched messages could not be polled; trying again");
                 self.watched.lock().publish_error(poll, &error);
                 false
             }

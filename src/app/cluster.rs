@@ -25,7 +25,7 @@ use crate::{
     problem::{Problem, ProblemSources, Severity},
     provider_health::LimitShare,
     store::{Cluster, Member, Membership, Notifier, Outbox, StoreError},
-    telemetry::OutboxGauges,
+    telemetry::{OutboxGauges, log},
 };
 
 /// The minimum time between two updates for other processes. It batches the changes of a provider whose health flaps.
@@ -86,7 +86,7 @@ impl ProviderSync {
                     self.notifier.provider_health_changed();
                 }
                 Err(error) => {
-                    tracing::debug!(provider = provider.as_str(), %error, "a provider's state was not shared; retrying");
+                    log::debug!(provider = provider.as_str(), %error, "a provider's state was not shared; retrying");
                     self.providers.restore_unshared(&provider, change);
                 }
             }
@@ -145,7 +145,7 @@ impl ProviderSync {
         for (provider, share) in shares {
             let processes = share.processes();
             if processes != previous.get(provider).copied().unwrap_or_default().processes() {
-                tracing::info!(
+                log::info!(
                     provider = provider.as_str(),
                     processes,
                     "the number of processes that share a provider account has changed"
@@ -338,7 +338,7 @@ impl ClusterMember {
         if let Some(moved) = log_and_continue("move messages of unknown chains", self.outbox.requeue_orphans().await)
             && moved > 0
         {
-            tracing::warn!(messages = moved, "messages of chains that no process has go on in the default chain");
+            log::warn!(messages = moved, "messages of chains that no process has go on in the default chain");
             self.notifier.lanes_changed();
         }
     }
@@ -384,5 +384,5 @@ fn problem_keys(problems: &[Problem]) -> BTreeSet<(String, Severity)> {
 
 /// Logs a failed cluster task and ignores it. Processes also poll the database, which makes up for the failure.
 fn log_and_continue<T>(task: &str, result: Result<T, StoreError>) -> Option<T> {
-    result.inspect_err(|error| tracing::debug!(what = task, %error, "a cluster task failed; it is tried again")).ok()
+    result.inspect_err(|error| log::debug!(what = task, %error, "a cluster task failed; it is tried again")).ok()
 }

@@ -10,6 +10,7 @@ use super::{StartError, services::Services};
 use crate::{
     config::{Role, Settings},
     event_receiver::{EventEndpoints, serve_events},
+    telemetry::log,
 };
 
 /// Returns the bound address, and a future that serves it until `stop` is canceled. If this process receives no events,
@@ -26,6 +27,6 @@ pub(super) async fn open(
     let cannot_listen = |error| StartError::Events(configured, error);
     let listener = TcpListener::bind(configured).await.map_err(cannot_listen)?;
     let address = listener.local_addr().map_err(cannot_listen)?;
-    tracing::info!(%address, "delivery events are received");
+    log::info!(%address, "delivery events are received");
     Ok((Some(address), serve_events(listener, endpoints, stop).boxed()))
 }

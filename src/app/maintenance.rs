@@ -28,7 +28,7 @@ use crate::{
         AuditLog, AuditRetention, CheckStore, ContentPurge, DemotionCheck, EventLog, EventRetention, Notifier, Outbox,
         PartitionStatus, ReportCheck, RetentionBacklog, RetentionJob, StoreError,
     },
-    telemetry::{self, OutboxGauges},
+    telemetry::{self, OutboxGauges, log},
 };
 
 /// The delay before the next check while there is no partition for new messages.
@@ -106,7 +106,7 @@ impl Maintenance {
                 self.log_failure(CREATE_PARTITIONS, self.outbox.create_partitions(self.retention.days_ahead)).await
                 && created > 0
             {
-                tracing::info!(made = created, "tables for the coming days were created");
+                log::info!(made = created, "tables for the coming days were created");
             }
             // Other processes may have created some too.
             let Some(latest) = self.read_partition_status().await else { return };
@@ -258,7 +258,7 @@ impl Maintenance {
             let since_1970 = self.outbox.clock().now() - OffsetDateTime::UNIX_EPOCH;
             self.gauges.set_cleaned_up(since_1970.try_into().unwrap_or_default());
             if removed.finished > 0 {
-                tracing::info!(messages = removed.finished, "messages past their retention were removed");
+                log::info!(messages = removed.finished, "messages past their retention were removed");
             }
 
             self.clean_up("remove old delivery events", events.run_once()).await;
@@ -277,7 +277,7 @@ impl Maintenance {
             None => self.sweeps.record_swept(),
         }
         if objects > 0 {
-            tracing::info!(objects, "objects that no message needs were deleted from the content store");
+            log::info!(objects, "objects that no message needs were deleted from the content store");
         }
     }
 
@@ -329,7 +329,7 @@ impl Maintenance {
         match &result {
             Ok(_) => self.log_recovery(job),
             Err(error) if self.faults.record_failure(job, error) => {
-                tracing::warn!(what = job, %error, "maintenance failed; it is tried again")
+                log::warn!(what = job, %error, "maintenance failed; it is tried again")
             }
             Err(_) => {}
         }
@@ -338,7 +338,7 @@ impl Maintenance {
 
     fn log_recovery(&self, job: &'static str) {
         if self.faults.record_success(job) {
-            tracing::info!(what = job, "maintenance works again");
+            log::info!(what = job, "maintenance works again");
         }
     }
 }
@@ -349,10 +349,10 @@ fn log_partition_change(before: PartitionStatus, now: PartitionStatus) {
     let lacks_partitions = now.ahead < MIN_DAYS_AHEAD;
     let days_ahead = now.ahead;
     if before.is_ready_for_intake && !now.is_ready_for_intake {
-        tracing::error!(days_ahead, "there are no tables for what is accepted now: messages are refused");
+        log::error!(days_ahead, "there are no tables for what is accepted now: messages are refused");
     } else if lacks_partitions && !lacked_partitions {
-        tracing::warn!(days_ahead, "there are tables for only a few days ahead; without one, messages are refused");
+        log::warn!(days_ahead, "there are tables for only a few days ahead; without one, messages are refused");
     } else if lacked_partitions && !lacks_partitions {
-        tracing::info!(days_ahead, "there are enough tables ahead again");
+        log::info!(days_ahead, "there are enough tables ahead again");
     }
 }

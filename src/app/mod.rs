@@ -43,6 +43,7 @@ use crate::{
     sql_intake::SetupError,
     store::{Outbox, Store, StoreError},
     submission::{ListenError, SubmissionAddresses, SubmissionPorts, SubmissionServer},
+    telemetry::log,
     web::{LifecycleHandle, WebServer},
     webhooks::WebhookSettingsError,
 };
@@ -310,7 +311,7 @@ impl App {
         ];
         for (part, result) in parts {
             if let Err(error) = result {
-                tracing::error!(part, %error, "a part of Postrider failed");
+                log::error!(part, %error, "a part of Postrider failed");
             }
         }
         self.intake.refusals().flush();
@@ -366,7 +367,7 @@ async fn open_web(settings: &Settings, lifecycle: &LifecycleHandle) -> Result<Op
 
 async fn serve_api(api: Api, listener: TcpListener, parts: ReloadableParts, stop: CancellationToken) {
     if let Err(error) = api.serve(listener, &parts.settings.get(), parts.clients, stop.cancelled_owned()).await {
-        tracing::error!(%error, "the API server failed");
+        log::error!(%error, "the API server failed");
     }
 }
 

@@ -17,7 +17,7 @@ use crate::{
     provider_health::registry::ProviderRegistry,
     readiness::{DatabaseState, Readiness},
     store::{FaultKind, Outbox, PartitionStatus, StoreError},
-    telemetry,
+    telemetry::{self, log},
     web::LifecycleHandle,
 };
 
@@ -213,8 +213,8 @@ impl DatabaseMonitor {
             return;
         }
         match error {
-            None => tracing::info!("the database is back: emails are accepted and sent"),
-            Some(error) => tracing::error!(
+            None => log::info!("the database is back: emails are accepted and sent"),
+            Some(error) => log::error!(
                 reason = state.as_str(),
                 %error,
                 "{state}: until it recovers, no email is accepted or sent"

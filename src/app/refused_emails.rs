@@ -6,7 +6,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::faults::JobFailures;
-use crate::store::RefusedEmails;
+use crate::{store::RefusedEmails, telemetry::log};
 
 /// The delay after each write. It limits the load that refusals put on the database.
 const WRITE_DELAY: Duration = Duration::from_secs(2);
@@ -20,7 +20,7 @@ const JOB: &str = "store refused emails";
 pub(super) async fn run(emails: RefusedEmails, stop: CancellationToken) {
     stop.run_until_cancelled(write_when_added(&emails)).await;
     if !matches!(timeout(LAST_WRITE_TIMEOUT, emails.write()).await, Ok(Ok(()))) {
-        tracing::info!("the last refused emails could not be stored; they are only in the log");
+        log::info!("the last refused emails could not be stored; they are only in the log");
     }
 }
 
@@ -30,7 +30,7 @@ async fn write_when_added(emails: &RefusedEmails) {
         emails.added().await;
         while let Err(error) = emails.write().await {
             if failures.record_failure(JOB, &error) {
-                tracing::warn!(%error, "refused emails could not be stored; it is tried again");
+                log::warn!(%error, "refused emails could not be stored; it is tried again");
             }
             sleep(WRITE_DELAY).await;
         }

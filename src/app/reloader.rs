@@ -18,7 +18,7 @@ use crate::{
     file_watch::{CHECK_INTERVAL, ChangeDetector},
     sha256,
     store::ReloadFailure,
-    telemetry,
+    telemetry::{self, log},
 };
 
 /// Reloads the settings of a running process.
@@ -77,15 +77,15 @@ impl Reloader {
 
         let settings = self.parts.settings.get();
         if let Err(error) = telemetry::change_level(&settings.telemetry) {
-            tracing::error!(%error, "reloading the log level failed; it stays unchanged");
+            log::error!(%error, "reloading the log level failed; it stays unchanged");
         }
         for warning in settings.warnings() {
             if !previous_warnings.contains(&warning) {
-                tracing::warn!("{warning}");
+                log::warn!("{warning}");
             }
         }
         if !need_restart.is_empty() {
-            tracing::warn!(settings = need_restart.join(", "), "changed settings need a restart");
+            log::warn!(settings = need_restart.join(", "), "changed settings need a restart");
         }
         log_changes("SIGHUP", &changes);
         Ok(())
@@ -158,10 +158,10 @@ fn hash_files(source: &SettingsSource, files: &BTreeSet<PathBuf>) -> FilesHash {
 fn log_changes(cause: &str, Changes { added, changed, removed }: &Changes) {
     let [added, changed, removed] =
         [added, changed, removed].map(|names| (!names.is_empty()).then(|| names.join(", ")));
-    tracing::info!(cause, added, changed, removed, "settings reloaded");
+    log::info!(cause, added, changed, removed, "settings reloaded");
 }
 
 fn report_failure(cause: &str, error: String) -> ReloadFailure {
-    tracing::error!(cause, error, "the settings were not reloaded; the previous ones stay in use");
+    log::error!(cause, error, "the settings were not reloaded; the previous ones stay in use");
     ReloadFailure { error, at: OffsetDateTime::now_utc() }
 }

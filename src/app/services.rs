@@ -37,11 +37,8 @@ use crate::{
     sql_intake::Readers,
     status::StatusLookup,
     store::{Notifier, PartitionStatus, Store, StoreError},
-    telemetry::{self, OutboxGauges},
+    telemetry::{self, OutboxGauges, log},
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::app::cell";
 
 /// The delay doubles with each retry, so the start waits about 13 s in all for the database.
 const FIRST_CONNECT_DELAY: Duration = Duration::from_millis(200);
@@ -75,7 +72,7 @@ pub(super) async fn connect(settings: &Settings) -> Result<Store, StartError> {
     loop {
         match Store::connect(&settings.database, url).await {
             Err(StoreError::Unavailable(reason)) if retries < MAX_CONNECT_RETRIES => {
-                tracing::warn!(target: LOG_TARGET, %reason, "the database is not available yet; trying again");
+                log::warn!(%reason, "the database is not available yet; trying again");
                 tokio::time::sleep(backoff::doubled(FIRST_CONNECT_DELAY, retries)).await;
                 retries += 1;
             }
@@ -97,7 +94,7 @@ impl<'a> Services<'a> {
         // Compact the tally before anything is written: its sums refer to Postgres transaction IDs. After a restore on
         // another server, those are IDs of the old server, and cannot be compared with those of the new one.
         if let Err(error) = store.outbox.compact_tally().await {
-            tracing::warn!(target: LOG_TARGET, %error, "the tally could not be folded; maintenance does it later");
+            log::warn!(%error, "the tally could not be folded; maintenance does it later");
         }
 
         store.outbox =

@@ -6,7 +6,10 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::faults::affects_all_statements;
-use crate::store::{FaultKind, StatisticsStore, StatisticsWriter};
+use crate::{
+    store::{FaultKind, StatisticsStore, StatisticsWriter},
+    telemetry::log,
+};
 
 const INTERVAL: Duration = Duration::from_secs(3);
 
@@ -18,7 +21,7 @@ pub(super) async fn run(statistics: StatisticsStore, stop: CancellationToken) {
     let mut writer = StatisticsWriter::new(statistics);
     stop.run_until_cancelled(write_periodically(&mut writer)).await;
     if !matches!(timeout(LAST_WRITE_TIMEOUT, writer.write()).await, Ok(Ok(()))) {
-        tracing::info!("the last statistics could not be written; they may be missing in the charts");
+        log::info!("the last statistics could not be written; they may be missing in the charts");
     }
 }
 
@@ -33,7 +36,7 @@ async fn write_periodically(writer: &mut StatisticsWriter) {
         // The database monitor reports outages.
         let is_outage = affects_all_statements(&error) || error.database_fault() == Some(FaultKind::TimedOut);
         if !is_outage && !has_warned {
-            tracing::warn!(%error, "the statistics could not be written; it is tried again");
+            log::warn!(%error, "the statistics could not be written; it is tried again");
             has_warned = true;
         }
     }

@@ -27,7 +27,7 @@ use crate::{
     message::{RecipientIndex, mime::MimeCache},
     provider::{ConversionCache, OtherRecipients, SendRequest},
     provider_health::UnavailableReason,
-    telemetry,
+    telemetry::{self, log},
 };
 
 /// How many attempts a round makes at a provider that keeps refusing because of too many connections. The provider is
@@ -477,7 +477,7 @@ impl FailoverRound {
         }
         telemetry::count_failover(&self.chain.name, first.name(), accepted_by);
         if first.health.record_failover() {
-            tracing::warn!(
+            log::warn!(
                 chain = &*self.chain.name,
                 provider = first.name().as_str(),
                 by = accepted_by.as_str(),

@@ -19,6 +19,7 @@ use crate::{
     delivery::{Check, HealthCause, ProviderName, ProviderSignal},
     provider::Provider,
     provider_health::{DailyUsage, HealthChange, LimitShare, ProviderStatus},
+    telemetry::log,
 };
 
 impl ManagedProviders {
@@ -152,7 +153,7 @@ async fn check_account(provider: &ManagedProvider) {
                     sleep(backoff).await;
                 }
             }
-            Err(_) => tracing::error!(
+            Err(_) => log::error!(
                 provider = provider.name().as_str(),
                 "the adapter panicked during an account check; will check again"
             ),

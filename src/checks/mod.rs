@@ -28,6 +28,7 @@ use crate::{
     provider::{LoginGate, Provider},
     provider_health::registry::ProviderRegistry,
     store::{Store, StoreError, TestEmailAnswer},
+    telemetry::log,
 };
 pub(crate) use direct_send::DirectSender;
 pub use notices::notice_message;
@@ -92,10 +93,10 @@ impl Checker {
         // Store the number of refused logins first. Once the result is saved, other processes may claim the next check,
         // and they need that number to decide whether they may log in.
         if let Err(error) = self.share_refused_logins(&**adapter).await {
-            tracing::debug!(provider = adapter.name().as_str(), %error, "a refused login was not recorded; will retry");
+            log::debug!(provider = adapter.name().as_str(), %error, "a refused login was not recorded; will retry");
         }
         if let Err(error) = self.store.checks.save_check(adapter.name(), &check, began_at, is_first).await {
-            tracing::debug!(provider = adapter.name().as_str(), %error, "a check was not recorded; it is retried");
+            log::debug!(provider = adapter.name().as_str(), %error, "a check was not recorded; it is retried");
         }
         check
     }
@@ -138,7 +139,7 @@ impl Checker {
         let TestEmailResult { answer, step } = steps::send(sender, message, *kind, is_suppressed, deadline).await;
         let mut steps = vec![step];
         let Some(mut answer) = answer else {
-            tracing::warn!(
+            log::warn!(
                 provider = name.as_str(),
                 "a test email was not sent: an address is suppressed or refused, or the daily limit is reached"
             );
@@ -154,7 +155,7 @@ impl Checker {
             steps.push(CheckStep::new(CheckStep::DELIVERY, StepResult::Inconclusive, detail));
         }
         if let Err(error) = checks.finish_test_email(id, &answer, &steps[0].detail).await {
-            tracing::warn!(provider = name.as_str(), %error, "the result of a test email was not recorded");
+            log::warn!(provider = name.as_str(), %error, "the result of a test email was not recorded");
         }
         Ok(steps)
     }

@@ -13,7 +13,7 @@ use crate::{
     message::Clock,
     provider_health::{Assessment, ChainCondition, Condition, ProblemOrigin, registry::ProviderRegistry},
     store::ProviderRecord,
-    telemetry::{self, CheckGauges},
+    telemetry::{self, CheckGauges, log},
 };
 
 pub(super) struct CheckReporter {
@@ -67,7 +67,7 @@ impl CheckReporter {
     fn log_change(&mut self, provider: &str, assessment: &Assessment) {
         let Some(problem) = &assessment.problem else {
             if self.logged.remove(provider).is_some() {
-                tracing::info!(provider, condition = assessment.condition.as_str(), "provider no longer fails");
+                log::info!(provider, condition = assessment.condition.as_str(), "provider no longer fails");
             }
             return;
         };
@@ -84,9 +84,9 @@ impl CheckReporter {
         }
         self.logged.insert(provider.to_owned(), current);
         if is_from_before_start {
-            tracing::warn!(provider, cause, "provider did not work before the start");
+            log::warn!(provider, cause, "provider did not work before the start");
         } else {
-            tracing::error!(provider, cause, "provider does not work");
+            log::error!(provider, cause, "provider does not work");
         }
     }
 }

@@ -33,6 +33,7 @@ use crate::{
     provider::{LoginGate, Provider},
     provider_health::ProviderMode,
     store::{Notifier, ProviderRecord, StoreError},
+    telemetry::log,
 };
 
 /// How often the records are read, unless checks are due more often.
@@ -92,7 +93,7 @@ impl Checker {
             let has_refusals = providers.iter().any(has_unshared_refusals);
             if schedule.record_adapters(&providers) || has_refusals || next_read_at <= Instant::now() {
                 if let Err(error) = schedule.start_what_is_due(&settings, &providers).await {
-                    tracing::debug!(%error, "the checks of providers could not be read; it is tried again");
+                    log::debug!(%error, "the checks of providers could not be read; it is tried again");
                 }
                 let awaits_retry = providers.iter().any(|provider| has_stopped_logins(&*provider.adapter));
                 let max_interval = if notifier.is_listening() && !awaits_retry { READ_INTERVAL } else { POLL_INTERVAL };
@@ -251,7 +252,7 @@ impl Schedule {
             self.tasks.spawn(async move {
                 let email = TestEmail { addresses: TestAddresses { from, to }, kind: TestEmailKind::Plain };
                 if let Err(error) = checker.send_test_email(&*adapter, &email, Instant::now() + TEST_TIMEOUT).await {
-                    tracing::warn!(provider = adapter.name().as_str(), %error, "a test email was not sent");
+                    log::warn!(provider = adapter.name().as_str(), %error, "a test email was not sent");
                 }
             });
         }
@@ -265,7 +266,7 @@ impl Schedule {
                 if let Some(steps) = checker.run_request(&provider, &request).await
                     && let Err(error) = checker.store.checks.answer_request(id, steps).await
                 {
-                    tracing::debug!(provider = provider.as_str(), %error, "the result of a test was not passed on");
+                    log::debug!(provider = provider.as_str(), %error, "the result of a test was not passed on");
                 }
             });
         }

@@ -24,6 +24,7 @@ use crate::{
     provider::{CHECK_TIMEOUT, ConversionCache, OtherRecipients, Provider, SendRequest},
     provider_health::FailureKind,
     store::{StoreError, TestEmailAnswer},
+    telemetry::log,
 };
 
 /// The time limit of a test: a check, a test email, or both together. It is longer than the adapters' `CHECK_TIMEOUT`,
@@ -138,7 +139,7 @@ pub(super) fn no_time_for_email_step(deadline: Instant) -> Option<CheckStep> {
 }
 
 pub(super) fn database_unavailable_step(error: &StoreError) -> CheckStep {
-    tracing::debug!(%error, "a test email was not sent");
+    log::debug!(%error, "a test email was not sent");
     CheckStep::new(EMAIL_STEP, StepResult::Failed, "not sent: the database is not available")
 }
 

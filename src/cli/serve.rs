@@ -9,7 +9,8 @@ use super::{CommandError, ConfigFile, ExitStatus, output};
 use crate::{
     app::{self, App, StartError},
     config::{self, Roles, Settings, SettingsSource, Web},
-    telemetry, web,
+    telemetry::{self, log},
+    web,
 };
 
 /// Run the service: the gRPC API, the dispatcher and maintenance, or some of them.
@@ -44,7 +45,7 @@ impl Serve {
         let (settings, files) = source.load().map_err(CommandError::usage)?;
         let telemetry = telemetry::init(&settings.telemetry, &settings.web).map_err(CommandError::usage)?;
         for warning in settings.warnings() {
-            tracing::warn!("{warning}");
+            log::warn!("{warning}");
         }
         let mut signals = StopSignals::new()?;
         let app = tokio::select! {
@@ -56,17 +57,17 @@ impl Serve {
             }
         };
         let reloader = app.reloader(source, files);
-        tracing::info!(address = %app.address(), roles = %settings.process.roles, "serving");
+        log::info!(address = %app.address(), roles = %settings.process.roles, "serving");
         let has_failed = tokio::select! {
             () = signals.received() => false,
             () = app.failed() => true,
             () = Box::pin(reloader.run(hangups)) => true,
         };
         exit_within(app::stop_limit(&settings), i32::from(has_failed));
-        tracing::info!("stopping; another signal stops it immediately");
+        log::info!("stopping; another signal stops it immediately");
         tokio::select! {
-            () = app.stop() => tracing::info!("stopped"),
-            () = signals.received() => tracing::warn!("stopped immediately"),
+            () = app.stop() => log::info!("stopped"),
+            () = signals.received() => log::warn!("stopped immediately"),
         }
         telemetry.shutdown().await;
         if has_failed {
@@ -91,7 +92,7 @@ fn exit_within(limit: Duration, code: i32) {
     thread::spawn(move || {
         thread::sleep(limit.saturating_sub(EXIT_MARGIN));
         // Log from another thread, because logging blocks if nobody reads the log.
-        thread::spawn(|| tracing::warn!("the time limit for stopping has passed; the process exits now"));
+        thread::spawn(|| log::warn!("the time limit for stopping has passed; the process exits now"));
         thread::sleep(EXIT_MARGIN / 2);
         process::exit(code);
     });
@@ -104,7 +105,7 @@ pub(super) async fn migrate(file: &ConfigFile) -> Result<ExitStatus, CommandErro
     let telemetry = telemetry::init(&settings.telemetry, &Web::default()).map_err(CommandError::usage)?;
     for warning in settings.warnings() {
         if warning.starts_with("database.") {
-            tracing::warn!("{warning}");
+            log::warn!("{warning}");
         }
     }
     let summary = match app::migrate(&settings).await? {

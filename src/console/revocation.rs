@@ -9,6 +9,7 @@ use super::session::{KeyId, key_ids};
 use crate::{
     config::{Reloadable, Settings},
     store::SessionStore,
+    telemetry::log,
 };
 
 /// How long a starting process waits for the sessions to be deleted. The wait is limited because a database may answer
@@ -65,7 +66,7 @@ impl Revocations {
 /// Retries until it succeeds.
 async fn end_other_sessions(store: &SessionStore, valid_keys: Vec<KeyId>) {
     while let Err(error) = store.end_sessions_except(&valid_keys).await {
-        tracing::debug!(%error, "the console sessions of removed keys could not be ended; trying again");
+        log::debug!(%error, "the console sessions of removed keys could not be ended; trying again");
         sleep(RETRY_DELAY).await;
     }
 }

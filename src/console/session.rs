@@ -24,6 +24,7 @@ use crate::{
     message::ClientId,
     sha256,
     store::{Actor, AuditAction, AuditLog, AuditSource, SessionStore, StoreError},
+    telemetry::log,
 };
 
 /// How long a page waits for the renewal of its session. The wait is limited because a database may answer reads while
@@ -143,7 +144,7 @@ impl Sessions {
             .find(|candidate| candidate.user_header.is_some() || (candidate.hash.matches(&hash) && !key.is_empty()));
         let Some(sign_in_key) = sign_in_key else {
             if self.refusal_log_limiter.check().is_ok() {
-                tracing::warn!("a sign-in to the console was refused");
+                log::warn!("a sign-in to the console was refused");
             }
             return Ok(None);
         };
@@ -169,7 +170,7 @@ impl Sessions {
             && !headers::is_live_update(request)
             && let Ok(Err(error)) = timeout(RENEWAL_TIMEOUT, self.store.renew_session(&session.hash())).await
         {
-            tracing::debug!(%error, "a session of the console could not be renewed");
+            log::debug!(%error, "a session of the console could not be renewed");
         }
         Ok(Some(session))
     }
@@ -195,7 +196,7 @@ impl Sessions {
         let actor = session.actor();
         let recorded = self.audit.record(&actor, AuditAction::SignOut, None).await;
         recorded.inspect_err(|error| {
-            tracing::warn!(client = actor.name_for_logs(), %error, "a sign-out was not recorded in the audit log");
+            log::warn!(client = actor.name_for_logs(), %error, "a sign-out was not recorded in the audit log");
         })
     }
 

@@ -15,10 +15,10 @@ use tokio::{
 };
 
 use super::{ContentStore, RequestError, RequestErrorKind};
-use crate::delivery::{CheckStep, StepResult};
-
-/// The log target of this module. It is the target of earlier releases, kept so that existing log filters still match.
-const LOG_TARGET: &str = "postrider::content_store::health";
+use crate::{
+    delivery::{CheckStep, StepResult},
+    telemetry::log,
+};
 
 /// The time between checks while the store works.
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
@@ -116,19 +116,16 @@ impl ContentStore {
         let steps = self.check().await;
         let is_versioned = steps.iter().any(|step| step.detail == VERSIONING_WARNING);
         if is_versioned && !self.checks.has_warned_of_versioning.swap(true, Relaxed) {
-            tracing::warn!(target: LOG_TARGET, "content store: {VERSIONING_WARNING}");
+            log::warn!("content store: {VERSIONING_WARNING}");
         }
 
         let failed_step = steps.into_iter().find(|step| step.result == StepResult::Failed);
         let works = self.is_up();
         let was_up = is_up.send_replace(works);
         if was_up && let Some(step) = failed_step {
-            tracing::warn!(
-                target: LOG_TARGET, step = step.name, error = step.detail,
-                "the content store has failed its check"
-            );
+            log::warn!(step = step.name, error = step.detail, "the content store has failed its check");
         } else if !was_up && works {
-            tracing::info!(target: LOG_TARGET, "the content store works again");
+            log::info!("the content store works again");
         }
     }
 

@@ -14,6 +14,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::{ContentStore, RequestError, RequestErrorKind};
+use crate::telemetry::log;
 
 /// Reads are suspended when this many different objects fail with no successful read in between. An object that was
 /// already failing does not count again.
@@ -208,7 +209,7 @@ impl ContentStore {
 }
 
 fn log_failure(operation: &'static str, error: &RequestError) {
-    tracing::warn!(operation, %error, "a request to the content store failed");
+    log::warn!(operation, %error, "a request to the content store failed");
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use tokio::{
 use uuid::Uuid;
 
 use super::{ContentStore, Location, RequestError, RequestErrorKind, SealedPart};
-use crate::config::WhenUnavailable;
+use crate::{config::WhenUnavailable, telemetry::log};
 
 /// The maximum number of parts and bytes in an object. A part above the byte limit gets an object of its own.
 const MAX_OBJECT_PARTS: usize = 128;
@@ -48,7 +48,7 @@ impl UploadQueue {
         let mut warned_at = self.warned_at.lock();
         if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
             *warned_at = Some(Instant::now());
-            tracing::warn!(%error, "an upload to the content store took longer than its caller can wait");
+            log::warn!(%error, "an upload to the content store took longer than its caller can wait");
         }
         error
     }

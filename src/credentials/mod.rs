@@ -19,10 +19,8 @@ use tokio::{sync::OwnedMutexGuard, time::Instant};
 use crate::{
     delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
     message::RecipientIndex,
+    telemetry::log,
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::provider::temporary_credentials";
 
 pub(crate) trait Issuer: Send + Sync + 'static {
     type Credential: Send + Sync + 'static;
@@ -194,7 +192,7 @@ impl<I: Issuer> CredentialCache<I> {
                     let left = cached.usable_until - now;
                     cached.renew_at = now + (left / 4).max(Duration::from_secs(1));
                     let (provider, cause) = (&self.provider, &reason.cause);
-                    tracing::warn!(target: LOG_TARGET, %provider, %cause, valid_s = left.as_secs(), "credentials were not renewed; will retry");
+                    log::warn!(%provider, %cause, valid_s = left.as_secs(), "credentials were not renewed; will retry");
                 }
                 *last_failure = Some(FailedRenewal { at: now, reason: reason.clone() });
                 Err(reason)

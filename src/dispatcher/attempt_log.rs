@@ -18,6 +18,7 @@ use crate::{
     message::RecipientIndex,
     provider_health::{DailyCount, DemotionScope},
     store::{Outbox, StatisticsStore},
+    telemetry::log,
 };
 
 /// Why a round was stopped before the next provider was called.
@@ -171,7 +172,7 @@ impl AttemptLog for LeasedAttemptLog {
         Box::pin(async move {
             let count = self.outbox.add_to_daily_count(provider, recipients, max).await;
             if let Err(error) = &count {
-                tracing::warn!(
+                log::warn!(
                     message_id = %self.lease.lease.id, %error,
                     "an attempt could not be counted for the daily limit; the round stops"
                 );
@@ -190,7 +191,7 @@ impl AttemptLog for LeasedAttemptLog {
         Box::pin(async move {
             let count = self.outbox.subtract_from_daily_count(provider, day, recipients).await;
             if let Err(error) = &count {
-                tracing::debug!(provider = provider.as_str(), %error, "unsent recipients stay in the daily count");
+                log::debug!(provider = provider.as_str(), %error, "unsent recipients stay in the daily count");
             }
             count.ok()
         })
@@ -226,7 +227,7 @@ impl LeasedAttemptLog {
         let status = match record.await {
             Ok(status) => status,
             Err(error) => {
-                tracing::warn!(
+                log::warn!(
                     message_id = %self.lease.lease.id, %error,
                     "the start of an attempt could not be recorded; the round stops"
                 );

@@ -22,7 +22,7 @@ use crate::{
     chain::{Chain, Chains},
     message::Priority,
     store::{ClaimRequest, ClaimResult, DueWork, StoreError, UnblockedLane},
-    telemetry,
+    telemetry::{self, log},
 };
 
 /// After a claim that found nothing, a due time does not trigger another claim for this long.
@@ -379,7 +379,7 @@ impl ClaimLoop<'_> {
         let ahead = self.dispatcher.outbox.clock().correct_from_query(at, sent_at..=self.now());
         if ahead.unsigned_abs() > CLOCK_TOLERANCE {
             let ahead_ms = i64::try_from(ahead.whole_milliseconds()).unwrap_or_default();
-            tracing::warn!(ahead_ms, "the local clock differed from the database's and was corrected");
+            log::warn!(ahead_ms, "the local clock differed from the database's and was corrected");
         }
         if ahead.is_positive() {
             // Messages that were accepted while the clock was ahead have due times up to `ahead` in the future. The

@@ -17,7 +17,7 @@ use tokio::{sync::Notify, task::JoinHandle};
 use crate::{
     delivery::ProviderName,
     store::{Lease, LeaseStatus, Outbox, StoreError},
-    telemetry,
+    telemetry::{self, log},
 };
 
 /// The leases of this process. Clones share them.
@@ -158,7 +158,7 @@ impl Leases {
         let until = self.outbox.clock().now() + self.duration;
         let renewed = self.outbox.renew(leases, self.duration).await.inspect_err(|error| {
             self.outage.report(error);
-            tracing::warn!(%error, leases = leases.len(), "leases could not be renewed");
+            log::warn!(%error, leases = leases.len(), "leases could not be renewed");
         })?;
         let held = self.held.lock();
         for (lease, status) in renewed {

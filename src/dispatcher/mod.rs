@@ -34,7 +34,7 @@ use crate::{
     policy::Policies,
     problem::ProblemSources,
     store::{Notifier, Outbox, StatisticsStore, StoreError, SuppressionList},
-    telemetry,
+    telemetry::{self, log},
 };
 
 pub(crate) use self::express::ExpressSlot;
@@ -141,14 +141,14 @@ impl Dispatcher {
         let ((), stopped_at) = tokio::join!(claims.run(&stop_sending), stop_signal);
 
         if let Err(error) = express.await {
-            tracing::error!(%error, "the express path failed");
+            log::error!(%error, "the express path failed");
         }
 
         drain(&tasks, stopped_at + self.settings.drain_limit, &abandon).await;
 
         // The settler keeps writing until every send has dropped its handle.
         if !settler.finish(self.settings.drain_limit.max(MIN_FINAL_WRITE_TIME)).await {
-            tracing::error!("the database was unavailable; unwritten outcomes are lost and their messages reclaimed");
+            log::error!("the database was unavailable; unwritten outcomes are lost and their messages reclaimed");
         }
         renewal.abort();
     }
@@ -158,10 +158,7 @@ impl Dispatcher {
 async fn drain(tasks: &TaskTracker, deadline: Instant, abandon: &CancellationToken) {
     tasks.close();
     if tokio::time::timeout_at(deadline, tasks.wait()).await.is_err() {
-        tracing::warn!(
-            sends = tasks.len(),
-            "drain limit reached; the outcome of sends in progress is recorded as unknown"
-        );
+        log::warn!(sends = tasks.len(), "drain limit reached; the outcome of sends in progress is recorded as unknown");
         abandon.cancel();
     }
 }

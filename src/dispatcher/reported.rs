@@ -9,6 +9,7 @@ use crate::{
     delivery::{Next, OutcomeClass, Round, Status},
     message::{MessageId, UnknownOutcome},
     store::{ClaimedMessage, PartialReports},
+    telemetry::log,
 };
 
 /// When a message is claimed again if its process ends before the events have settled it.
@@ -28,7 +29,7 @@ impl Sender {
         match Box::pin(self.outbox.settle_reported(&[id.as_uuid()], partial)).await {
             Ok(false) => return true,
             Ok(true) => {}
-            Err(error) => tracing::warn!(message_id = %id, %error, "delivery events not read; the message is released"),
+            Err(error) => log::warn!(message_id = %id, %error, "delivery events not read; the message is released"),
         }
         self.settler.release(claimed.lease, claimed.lane).await;
         false

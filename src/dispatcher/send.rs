@@ -27,7 +27,7 @@ use crate::{
     store::{
         ClaimedMessage, ContentFault, MessageRead, Outbox, Settlement, StatisticsStore, StoreError, SuppressionList,
     },
-    telemetry,
+    telemetry::{self, log},
 };
 
 pub(super) struct Sender {
@@ -120,7 +120,7 @@ impl Sender {
         let contents = match self.outbox.contents_to_send(&ids).await {
             Ok(contents) => contents,
             Err(error) => {
-                tracing::warn!(
+                log::warn!(
                     %error, messages = ids.len(),
                     "the content of messages could not be read; they are released"
                 );
@@ -230,14 +230,14 @@ impl Sender {
         match self.is_account_replaced(chain, claimed).await {
             Ok(false) => return true,
             Ok(true) => {
-                tracing::warn!(
+                log::warn!(
                     message_id = %claimed.lease.id, provider = claimed.provider.as_str(),
                     "the account that may have the message was replaced; the message fails"
                 );
                 self.fail(claimed, Status::FailedOutcomeUnknown, open.to_vec()).await;
             }
             Err(error) => {
-                tracing::warn!(
+                log::warn!(
                     message_id = %claimed.lease.id, %error,
                     "the account of the last attempt could not be read; the message is released"
                 );
@@ -327,12 +327,12 @@ impl Sender {
         let delay = self.retry.base_delay;
         let postponement = match error {
             StoreError::NewerVersion { .. } => {
-                tracing::warn!(%message_id, %error, "the message needs a newer version of Postrider; it is postponed");
+                log::warn!(%message_id, %error, "the message needs a newer version of Postrider; it is postponed");
                 Postponement { fault: ContentFault::Other, delay }
             }
             StoreError::ContentMissing(_) => {
                 telemetry::count_content_failure("postponed");
-                tracing::warn!(%message_id, %error, "the content of a message was not found; it is postponed");
+                log::warn!(%message_id, %error, "the content of a message was not found; it is postponed");
                 let has_store = self.outbox.content_store().is_some();
                 let fault = if has_store { ContentFault::Missing } else { ContentFault::Other };
                 Postponement { fault, delay }
@@ -340,11 +340,11 @@ impl Sender {
             // Only at debug level: the store logs its own failures, without a line for each message.
             StoreError::ContentStoreUnavailable(failure) => {
                 telemetry::count_content_failure("postponed");
-                tracing::debug!(%message_id, %error, "the content of a message was not read; it is postponed");
+                log::debug!(%message_id, %error, "the content of a message was not read; it is postponed");
                 Postponement::after_read(failure.failing_for, delay)
             }
             _ => {
-                tracing::error!(%message_id, %error, "the content of a message cannot be read; the message fails");
+                log::error!(%message_id, %error, "the content of a message cannot be read; the message fails");
                 let open = claimed.open.clone().unwrap_or_default();
                 return self.fail(claimed, Status::FailedNotRetryable, open).await;
             }

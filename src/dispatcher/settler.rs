@@ -26,11 +26,8 @@ use crate::{
     delivery::{BlockReason, Next, Status},
     message::Priority,
     store::{ContentFault, LaneId, Lease, Notifier, Outbox, SettleResult, Settlement, StoreError},
-    telemetry,
+    telemetry::{self, log},
 };
-
-/// The log target under which earlier releases warned of a failed postponement, kept so that log filters still match.
-const SEND_LOG_TARGET: &str = "postrider::dispatcher::send";
 
 /// Data for the metrics and logs about a sent message.
 pub(super) struct SendTiming {
@@ -82,7 +79,7 @@ impl SettlerHandle {
     async fn queue(&self, pending: PendingWrite) {
         self.unwritten.fetch_add(1, Ordering::SeqCst);
         if self.sender.send(pending).await.is_err() {
-            tracing::error!("outcome lost: the settler has stopped; the message is reclaimed when its lease expires");
+            log::error!("outcome lost: the settler has stopped; the message is reclaimed when its lease expires");
         }
     }
 }
@@ -127,7 +124,7 @@ impl Settler {
         match tokio::time::timeout(timeout, &mut task).await {
             Ok(Ok(())) => true,
             Ok(Err(error)) => {
-                tracing::error!(%error, "the settler failed");
+                log::error!(%error, "the settler failed");
                 false
             }
             Err(_) => {
@@ -250,7 +247,7 @@ impl Worker {
                 Err(error) if batch.len() == 1 => {
                     let message_id = batch[0].lease.id;
                     let _entered = timings.get(&batch[0].lease).map(|timing| timing.span.enter());
-                    tracing::error!(
+                    log::error!(
                         %message_id, %error,
                         "an outcome cannot be written; its lease will run out"
                     );
@@ -268,7 +265,7 @@ impl Worker {
             return;
         }
         if let Err(error) = self.retry_while_unavailable("release", || self.outbox.release(&leases)).await {
-            tracing::error!(
+            log::error!(
                 %error, messages = leases.len(),
                 "messages cannot be released; they are reclaimed when their leases expire"
             );
@@ -288,7 +285,7 @@ impl Worker {
             if let Err(error) = result {
                 for lease in &leases {
                     tracing::warn!(
-                        target: SEND_LOG_TARGET, message_id = %lease.id, %error,
+                        target: log::target!("postpone"), message_id = %lease.id, %error,
                         "the message cannot be postponed; it is reclaimed when its lease expires"
                     );
                 }
@@ -318,7 +315,7 @@ impl Worker {
             // sent, so their results must not be lost.
             let Err(error @ (StoreError::Unavailable(_) | StoreError::NotSetUp(_))) = result else { return result };
             self.outage.report(&error);
-            tracing::warn!(what = operation, %error, "outcomes are kept until the database is back");
+            log::warn!(what = operation, %error, "outcomes are kept until the database is back");
             tokio::time::sleep(backoff.next_delay()).await;
         }
     }
@@ -332,12 +329,12 @@ fn log_and_count(settlement: &Settlement, settled: SettleResult, timing: Option<
             if let (Some(timing), Next::Finished(Status::SuccessSent)) = (timing, &settlement.next) {
                 telemetry::count_sent(timing.priority, (now - timing.since).try_into().unwrap_or_default());
             }
-            tracing::debug!(%message_id, "settled");
+            log::debug!(%message_id, "settled");
         }
         SettleResult::Late => {
             telemetry::count_late_outcome();
-            tracing::warn!(%message_id, "a late outcome was added to the history");
+            log::warn!(%message_id, "a late outcome was added to the history");
         }
-        SettleResult::Gone => tracing::warn!(%message_id, "outcome ignored: the message has been deleted"),
+        SettleResult::Gone => log::warn!(%message_id, "outcome ignored: the message has been deleted"),
     }
 }

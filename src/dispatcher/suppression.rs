@@ -10,7 +10,7 @@ use crate::{
     message::{Message, RecipientIndex},
     provider::events::is_unknown_address,
     store::{ClaimedMessage, Settlement},
-    telemetry,
+    telemetry::{self, log},
 };
 
 /// The recipients of a round, after they were checked against the policy and the suppression list.
@@ -68,7 +68,7 @@ impl Sender {
             match self.suppressions.suppressed(message).await {
                 Ok(suppressed) => suppressed,
                 Err(error) => {
-                    tracing::warn!(
+                    log::warn!(
                         message_id = %message.id, %error,
                         "suppression list not read; the message is released"
                     );
@@ -130,7 +130,7 @@ impl Sender {
         if !refused.is_empty()
             && let Err(error) = self.suppressions.suppress(&refused).await
         {
-            tracing::warn!(%error, "refused addresses were not added to the suppression list");
+            log::warn!(%error, "refused addresses were not added to the suppression list");
         }
     }
 }

@@ -7,6 +7,7 @@ use crate::{
     message::MessageId,
     provider_health::DemotionScope,
     store::Cluster,
+    telemetry::log,
 };
 
 /// Decides for all processes which message is a trial.
@@ -32,7 +33,7 @@ impl Trials {
     /// Tries to make this message the trial, and returns whether it is.
     pub(super) async fn claim(&self, provider: &ProviderName, scope: &DemotionScope, message_id: MessageId) -> bool {
         self.cluster.claim_trial(provider, scope, message_id).await.unwrap_or_else(|error| {
-            tracing::debug!(provider = provider.as_str(), %error, "a trial was not claimed; a later message tries again");
+            log::debug!(provider = provider.as_str(), %error, "a trial was not claimed; a later message tries again");
             false
         })
     }

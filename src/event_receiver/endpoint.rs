@@ -23,11 +23,8 @@ use crate::{
         registry::{self, BuildError},
     },
     store::{EventLog, EventRecorder, StoreError},
-    telemetry,
+    telemetry::{self, log},
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::web::events::endpoint";
 
 /// The shortest time between two warnings about one provider and result. Without this limit, anyone who can reach the
 /// port could flood the log.
@@ -218,8 +215,8 @@ impl ProviderEndpoint {
         let mut warned_at = self.warned_at.lock();
         if warned_at.get(result).is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
             warned_at.insert(result, Instant::now());
-            tracing::warn!(
-                target: LOG_TARGET, provider = %self.name, result, reason,
+            log::warn!(
+                provider = %self.name, result, reason,
                 "delivery events were not recorded"
             );
         }

@@ -14,11 +14,11 @@ use hyper::body::Incoming;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use crate::net::{HttpHandler, HttpLimits, UnauthenticatedConnection, serve_http};
+use crate::{
+    net::{HttpHandler, HttpLimits, UnauthenticatedConnection, serve_http},
+    telemetry::log,
+};
 pub(crate) use endpoint::{EventEndpoints, EventSources};
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::web::events";
 
 /// The maximum size of each connection's read buffer.
 const BUFFER_BYTES: usize = 32 * 1024;
@@ -41,8 +41,8 @@ impl HttpHandler for EventPort {
     }
 
     fn log_accept_error(&self, error: &io::Error) {
-        tracing::warn!(
-            target: LOG_TARGET, %error,
+        log::warn!(
+            %error,
             "a connection for delivery events could not be accepted; trying again"
         );
     }

@@ -11,6 +11,7 @@ use crate::{
     message::{ClientId, EmailAddress, MessageId, TraceContext},
     policy::{DraftMailbox, EmailRequest, ListLimits, Violations, is_metadata_entry, request::is_correlation_id},
     store::{AcceptResult, Metadata, NewMessage, RefusedRequest, SearchFields, StoreError},
+    telemetry::log,
 };
 
 /// When an invalid request is stored, a tag or document type with more bytes than this is left out.
@@ -141,7 +142,7 @@ impl Intake {
             let refused = RefusedRequest { id: *id, client, fields, retryable, code: code.0, detail };
             if self.store_refused(refused).await? {
                 if code == RefusalCode::NOT_STORED {
-                    tracing::error!(message_id = %id, %error, "the database refused to store a message");
+                    log::error!(message_id = %id, %error, "the database refused to store a message");
                 }
                 on_refusal(&refused, code);
                 return Ok(None);

@@ -18,7 +18,7 @@ use crate::{
         AcceptResult, ClaimedMessage, CommitError, LaneId, Lease, NewMessage, NewRow, StoreError, StoredMessages,
         encode_content, read_suppressed,
     },
-    telemetry,
+    telemetry::{self, log},
 };
 
 /// The maximum number of times that a message is stored again. That is needed if its id came from a wrong clock, or if
@@ -148,7 +148,7 @@ impl Shared {
             if !failure.may_succeed_soon || !has_waiting_caller || started_at.elapsed() > retry_for {
                 return Err(CommitError { may_be_stored: is_in_doubt, ..failure });
             }
-            tracing::debug!(error = %failure.error, messages = members.len(), "storing messages failed; will retry");
+            log::debug!(error = %failure.error, messages = members.len(), "storing messages failed; will retry");
             let delay = backoff.next_delay().mul_f64(rand::random_range(0.5..1.0));
             tokio::time::sleep(delay).await;
         }
@@ -241,7 +241,7 @@ impl Shared {
         if let Err(lease) = slot.deliver(claimed, new.message, suppressed)
             && let Err(error) = self.outbox.release(&[lease]).await
         {
-            tracing::warn!(message_id = %lease.id, %error, "message not released; its lease will expire");
+            log::warn!(message_id = %lease.id, %error, "message not released; its lease will expire");
         }
     }
 

@@ -17,10 +17,8 @@ use crate::{
     config,
     message::ClientId,
     store::{Outbox, QuotaReservation, StoreError},
+    telemetry::log,
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::intake::clients";
 
 /// A reservation that is unused for this long is returned, so that other processes can use it.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
@@ -76,8 +74,7 @@ impl ReservedQuota {
     async fn release(&mut self, client: &ClientId, outbox: &Outbox) {
         let Some(reservation) = self.reservation.take().filter(|reservation| reservation.messages > 0) else { return };
         if let Err(error) = outbox.release_quota(client, reservation).await {
-            tracing::warn!(
-                target: LOG_TARGET,
+            log::warn!(
                 client = client.as_str(),
                 messages = reservation.messages,
                 %error,
@@ -188,10 +185,7 @@ impl Quotas {
             quota.reserved.lock().await.release(&ClientId::new(client), outbox).await;
         });
         if timeout(FINAL_RELEASE_TIMEOUT, join_all(releases)).await.is_err() {
-            tracing::warn!(
-                target: LOG_TARGET,
-                "unused quota could not be returned in time; the clients lose it for today"
-            );
+            log::warn!("unused quota could not be returned in time; the clients lose it for today");
         }
     }
 }

@@ -24,7 +24,7 @@ use crate::{
     policy::request::is_correlation_id,
     problem::Problem,
     store::{EmailSummary, NewRefusal, Outbox},
-    telemetry,
+    telemetry::{self, log},
 };
 
 /// After a log line, further refusals with the same client, protocol and reason are collected for this long.
@@ -187,7 +187,7 @@ impl Line {
     }
 
     fn write(&self, (client, protocol, reason): &SeriesKey) {
-        tracing::warn!(
+        log::warn!(
             client = client.as_str(),
             protocol = protocol.as_str(),
             reason = *reason,

@@ -28,10 +28,8 @@ use crate::{
     file_watch::{CHECK_INTERVAL, ChangeDetector},
     problem::{Problem, ProblemSource},
     sha256,
+    telemetry::log,
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::api::connections::tls";
 
 pub(crate) struct Tls {
     settings: ServerTls,
@@ -94,12 +92,11 @@ impl Tls {
         match configure(&self.settings, self.protocols) {
             Ok(Some(new)) => {
                 self.current.send_replace(new);
-                tracing::info!(target: LOG_TARGET, "the changed certificates were loaded; new connections use them");
+                log::info!("the changed certificates were loaded; new connections use them");
             }
             Ok(None) => {}
             Err(error) => {
-                tracing::error!(
-                    target: LOG_TARGET,
+                log::error!(
                     %error,
                     "the changed certificates are invalid; the previous ones stay in use"
                 );

@@ -18,6 +18,7 @@ use crate::{
     provider::Provider,
     provider_health::{Condition, Demotion, DemotionStrength, ProviderMode, registry::ProviderState},
     store::{ProviderRecord, StoreError},
+    telemetry::log,
 };
 
 /// The result of sending a notice by email.
@@ -192,10 +193,7 @@ impl NoticeEmailResult {
         }
         if !self.open.is_empty() {
             let recipients = self.open.len();
-            tracing::warn!(
-                recipients,
-                "a notice was not accepted for some of alerts.to; see `postrider problems --test`"
-            );
+            log::warn!(recipients, "a notice was not accepted for some of alerts.to; see `postrider problems --test`");
         }
         Ok(())
     }

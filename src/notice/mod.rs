@@ -21,6 +21,7 @@ use crate::{
     provider::registry::build,
     provider_health::registry::ProviderRegistry,
     store::{Notifier, Store},
+    telemetry::log,
 };
 pub(crate) use email::email_warning;
 
@@ -143,7 +144,7 @@ impl NoticeSender {
         };
         match &result {
             Ok(_) => self.record(channel, None).await,
-            Err(error) if channel == Channel::Webhook => tracing::warn!(%error, "a test notice could not be posted"),
+            Err(error) if channel == Channel::Webhook => log::warn!(%error, "a test notice could not be posted"),
             // The providers' replies may hold an address.
             Err(_) => {}
         }
@@ -161,7 +162,7 @@ impl NoticeSender {
         let Some((store, _)) = &self.cluster else { return };
         let saved = timeout(DATABASE_TIMEOUT, store.cluster.record_notice_result(channel.as_str(), error)).await;
         if !matches!(saved, Ok(Ok(()))) {
-            tracing::debug!(channel = channel.as_str(), "the result of a notice could not be stored");
+            log::debug!(channel = channel.as_str(), "the result of a notice could not be stored");
         }
     }
 }

@@ -12,10 +12,8 @@ use crate::{
     delivery,
     message::{EmailAddress, MessageId},
     store::{Actor, AuditAction, AuditTarget, ErasureMode, Filter, PageCursor, RetryOptions},
+    telemetry::log,
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::api::bulk_actions";
 
 /// How many of the messages that match a filter are handled in one batch.
 const BATCH_SIZE: usize = 1_000;
@@ -133,7 +131,7 @@ impl Operator {
             }
         }
         if erasure == ErasureMode::Erase {
-            tracing::info!(target: LOG_TARGET, count, still_on_their_way, "messages that name an address were erased");
+            log::info!(count, still_on_their_way, "messages that name an address were erased");
         }
         Ok(ErasedPage { count, as_sender, still_on_their_way, refused_emails, next: from })
     }
@@ -209,7 +207,7 @@ impl Operator {
             }
         }
         if !dry_run {
-            tracing::info!(target: LOG_TARGET, count, include_outcome_unknown, "messages are tried again");
+            log::info!(count, include_outcome_unknown, "messages are tried again");
         }
         Ok(BulkCounts { messages: count, ..BulkCounts::default() })
     }
@@ -232,7 +230,7 @@ impl Operator {
         let entry = self.begin_audit(actor, AuditAction::CancelMessages, target).await?;
         let canceled = self.cancel_selected(selected, dry_run, limit).await;
         if let Ok(total) = &canceled {
-            tracing::info!(target: LOG_TARGET, count = total.messages, "messages were canceled");
+            log::info!(count = total.messages, "messages were canceled");
         }
         entry.close(canceled, describe_canceled).await
     }

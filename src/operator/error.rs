@@ -2,10 +2,9 @@
 //! `EmailService`, the gRPC service through which clients send.
 
 use super::ResendRefusal;
-use crate::{intake, message::ClientId, net::MemoryFull, policy::Violations, status::NotFound, store::StoreError};
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::api::errors";
+use crate::{
+    intake, message::ClientId, net::MemoryFull, policy::Violations, status::NotFound, store::StoreError, telemetry::log,
+};
 
 const SEE_THE_LOG: &str = "internal error; the server's log has the details";
 
@@ -38,7 +37,7 @@ impl Error {
 
     /// The error for a task that has panicked. It leaves out the panic message, which may quote an email.
     pub(crate) fn panicked() -> Self {
-        tracing::error!(target: LOG_TARGET, "a call failed: one of its tasks panicked");
+        log::error!("a call failed: one of its tasks panicked");
         Self::Internal(SEE_THE_LOG.to_owned())
     }
 
@@ -74,26 +73,26 @@ impl From<StoreError> for Error {
     fn from(error: StoreError) -> Self {
         match error {
             StoreError::Unavailable(_) | StoreError::NotSetUp(_) => {
-                tracing::debug!(target: LOG_TARGET, %error, "a call was refused: the database is not available");
+                log::debug!(%error, "a call was refused: the database is not available");
                 Self::DatabaseUnavailable
             }
             StoreError::ContentStoreUnavailable(_) => {
-                tracing::debug!(target: LOG_TARGET, %error, "a call was refused: the content store is not available");
+                log::debug!(%error, "a call was refused: the content store is not available");
                 Self::ContentStoreUnavailable
             }
             StoreError::ContentMissing(_) => {
-                tracing::warn!(target: LOG_TARGET, %error, "a call failed: the content of a message was not found");
+                log::warn!(%error, "a call failed: the content of a message was not found");
                 Self::Internal(error.to_string())
             }
             StoreError::Unencodable => {
-                tracing::error!(target: LOG_TARGET, %error, "a call failed with an internal error");
+                log::error!(%error, "a call failed with an internal error");
                 Self::Internal(error.to_string())
             }
             StoreError::Refused(_)
             | StoreError::Unreadable(_)
             | StoreError::Erased
             | StoreError::NewerVersion { .. } => {
-                tracing::error!(target: LOG_TARGET, %error, "a call failed with an internal error");
+                log::error!(%error, "a call failed with an internal error");
                 Self::Internal(SEE_THE_LOG.to_owned())
             }
         }

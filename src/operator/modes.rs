@@ -6,10 +6,8 @@ use crate::{
     message::{ClientId, Priority},
     provider_health::ProviderMode,
     store::{Actor, AuditAction, LaneMode},
+    telemetry::log,
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::api::operator_service";
 
 /// Names a lane, which need not exist yet.
 pub(crate) struct LaneName {
@@ -37,7 +35,7 @@ impl Operator {
             if mode == ProviderMode::On {
                 self.store.checks.clear_failures(&name).await?;
             }
-            tracing::info!(target: LOG_TARGET, provider, mode = mode.as_str(), "a provider's mode was set");
+            log::info!(provider, mode = mode.as_str(), "a provider's mode was set");
             self.notifier.provider_modes_changed();
             Ok::<_, Error>(state)
         };
@@ -65,14 +63,7 @@ impl Operator {
             if !outbox.set_lane_mode(&chain, priority, &client, mode).await? {
                 return Err(unknown_chain());
             }
-            tracing::info!(
-                target: LOG_TARGET,
-                chain,
-                priority = priority.as_str(),
-                client = client.as_str(),
-                paused,
-                "a lane's mode was set"
-            );
+            log::info!(chain, priority = priority.as_str(), client = client.as_str(), paused, "a lane's mode was set");
             self.notifier.lanes_changed();
             Ok(())
         };

@@ -16,10 +16,8 @@ use crate::{
     provider::Removal,
     store::{Actor, AuditAction, SuppressionCursor, SuppressionFilter},
     suppression_csv::{CSV_HEADER, Import, ImportOptions, csv_rows, import_id},
+    telemetry::log,
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::api::suppressions";
 
 /// The maximum size of a CSV file in one call. It limits the memory that the parsed entries take.
 const MAX_FILE_BYTES: usize = 4 * 1024 * 1024;
@@ -122,7 +120,7 @@ impl Operator {
         };
         let added = self.store.suppressions.suppress(&[entry]).await.map(|count| count > 0);
         let added = audit.close(added, |&added| if added { "added" } else { "already listed" }.to_owned()).await?;
-        tracing::info!(target: LOG_TARGET, added, reason = reason.as_str(), "an operator suppressed an address");
+        log::info!(added, reason = reason.as_str(), "an operator suppressed an address");
         Ok(added)
     }
 
@@ -141,7 +139,7 @@ impl Operator {
         let audit = self.begin_audit(actor, AuditAction::RemoveSuppression, target).await?;
         let remove = async {
             let removed = self.store.suppressions.unsuppress(&address, client.as_ref()).await?;
-            tracing::info!(target: LOG_TARGET, removed, "an operator removed an address from the suppression list");
+            log::info!(removed, "an operator removed an address from the suppression list");
             // The providers' lists apply to all clients, so they keep an address that still has an entry here.
             let filter = SuppressionFilter { address: Some(address.clone()), ..Default::default() };
             let remaining = self.store.suppressions.list(&filter, &SuppressionCursor::default(), 1).await?;
@@ -187,7 +185,7 @@ impl Operator {
         let audit = self.begin_audit(actor, AuditAction::RemoveSuppression, target::suppressions(&filter)).await?;
         let result = self.store.suppressions.remove_entries(&page.entries, &filter).await;
         let removed = audit.close(result, |count| format!("{count} removed")).await?;
-        tracing::info!(target: LOG_TARGET, removed, "an operator removed entries from the suppression list");
+        log::info!(removed, "an operator removed entries from the suppression list");
         Ok((removed, page))
     }
 
@@ -225,7 +223,7 @@ impl Operator {
             let audit = self.begin_audit(actor, AuditAction::ImportSuppressions, target).await?;
             let describe = |&added: &u64| counts(&[(added, "added"), (skipped, "skipped"), (invalid, "invalid")]);
             added = audit.close(self.add_all(entries, &import_id).await, describe).await?;
-            tracing::info!(target: LOG_TARGET, added, skipped, invalid, "an operator imported suppressions");
+            log::info!(added, skipped, invalid, "an operator imported suppressions");
         }
         Ok(ImportResult { file, added, import_id })
     }

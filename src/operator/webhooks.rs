@@ -5,10 +5,8 @@ use crate::{
     config::is_client_name,
     message::{ClientId, MessageId},
     store::{Actor, AuditAction, EventId, FailedWebhook},
+    telemetry::log,
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::api::webhooks";
 
 impl Operator {
     /// Returns a page of the failed webhooks of one client, or of all clients. An empty token requests the first page.
@@ -39,7 +37,7 @@ impl Operator {
         let entry = self.begin_audit(actor, AuditAction::RetryWebhooks, target).await?;
         let queued = self.store.webhooks.retry_webhooks(client, event).await;
         let count = entry.close(queued, |count| format!("{count} queued")).await?;
-        tracing::info!(target: LOG_TARGET, client = client.as_str(), count, "failed webhooks were queued again");
+        log::info!(client = client.as_str(), count, "failed webhooks were queued again");
         Ok(count)
     }
 }

@@ -14,7 +14,7 @@ use tokio_util::task::AbortOnDropHandle;
 use uuid::Uuid;
 
 use super::{SandboxError, inbox::Mail};
-use crate::{backoff::doubled, config::WebhookSecret, rfc3339};
+use crate::{backoff::doubled, config::WebhookSecret, rfc3339, telemetry::log};
 
 /// The capacity of the event queue. Events that do not fit are dropped.
 const QUEUE_CAPACITY: usize = 20_000;
@@ -134,7 +134,7 @@ async fn post_all(endpoint: EventEndpoint, mut queue: mpsc::Receiver<Value>) {
     let mut events = Vec::new();
     while queue.recv_many(&mut events, MAX_EVENTS_PER_REQUEST).await > 0 {
         if let Err(error) = endpoint.post(json!({ "events": events }).to_string().into()).await {
-            tracing::warn!(%error, events = events.len(), "a test provider dropped delivery events");
+            log::warn!(%error, events = events.len(), "a test provider dropped delivery events");
         }
         events.clear();
         if queue.is_empty() {

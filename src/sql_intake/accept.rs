@@ -7,7 +7,7 @@ use crate::{
     intake::{self, Intake, Protocol, RefusalCode, RefusedCall},
     message::{ClientId, MessageId},
     store::RefusedRequest,
-    telemetry,
+    telemetry::{self, log},
 };
 
 /// The maximum number and total size of the requests that are decoded and stored in one chunk. These requests wait in
@@ -54,7 +54,7 @@ impl Acceptor {
             // A UUID of version 7 begins with 48 bits of milliseconds.
             let id_ms = id.as_uuid().as_u128() >> 80;
             if id_ms >= LATEST_ID_MS {
-                tracing::error!(source = self.source, message_id = %id, "request skipped: its id is out of range");
+                log::error!(source = self.source, message_id = %id, "request skipped: its id is out of range");
                 self.record(RefusalCode::INVALID, "the id is out of range", Some(&json));
                 continue;
             }
@@ -74,7 +74,7 @@ impl Acceptor {
         }
         let report = |refused: &RefusedRequest<'_>, code: RefusalCode| {
             let id = refused.id;
-            tracing::warn!(source = self.source, message_id = %id, code = code.as_str(), "an SQL request was refused");
+            log::warn!(source = self.source, message_id = %id, code = code.as_str(), "an SQL request was refused");
             // A search finds a failed message that has its content.
             let request = chunk.iter().find(|request| request.0 == id).filter(|_| refused.retryable.is_none());
             self.record(code, refused.detail, request.map(|request| &request.1));

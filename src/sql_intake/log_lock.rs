@@ -9,6 +9,7 @@ use sqlx::Row as _;
 use tokio::time::{Duration, Instant};
 
 use super::{inspect::Slot, problems::SourceFault, source::SourceConnection};
+use crate::telemetry::log;
 
 /// Reads the end position of the log, and whether that position is final: no request can follow it. It is final if the
 /// server is read-only and no open transaction has written a request. Such a transaction shows up in `pg_locks`,
@@ -54,7 +55,7 @@ impl LogLock {
             let lock = format!("select pg_advisory_lock(hashtextextended('postrider_intake', {pid}))");
             connection.transact(&lock).await?;
             self.is_held = true;
-            tracing::info!(source = connection.source.name, slot = self.slot, "SQL intake: this process reads the log");
+            log::info!(source = connection.source.name, slot = self.slot, "SQL intake: this process reads the log");
         }
         Ok(())
     }
@@ -76,7 +77,7 @@ impl LogLock {
         if is_stalled && self.is_held {
             connection.transact("select pg_advisory_unlock_all()").await?;
             self.is_held = false;
-            tracing::warn!(source = source.name, "SQL intake: the server holds the log back; requests use the table");
+            log::warn!(source = source.name, "SQL intake: the server holds the log back; requests use the table");
         }
         let rows = connection.transact(END_OF_LOG).await?;
         let row = rows.first().ok_or(sqlx::Error::RowNotFound)?;

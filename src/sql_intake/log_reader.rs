@@ -23,7 +23,12 @@ use super::{
     replication::{LogEvent, LogStream},
     source::{SourceConnection, no_answer},
 };
-use crate::{message::MessageId, sha256, store::IntakePosition, telemetry};
+use crate::{
+    message::MessageId,
+    sha256,
+    store::IntakePosition,
+    telemetry::{self, log},
+};
 
 /// A batch ends when it reaches one of these limits. A transaction with one request produces three events: begin,
 /// message and commit.
@@ -86,7 +91,7 @@ impl LogReader<'_> {
         // After the source is restored from a backup, the stored position may be beyond the end of the log. Reset it,
         // or skipped requests would go undetected until the log has grown past that position.
         if positions.intake_position(&source.name).await?.is_some_and(|stored| stored.lsn > acquired_slot.end_lsn) {
-            tracing::warn!(source = source.name, "SQL intake: the source was restored; reading continues at its slot");
+            log::warn!(source = source.name, "SQL intake: the source was restored; reading continues at its slot");
             positions.remove_intake_position(&source.name).await?;
             store_position(self.context, &position).await?;
         }
@@ -234,7 +239,7 @@ impl LogSession<'_> {
         let count = messages.len() - requests.len();
         if count > 0 {
             telemetry::count_unsigned_requests(source, count as u64);
-            tracing::warn!(source, count, "SQL intake: ignored messages in the log that send_email has not signed");
+            log::warn!(source, count, "SQL intake: ignored messages in the log that send_email has not signed");
         }
         Ok(requests)
     }

@@ -11,7 +11,7 @@ use crate::{
     intake,
     problem::{Problem, ProblemCode, ProblemSource, ProblemSubject, Severity},
     store::StoreError,
-    telemetry::{self, SourceGauges},
+    telemetry::{self, SourceGauges, log},
 };
 
 /// A kind of fault. The most serious come first.
@@ -192,11 +192,11 @@ impl SourceHealth {
         let mut sources = self.sources.lock();
         let record = sources.entry(source.to_owned()).or_default();
         for SourceFault { reason, detail } in faults.iter().filter(|fault| !record.has(fault.reason)) {
-            tracing::error!(source, reason = reason.as_str(), detail, "SQL intake: {}", reason.describe());
+            log::error!(source, reason = reason.as_str(), detail, "SQL intake: {}", reason.describe());
         }
         let before = record.faults.insert(reporter, faults.to_vec());
         for SourceFault { reason, .. } in before.into_iter().flatten().filter(|fault| !record.has(fault.reason)) {
-            tracing::info!(source, reason = reason.as_str(), "SQL intake: a problem has ended");
+            log::info!(source, reason = reason.as_str(), "SQL intake: a problem has ended");
         }
         let worst = sources.values().flat_map(SourceRecord::reasons).min().map(Reason::describe);
         self.warning.send_if_modified(|warning| std::mem::replace(warning, worst) != worst);

@@ -15,7 +15,7 @@ use crate::{
     message::ClientId,
     problem::ProblemSource,
     store::IntakePositions,
-    telemetry,
+    telemetry::{self, log},
 };
 
 /// How long shutdown waits for batches in progress. An interrupted batch is read again later.
@@ -67,7 +67,7 @@ impl Readers {
             Some(Err(_)) = tasks.join_next() => return,
         }
         if tokio::time::timeout(STOP_TIMEOUT, tasks.join_all()).await.is_err() {
-            tracing::warn!("SQL intake: a reader was interrupted; its requests will be read again");
+            log::warn!("SQL intake: a reader was interrupted; its requests will be read again");
         }
     }
 }

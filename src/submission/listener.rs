@@ -14,7 +14,7 @@ use super::{
 use crate::{
     config::{Role, Settings},
     net::{AcceptedConnection, OpenConnections, Protocol},
-    telemetry,
+    telemetry::{self, log},
 };
 
 /// How many connections over the limit may do a TLS handshake concurrently, only to be told that the server is full.
@@ -124,10 +124,10 @@ impl Sessions {
         telemetry::observe_submission_sessions(move || connections.count());
         reply::init_counters();
         if let Some(address) = addresses.plain {
-            tracing::info!(%address, "emails are accepted by SMTP");
+            log::info!(%address, "emails are accepted by SMTP");
         }
         if let Some(address) = addresses.tls {
-            tracing::info!(%address, "emails are accepted by SMTP over TLS");
+            log::info!(%address, "emails are accepted by SMTP over TLS");
         }
     }
 
@@ -151,7 +151,7 @@ impl Sessions {
             self.server.intake.finished().await;
         };
         if timeout(self.server.call_timeout, drained).await.is_err() {
-            tracing::warn!("the time limit for stopping has passed; open SMTP sessions are cut off");
+            log::warn!("the time limit for stopping has passed; open SMTP sessions are cut off");
             self.stop_timed_out.cancel();
             self.connections.closed().await;
         }
@@ -195,6 +195,6 @@ impl Protocol for SmtpPort<'_> {
     }
 
     fn log_accept_error(&self, error: &io::Error) {
-        tracing::warn!(%error, "a connection for SMTP could not be accepted; trying again");
+        log::warn!(%error, "a connection for SMTP could not be accepted; trying again");
     }
 }

@@ -24,7 +24,7 @@ use crate::{
         smtp::{Command, LineError, SaslCredentials, SmtpStream, Syntax, Verb},
     },
     refusal::{Refusal, reason},
-    telemetry,
+    telemetry::{self, log},
 };
 
 /// A session is closed after this many refused logins.
@@ -184,7 +184,7 @@ impl Session {
             // The health probes of load balancers end this way every few seconds, so this is logged only at debug
             // level.
             SessionEnd::Broken(error) => {
-                tracing::debug!(from = %self.connection.address, %error, "an SMTP session ended without QUIT");
+                log::debug!(from = %self.connection.address, %error, "an SMTP session ended without QUIT");
             }
             SessionEnd::TimedOut(limit) => self.reply_refused(&ErrorReply::timed_out(limit)),
             SessionEnd::Stopping => self.reply_refused(&ErrorReply::stopping()),
@@ -209,9 +209,9 @@ impl Session {
         let from = self.connection.address;
         self.failed_logins += u8::from(refusal.is_failed_login());
         if refusal.is_failed_login() && self.server.login_log_limiter.check().is_ok() {
-            tracing::warn!(%from, reason = refusal.message, "an SMTP login was refused");
+            log::warn!(%from, reason = refusal.message, "an SMTP login was refused");
         } else {
-            tracing::debug!(%from, code = refusal.code(), reason = refusal.reason, "an SMTP client was refused");
+            log::debug!(%from, code = refusal.code(), reason = refusal.reason, "an SMTP client was refused");
         }
         telemetry::count_submission_reply(refusal.code(), refusal.reason, 1);
         if refusal.is_server_error() || refusal.reason == reason::OVERLOADED {

@@ -19,10 +19,10 @@ use rustls::{
 use tokio::runtime::Handle;
 use tonic::transport::{ClientTlsConfig, Endpoint, Identity};
 
-use crate::config::{self, Pem, ServerVerifier};
-
-/// The log target of OpenTelemetry's own HTTP client.
-const HTTP_LOG_TARGET: &str = "opentelemetry_http";
+use crate::{
+    config::{self, Pem, ServerVerifier},
+    telemetry::log,
+};
 
 /// How a signal is sent to the collector.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -207,7 +207,7 @@ impl HttpClient for Http {
         if let Err(error) = &response {
             // The exporter reports only "network error", so log the cause here. Log lines with OpenTelemetry's targets
             // are rate-limited (see `log.rs`), so this line uses such a target.
-            tracing::warn!(target: HTTP_LOG_TARGET, error = %root_cause(&**error), "the collector does not answer");
+            log::warn!(error = %root_cause(&**error), "the collector does not answer");
         }
         response
     }

@@ -19,6 +19,7 @@ use tokio::runtime::{self, EnterGuard, Runtime};
 use uuid::Uuid;
 
 use super::{collector, export_settings::ExportSettings, metrics};
+use crate::telemetry::log;
 
 /// Whether metrics are exported or kept for scraping.
 static HAS_METRIC_READERS: AtomicBool = AtomicBool::new(false);
@@ -114,7 +115,7 @@ impl Pipeline {
         if let Some(spans) = &self.spans
             && let Err(error) = spans.shutdown_with_timeout(limit)
         {
-            tracing::warn!(%error, "the last spans were not exported");
+            log::warn!(%error, "the last spans were not exported");
         }
         if let Some(metrics) = self.metrics {
             close_metrics(metrics, limit.saturating_sub(started.elapsed()));
@@ -162,7 +163,7 @@ fn close_metrics(metrics: SdkMeterProvider, limit: Duration) {
     let closing = thread::spawn(move || sender.send(metrics.shutdown().is_ok()));
     match receiver.recv_timeout(limit) {
         Ok(true) => drop(closing.join()),
-        Ok(false) | Err(_) => tracing::debug!("the last metrics were not exported"),
+        Ok(false) | Err(_) => log::debug!("the last metrics were not exported"),
     }
 }
 
@@ -200,7 +201,7 @@ impl TelemetryGuard {
         if let Some(pipeline) = self.pipeline.take()
             && let Err(error) = tokio::task::spawn_blocking(move || pipeline.close(limit)).await
         {
-            tracing::warn!(%error, "the last spans were not exported");
+            log::warn!(%error, "the last spans were not exported");
         }
     }
 }

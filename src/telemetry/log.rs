@@ -1,4 +1,4 @@
-//! The format of log lines, for people or as JSON, and filters for what libraries log.
+//! The macros that log, the format of log lines, for people or as JSON, and filters for what libraries log.
 //!
 //! Each line carries the context of its span: the trace ID, correlation ID, message ID, client and provider.
 
@@ -28,6 +28,8 @@ use tracing_subscriber::{
 
 use super::printable::printable;
 use crate::config::LogFormat;
+
+pub(crate) use super::log_targets::{Target, debug, error, info, info_span, target, warn};
 
 /// The fields of a span that log lines carry, each with its name in the log.
 const CONTEXT_FIELDS: [(&str, &str); 6] = [

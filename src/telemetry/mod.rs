@@ -18,7 +18,8 @@
 mod collector;
 mod export;
 mod export_settings;
-mod log;
+pub(crate) mod log;
+mod log_targets;
 mod metrics;
 mod printable;
 mod traces;
@@ -85,8 +86,8 @@ fn log_panics() {
         let location = panic.location().map(ToString::to_string).unwrap_or_default();
         let backtrace = Backtrace::capture();
         match backtrace.status() {
-            BacktraceStatus::Captured => tracing::error!(%location, %backtrace, "panicked"),
-            _ => tracing::error!(%location, "panicked"),
+            BacktraceStatus::Captured => log::error!(%location, %backtrace, "panicked"),
+            _ => log::error!(%location, "panicked"),
         }
     }));
 }
@@ -152,7 +153,7 @@ fn init_with(
     LOG_FILTER.get_or_init(|| level);
     traces::configure(is_exported, export.propagate);
     for warning in &export.warnings {
-        tracing::warn!("{warning}");
+        log::warn!("{warning}");
     }
     Ok(TelemetryGuard::new(pipeline, settings.flush_limit))
 }
@@ -167,9 +168,9 @@ pub(crate) fn change_level(settings: &config::Telemetry) -> Result<(), InitError
     if let Some(level) = LOG_FILTER.get()
         && let Err(error) = level.reload(new_filter)
     {
-        tracing::warn!(%error, "changing the log level failed; the previous level stays");
+        log::warn!(%error, "changing the log level failed; the previous level stays");
     }
-    tracing::info!(log_level, "log level reloaded");
+    log::info!(log_level, "log level reloaded");
     Ok(())
 }
 

@@ -18,6 +18,7 @@ use crate::{
     delivery::{Outcome, OutcomeClass, ProviderName, Round, Skip},
     message::{ClientId, Message, TraceContext},
     rfc3339,
+    telemetry::log,
 };
 
 /// The longest `tracestate` that is accepted. The W3C standard asks vendors to propagate at least this many characters.
@@ -140,7 +141,7 @@ fn generate_context() -> TraceContext {
 /// The fields `messaging.message.id` and `postrider.correlation_id` are recorded during the call, and
 /// `rpc.response.status_code` at its end. `otel.status_code` and `error.type` are recorded only for server errors.
 pub fn server_span(system: &'static str, method: &str, headers: &HeaderMap) -> Span {
-    let span = tracing::info_span!(
+    let span = log::info_span!(
         "call",
         otel.name = method,
         otel.kind = "server",
@@ -164,7 +165,7 @@ pub fn server_span(system: &'static str, method: &str, headers: &HeaderMap) -> S
 ///
 /// Its empty fields are recorded later, as in a [`server_span`]. The field `code` gets the SMTP reply code.
 pub(crate) fn submission_span(client: &ClientId) -> Span {
-    tracing::info_span!(
+    log::info_span!(
         parent: None,
         "submission",
         otel.kind = "server",
@@ -183,7 +184,7 @@ pub(crate) fn submission_span(client: &ClientId) -> Span {
 /// accepted the message, and also links to it. That span's context is stored with the message, so rounds belong to the
 /// caller's trace even days later and after a restart.
 pub fn round_span(message: &Message, chain: &str) -> Span {
-    let span = tracing::info_span!(
+    let span = log::info_span!(
         parent: None,
         "dispatch",
         otel.kind = "consumer",
@@ -205,7 +206,7 @@ pub fn round_span(message: &Message, chain: &str) -> Span {
 /// The span of one attempt, a child of its round.
 pub fn attempt_span(message: &Message, provider: &ProviderName) -> Span {
     let has_no_parent = Span::current().is_none();
-    let span = tracing::info_span!(
+    let span = log::info_span!(
         "attempt",
         otel.kind = "client",
         otel.status_code = field::Empty,

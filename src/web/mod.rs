@@ -40,7 +40,7 @@ use crate::{
     net::{HttpHandler, HttpLimits, UnauthenticatedConnection, serve_http},
     operator::Operator,
     readiness::{DatabaseState, Readiness, SharedProcessState},
-    telemetry,
+    telemetry::{self, log},
 };
 pub(crate) use probe::{ask_readiness, on_this_machine};
 use problems::ProblemsEndpoint;
@@ -66,7 +66,7 @@ impl WebServer {
     pub(crate) async fn open(address: SocketAddr, lifecycle: &LifecycleHandle) -> io::Result<Self> {
         let listener = TcpListener::bind(address).await?;
         let address = listener.local_addr()?;
-        tracing::info!(%address, console = format!("http://{address}/console/"), "metrics and probes are served");
+        log::info!(%address, console = format!("http://{address}/console/"), "metrics and probes are served");
         let router = Router::new()
             .route("/metrics", get(metrics))
             .route("/livez", get(|| async { "alive\n" }))
@@ -95,7 +95,7 @@ impl HttpHandler for WebPort {
     }
 
     fn log_accept_error(&self, error: &io::Error) {
-        tracing::warn!(%error, "a connection for metrics and probes could not be accepted; trying again");
+        log::warn!(%error, "a connection for metrics and probes could not be accepted; trying again");
     }
 }
 

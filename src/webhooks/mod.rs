@@ -20,7 +20,7 @@ use crate::{
     config::{Changes, Reloadable, Settings},
     message::ClientId,
     store::{StoreError, WebhookQueue},
-    telemetry::{self, WebhookGauges},
+    telemetry::{self, WebhookGauges, log},
 };
 use endpoint::WebhookEndpoint;
 pub(crate) use endpoint::post_once;
@@ -137,7 +137,7 @@ impl Webhooks {
         tokio::select! {
             biased;
             () = self.run_workers(&stop) => {}
-            () = Box::pin(until_cutoff) => tracing::warn!("webhooks under way were cut off; they will be posted again"),
+            () = Box::pin(until_cutoff) => log::warn!("webhooks under way were cut off; they will be posted again"),
         }
     }
 
@@ -207,7 +207,7 @@ impl Webhooks {
         }
         let webhooks = self.queue.remove_orphaned_webhooks().await?;
         if webhooks > 0 {
-            tracing::warn!(webhooks, "webhooks that were never accepted were removed with their events");
+            log::warn!(webhooks, "webhooks that were never accepted were removed with their events");
         }
         Ok(())
     }
@@ -227,7 +227,7 @@ async fn run_periodically<Job: Future<Output = Result<(), StoreError>>>(interval
 fn log_failure(error: &StoreError) {
     match error {
         // A database outage is already logged once by another part of the process.
-        StoreError::Unavailable(_) => tracing::debug!(%error, "webhooks wait for the database"),
-        _ => tracing::warn!(%error, "a statement for webhooks failed; it is tried again"),
+        StoreError::Unavailable(_) => log::debug!(%error, "webhooks wait for the database"),
+        _ => log::warn!(%error, "a statement for webhooks failed; it is tried again"),
     }
 }

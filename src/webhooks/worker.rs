@@ -19,7 +19,7 @@ use crate::{
     config,
     message::ClientId,
     store::{ClaimedWebhook, StoreError, WebhookLease, WebhookOutcome, WebhookQueue, WebhookSelection},
-    telemetry,
+    telemetry::{self, log},
 };
 
 /// A lease lasts for the request timeout plus this margin. Leases are not renewed.
@@ -110,17 +110,17 @@ impl Worker {
             Err(failure) => throttle.record_failure(failure.kind, failure.retry_after, Instant::now()),
         }
         if was_failing && !throttle.is_failing() {
-            tracing::info!(client, "webhook endpoint works again");
+            log::info!(client, "webhook endpoint works again");
         }
 
         let Err(PostFailure { error, retry_after, kind }) = result else {
             return WebhookOutcome { lease, error: None, retry_delay: None };
         };
         if throttle.is_failing() && !was_failing {
-            tracing::warn!(client, error, "webhook endpoint fails");
+            log::warn!(client, error, "webhook endpoint fails");
         }
         if throttle.is_refusing() && !was_refusing {
-            tracing::warn!(client, error, "webhook endpoint refuses several events in a row");
+            log::warn!(client, error, "webhook endpoint refuses several events in a row");
         }
 
         let delay = retry_delay(&self.settings, number, rand::random()).max(retry_after);

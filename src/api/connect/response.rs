@@ -16,7 +16,7 @@ use tonic::{Code, Status, body::Body};
 use tonic_types::StatusExt as _;
 
 use super::{Codec, PREFIX_BYTES, Rejection, convert, descriptors};
-use crate::{api::errors, net::AnswerMemory, operator};
+use crate::{api::errors, net::AnswerMemory, operator, telemetry::log};
 
 /// Fields with default values are written too, so that scripts need not test whether a field is present.
 const WITH_DEFAULTS: SerializeOptions = SerializeOptions::new().skip_default_fields(false);
@@ -108,7 +108,7 @@ fn to_json(encoded: Bytes, message: MessageDescriptor) -> Result<Bytes, Status> 
 
 /// Logs why a response could not be converted to JSON, and returns the error for the caller.
 fn conversion_failed(message: &MessageDescriptor, error: String) -> Status {
-    tracing::error!(error, response = message.full_name(), "a response could not be written as JSON");
+    log::error!(error, response = message.full_name(), "a response could not be written as JSON");
     Status::from(operator::Error::Internal("the response could not be written as JSON".into()))
 }
 

@@ -23,6 +23,7 @@ use crate::{
     config::{self, CertificateError},
     net::{AcceptedConnection, OpenConnections, Protocol, Tls},
     problem::ProblemSources,
+    telemetry::log,
 };
 
 /// The ALPN protocol IDs.
@@ -95,19 +96,19 @@ where
         Box::pin(async move {
             match evicted.run_until_cancelled(handshake.accept(connection, service)).await {
                 Some(Ok(())) => {}
-                Some(Err(error)) => tracing::debug!(%address, %error, "a connection was closed: the handshake failed"),
-                None => tracing::debug!(%address, "an unauthenticated connection was closed to make room for others"),
+                Some(Err(error)) => log::debug!(%address, %error, "a connection was closed: the handshake failed"),
+                None => log::debug!(%address, "an unauthenticated connection was closed to make room for others"),
             }
         })
     }
 
     fn refuse(&self, AcceptedConnection { address, .. }: AcceptedConnection) -> Option<BoxFuture<'static, ()>> {
-        tracing::debug!(%address, "a connection was closed: server.max_connections is reached");
+        log::debug!(%address, "a connection was closed: server.max_connections is reached");
         None
     }
 
     fn log_accept_error(&self, error: &io::Error) {
-        tracing::warn!(%error, "a connection could not be accepted; trying again");
+        log::warn!(%error, "a connection could not be accepted; trying again");
     }
 }
 

@@ -26,6 +26,7 @@ use crate::{
     api::{CLIENT_ID, connections::peer::Peer, context::client_id, errors},
     clients::{ClientDirectory, Credential, KnownClient},
     config::{ClientScope, Reloadable},
+    telemetry::log,
 };
 
 /// Lets authorized calls through. If the settings have no clients, every call is authorized.
@@ -135,7 +136,7 @@ impl<S> Auth<S> {
     fn log_refusal<B>(&self, request: &Request<B>, refusal: &Status) {
         if refusal.code() == Code::Unauthenticated && self.log_limiter.check().is_ok() {
             let from = request.extensions().get::<Peer>().map(|peer| tracing::field::display(peer.address));
-            tracing::warn!(from, reason = refusal.message(), "a call was refused");
+            log::warn!(from, reason = refusal.message(), "a call was refused");
         }
     }
 }

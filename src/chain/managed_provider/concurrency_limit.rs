@@ -15,7 +15,7 @@ use tokio::{
     time::Instant,
 };
 
-use crate::{delivery::ProviderName, provider_health::LimitShare};
+use crate::{delivery::ProviderName, provider_health::LimitShare, telemetry::log};
 
 /// How long a lower limit is kept before more calls are tried.
 const GROW_INTERVAL: Duration = Duration::from_secs(30);
@@ -180,7 +180,7 @@ impl ConcurrencyLimit {
         if size.limit.is_lowered() && self.slots_in_use(&size) >= size.slots && size.limit.grow(Instant::now()) {
             self.resize(&mut size);
             if !size.limit.is_lowered() {
-                tracing::info!(
+                log::info!(
                     provider = self.0.provider.as_str(),
                     "provider takes the configured number of connections again"
                 );
@@ -224,7 +224,7 @@ impl ConcurrencyPermit {
         size.limit.shrink(share, other_calls, Instant::now());
         self.slots.resize(&mut size);
         if !was_lowered && size.limit.is_lowered() {
-            tracing::warn!(provider = self.slots.0.provider.as_str(), "provider takes fewer connections than are set");
+            log::warn!(provider = self.slots.0.provider.as_str(), "provider takes fewer connections than are set");
         }
         other_calls > 0
     }

@@ -8,7 +8,7 @@ use super::cooldown::Unavailable;
 use crate::{
     delivery::{HealthCause, ProviderName},
     provider_health::{CircuitState, ProviderMode, UnavailableReason},
-    telemetry,
+    telemetry::{self, log},
 };
 
 /// The state that was last logged.
@@ -67,7 +67,7 @@ pub(super) fn log_changes(
     let for_ms = after.unavailable.as_ref().and_then(|unavailable| remaining_ms(unavailable, now));
 
     if before.mode != after.mode {
-        tracing::info!(provider, mode = after.mode.as_str(), "provider mode changed");
+        log::info!(provider, mode = after.mode.as_str(), "provider mode changed");
     }
 
     if before.circuit != after.circuit {
@@ -75,15 +75,15 @@ pub(super) fn log_changes(
         match after.circuit {
             CircuitState::Open => {
                 let cause = causes.get(&UnavailableReason::CircuitOpen).map(HealthCause::as_str);
-                tracing::warn!(provider, for_ms, cause, "circuit opened");
+                log::warn!(provider, for_ms, cause, "circuit opened");
             }
-            CircuitState::HalfOpen => tracing::info!(provider, "circuit is half-open"),
-            CircuitState::Closed => tracing::info!(provider, "circuit closed"),
+            CircuitState::HalfOpen => log::info!(provider, "circuit is half-open"),
+            CircuitState::Closed => log::info!(provider, "circuit closed"),
         }
     } else if before.circuit_cause != after.circuit_cause
         && let Some(cause) = &after.circuit_cause
     {
-        tracing::warn!(provider, cause = cause.as_str(), "the cause of an open circuit has changed");
+        log::warn!(provider, cause = cause.as_str(), "the cause of an open circuit has changed");
     }
 
     log_account(provider, before, after, for_ms);
@@ -92,10 +92,10 @@ pub(super) fn log_changes(
         Some(cooldown) if before.cooldown() != Some(cooldown) => {
             let reason = &cooldown.reason;
             let cause = causes.get(reason).map(HealthCause::as_str);
-            tracing::warn!(provider, %reason, for_ms, cause, "provider left out");
+            log::warn!(provider, %reason, for_ms, cause, "provider left out");
         }
         None if before.is_unavailable() && !after.is_unavailable() => {
-            tracing::info!(provider, "provider available again")
+            log::info!(provider, "provider available again")
         }
         _ => {}
     }
@@ -116,8 +116,8 @@ fn log_account(provider: &str, before: &LoggedHealth, after: &LoggedHealth, for_
     let reason = UnavailableReason::Misconfigured;
     let cause = after.account_cause.as_ref().map(HealthCause::as_str);
     if after.is_misconfiguration_inherited {
-        tracing::warn!(provider, %reason, cause, "provider was left out before the start or reload; it is tried again");
+        log::warn!(provider, %reason, cause, "provider was left out before the start or reload; it is tried again");
     } else {
-        tracing::error!(provider, %reason, for_ms, cause, "provider left out");
+        log::error!(provider, %reason, for_ms, cause, "provider left out");
     }
 }

@@ -23,7 +23,7 @@ use crate::{
     delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Skip, Verdict},
     message::RecipientIndex,
     provider::{Provider, SendRequest},
-    telemetry,
+    telemetry::{self, log},
 };
 
 /// The cooldown of a provider if other users of the account hold all the connections that the provider allows. It
@@ -154,7 +154,7 @@ async fn call_adapter(provider: Arc<dyn Provider>, request: SendRequest) -> Outc
         Ok(outcome) => with_every_recipient(outcome, &recipients),
         Err(_) => {
             let provider = provider.name().as_str();
-            tracing::error!(provider, "the adapter panicked; the outcome of the attempt is unknown");
+            log::error!(provider, "the adapter panicked; the outcome of the attempt is unknown");
             Outcome::uniform(&recipients, &outcome_unknown("panic"), ProviderSignal::Failing { retry_after: None })
         }
     }

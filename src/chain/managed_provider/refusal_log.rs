@@ -11,6 +11,7 @@ use crate::{
     delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
     eml,
     message::{Email, Message, header_section, may_hold_address},
+    telemetry::log,
 };
 
 const LOG_QUOTA: Quota = Quota::per_hour(NonZeroU32::MIN);
@@ -41,7 +42,7 @@ impl ProviderRefusalLog {
         if !self.try_take_log_permit(&verdict.code) {
             return;
         }
-        tracing::warn!(
+        log::warn!(
             provider = provider.as_str(),
             code = verdict.code,
             said = mask_content(&verdict.detail, &message.email),

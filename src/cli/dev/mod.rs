@@ -20,7 +20,7 @@ use crate::{
     app::{App, StartError},
     config::{self, Client, ClientScope, DevSettings, KeyHash, Settings},
     sandbox::{events::random_secret, inbox_server::InboxServer},
-    telemetry,
+    telemetry::{self, log},
 };
 pub(super) use system::{BACKUP, LocalSystem, PRIMARY, SPARE};
 use welcome::Welcome;
@@ -72,7 +72,7 @@ impl Dev {
         let telemetry = telemetry::init(&settings.telemetry, &config::Web { listen: Some(self.web) })
             .map_err(|error| CommandError::Usage(format!("telemetry: {error}")))?;
         for warning in settings.warnings() {
-            tracing::warn!("{warning}");
+            log::warn!("{warning}");
         }
         let mut signals = StopSignals::new()?;
         // Check the ports first, since startup takes some seconds.

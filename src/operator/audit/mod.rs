@@ -14,10 +14,8 @@ use super::{Error, Operator};
 use crate::{
     message::MessageId,
     store::{Actor, AuditAction, AuditKey, AuditLog, AuditTarget, StoreError},
+    telemetry::log,
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::api::audit";
 
 /// How long a read-only call waits for its audit entry. A database may answer reads while its commits hang.
 const READ_ENTRY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -102,11 +100,11 @@ async fn record_read<T>(actor: &Actor, action: AuditAction, write: impl Future<O
         Err(_) => "the database did not answer in time".to_owned(),
     };
     let (client, action) = (actor.name_for_logs(), action.as_str());
-    tracing::warn!(target: LOG_TARGET, client, action, error, "a reading call was not recorded in the audit log");
+    log::warn!(client, action, error, "a reading call was not recorded in the audit log");
 }
 
 fn warn_if_not_recorded(result: Result<(), StoreError>) {
     if let Err(error) = result {
-        tracing::warn!(target: LOG_TARGET, %error, "the result of a call was not recorded in the audit log");
+        log::warn!(%error, "the result of a call was not recorded in the audit log");
     }
 }

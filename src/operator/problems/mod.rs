@@ -37,6 +37,7 @@ use crate::{
     readiness::DatabaseState,
     rfc3339,
     store::{Dispatchers, FaultKind, LaneDue, LastProvider},
+    telemetry::log,
 };
 pub(super) use demotions::DemotionSearches;
 pub(crate) use process::database_problem;
@@ -194,7 +195,7 @@ impl Default for ReadFailureLog {
 impl ReadFailureLog {
     fn log(&self, error: &str) {
         if self.0.check().is_ok() {
-            tracing::warn!(error, "the list of problems could not be read completely");
+            log::warn!(error, "the list of problems could not be read completely");
         }
     }
 }

@@ -18,6 +18,7 @@ use crate::{
     provider_health::{ProviderMode, ProviderStatus},
     status,
     store::{BlockedMessage, MessageStatus, ResendingClients, StoreError},
+    telemetry::log,
 };
 
 /// The base allowance: how many copies a recipient domain may get in one run. Each recent copy to that domain raises
@@ -103,7 +104,7 @@ impl Operator {
         for (provider, recipients) in by_provider {
             match self.resend_to(&first, &recipients, Some(&provider)).await {
                 Ok(Ok(copy)) => {
-                    tracing::info!(message_id = %copy, first_message_id = %id, %provider, "a blocked email was sent again");
+                    log::info!(message_id = %copy, first_message_id = %id, %provider, "a blocked email was sent again");
                     run.count_copy(message, &recipients);
                     self.store.events.dequeue_blocked(id, &recipients, Some(copy)).await?;
                 }
@@ -121,7 +122,7 @@ impl Operator {
     }
 
     async fn give_up(&self, id: MessageId, recipients: &[RecipientIndex], reason: &str) -> Result<(), StoreError> {
-        tracing::info!(message_id = %id, reason, "a blocked email is not sent again");
+        log::info!(message_id = %id, reason, "a blocked email is not sent again");
         self.store.events.dequeue_blocked(id, recipients, None).await
     }
 }

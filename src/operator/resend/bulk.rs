@@ -20,6 +20,7 @@ use crate::{
     provider_health::{ProviderMode, ProviderStatus},
     status,
     store::{Actor, AuditAction, Filter, MessageStatus, PageCursor},
+    telemetry::log,
 };
 
 /// A page is handled in groups, and each group is stored in one commit. These are the limits for a group: the number of
@@ -115,7 +116,7 @@ impl Operator {
                 entry.discard().await;
                 return page;
             }
-            tracing::info!(count, "an operator sent messages again");
+            log::info!(count, "an operator sent messages again");
         }
         entry.close(page, |page| counts(&[(page.counts.sent, "sent again"), (page.counts.skipped(), "skipped")])).await
     }

@@ -21,6 +21,7 @@ use crate::{
         AcceptResult, Actor, AuditAction, AuditTarget, CopyResult, IdempotencyKey, MessageStatus, NewCopy, NewMessage,
         StoreError,
     },
+    telemetry::log,
 };
 pub(crate) use automatic::resending_clients;
 pub(crate) use bulk::{BulkResendPage, BulkResendRequest};
@@ -248,7 +249,7 @@ impl Operator {
             entry.discard().await;
             return Ok(resent);
         }
-        tracing::info!(message_id = %copy, first_message_id = %first.id, "an operator sent a message again");
+        log::info!(message_id = %copy, first_message_id = %first.id, "an operator sent a message again");
         entry.add_message(copy).await;
         entry.close(Ok::<_, Error>(resent), describe).await
     }
@@ -266,7 +267,7 @@ impl Operator {
             Ok(Some(Status::SuccessSent)) if plan.is_partly_sent => return plan,
             Ok(_) => "the first message was retried meanwhile, so the email may arrive twice",
             Err(error) => {
-                tracing::warn!(message_id = %first, %error, "a message that was sent again could not be canceled");
+                log::warn!(message_id = %first, %error, "a message that was sent again could not be canceled");
                 "the first message could not be canceled, and a retry sends it too"
             }
         };

@@ -31,10 +31,8 @@ use crate::{
         authentication::{WRONG_SIGNATURE, verify_signature_age},
         batch::parse_rfc3339,
     },
+    telemetry::log,
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::provider::events::sns";
 
 /// The timeout of a request to SNS. SNS itself waits 15 s for our answer.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -101,13 +99,12 @@ impl SnsEndpoint {
             let url = url.ok_or(Unauthenticated("SubscribeURL: not at SNS in the topic's region"))?;
             self.get(url).await.ok_or(Unavailable("SubscribeURL: SNS did not accept the confirmation"))?;
             let (provider, topic) = (request.provider, &message.topic_arn);
-            tracing::info!(target: LOG_TARGET, %provider, topic, "an SNS subscription was confirmed");
+            log::info!(%provider, topic, "an SNS subscription was confirmed");
         }
         // Anyone who has the subscription's ARN can end the subscription. All events then stop, so warn the operator.
         if message.r#type == "UnsubscribeConfirmation" {
             let (provider, topic) = (request.provider, &message.topic_arn);
-            tracing::warn!(
-                target: LOG_TARGET,
+            log::warn!(
                 %provider,
                 topic,
                 "an SNS subscription was ended; subscribe again to get delivery events"

@@ -54,6 +54,7 @@ use crate::{
     delivery::{Check, Outcome, ProviderName, ProviderSignal},
     message::{RecipientIndex, Requirement},
     outbound::SettingsError,
+    telemetry::log,
 };
 
 /// An account at an SMTP server.
@@ -220,7 +221,7 @@ impl SmtpProvider {
             self.pipelining.record_failure_of(&session);
             match result {
                 Err(failure) if is_pooled && failure.is_stale() => {
-                    tracing::debug!(provider = %self.name, "connection from the pool is unusable; using another one");
+                    log::debug!(provider = %self.name, "connection from the pool is unusable; using another one");
                 }
                 result => {
                     self.pool.return_session(session);

@@ -19,7 +19,7 @@ use super::{
     binaries::{Account, Binaries, prepare, run},
     data_dir::DataDir,
 };
-use crate::sandbox::SandboxError;
+use crate::{sandbox::SandboxError, telemetry::log};
 
 /// How long the server may take to start, including crash recovery.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
@@ -303,7 +303,7 @@ impl Drop for Server {
     fn drop(&mut self) {
         let mode = if self.folder.temporary { Mode::Immediate } else { Mode::Fast };
         if let Err(error) = self.stop(mode) {
-            tracing::warn!(%error, "the sandbox's Postgres could not be stopped and may still run");
+            log::warn!(%error, "the sandbox's Postgres could not be stopped and may still run");
         }
     }
 }

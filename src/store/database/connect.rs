@@ -16,14 +16,11 @@ use crate::{
     config::{self, Pooling},
     message::Clock,
     store::{DatabaseFault, FaultKind, StoreError, error::has_code},
-    telemetry,
+    telemetry::{self, log},
 };
 
 /// The search for a lock delays the report of a database that hangs, so it gets little time.
 const LOCK_QUERY_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::outbox::database::connect";
 
 /// A round trip this short measures the clock well enough.
 const SHORT_ROUND_TRIP: Duration = Duration::from_millis(2);
@@ -96,10 +93,7 @@ impl Database {
         }
         let encoding = found.encoding;
         if found.has_tables {
-            tracing::warn!(
-                target: LOG_TARGET, encoding,
-                "the database cannot store every text; move the outbox to one in UTF8"
-            );
+            log::warn!(encoding, "the database cannot store every text; move the outbox to one in UTF8");
             return Ok(());
         }
         let text = format!("its encoding is {encoding}, which cannot store every text; create it with encoding 'UTF8'");
@@ -123,10 +117,7 @@ impl Database {
         let mut tries = 1;
         while !self.migrate_once(connection).await? {
             if tries == TRIES_BEFORE_WARNING {
-                tracing::warn!(
-                    target: LOG_TARGET,
-                    "migration delayed: another session is migrating or has locked a table; will retry"
-                );
+                log::warn!("migration delayed: another session is migrating or has locked a table; will retry");
             }
             tries += 1;
             tokio::time::sleep(RETRY_DELAY).await;

@@ -20,10 +20,8 @@ use crate::{
         StoreError,
         error::{CANNOT_CONNECT, ConnectError},
     },
+    telemetry::log,
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::outbox::database::servers";
 
 /// How long to wait for one server before the next one is tried as well.
 const HEAD_START: Duration = Duration::from_millis(500);
@@ -115,7 +113,7 @@ impl Servers {
             server.endpoint.replace(options);
         }
         *in_use = url;
-        tracing::info!(target: LOG_TARGET, servers = %self, "url_file has changed; connections use its login");
+        log::info!(servers = %self, "url_file has changed; connections use its login");
         Ok(())
     }
 

@@ -25,7 +25,7 @@ use crate::{
         database::{BY_INDEX, Tx, transaction},
         day::{Day, id_range},
     },
-    telemetry,
+    telemetry::{self, log},
 };
 
 /// The maximum number of events that one transaction stores.
@@ -146,7 +146,7 @@ impl EventLog {
         for incoming in notice_events {
             if let Some(bounce) = incoming.event.bounce {
                 let (provider, reason) = (incoming.event.provider.as_str(), bounce.reason.as_str());
-                tracing::warn!(provider, reason, "the email of a notice has bounced; check alerts.to");
+                log::warn!(provider, reason, "the email of a notice has bounced; check alerts.to");
             }
         }
         self.count_stored(stored, &messages);

@@ -18,6 +18,7 @@ use super::{
 use crate::{
     message::MessageId,
     store::{AcceptResult, LaneId, NewMessage, StoreError, database::transaction::COPIES_LOCK},
+    telemetry::log,
 };
 
 /// The result of storing a [`NewCopy`].
@@ -63,7 +64,7 @@ impl Outbox {
         let exclusive = copies.iter().filter(|copy| copy.kind == CopyKind::Exclusive);
         let first_ids: Vec<_> = exclusive.map(|copy| copy.first.as_uuid()).collect();
         if let Err(error) = self.cancel_needless_copies(&first_ids).await {
-            tracing::warn!(%error, "copies were not compared with the latest delivery events");
+            log::warn!(%error, "copies were not compared with the latest delivery events");
         }
 
         let mut results = Vec::new();

@@ -10,6 +10,7 @@ use super::Outbox;
 use crate::{
     message::{MessageId, RecipientIndex},
     store::{NewMessage, StoreError, database::Tx, day::Day},
+    telemetry::log,
 };
 
 pub(crate) struct NewCopy {
@@ -176,7 +177,7 @@ impl Outbox {
         let ids: Vec<MessageId> = needless.into_iter().filter_map(|id| MessageId::from_uuid(id).ok()).collect();
         if !ids.is_empty() {
             let count = self.cancel_many(&ids).await?.len();
-            tracing::info!(count, "copies were canceled, because their first emails have arrived");
+            log::info!(count, "copies were canceled, because their first emails have arrived");
         }
         Ok(())
     }

@@ -14,7 +14,10 @@ use tokio::sync::Notify;
 use uuid::Uuid;
 
 use super::{Database, ErasureMode, Filter, ListQuery, SearchText, StoreError, address_pattern::AddressPattern};
-use crate::message::{ClientId, EmailAddress};
+use crate::{
+    message::{ClientId, EmailAddress},
+    telemetry::log,
+};
 pub(crate) use queue::NewRefusal;
 use queue::Queue;
 pub(crate) use summary::EmailSummary;
@@ -87,7 +90,7 @@ impl RefusedEmails {
         self.write_queue(&mut unconfirmed).await?;
         *unconfirmed = mem::take(&mut *self.unwritten.queue.lock());
         if unconfirmed.dropped > 0 {
-            tracing::warn!(count = unconfirmed.dropped, "too many emails were refused to keep a record of each");
+            log::warn!(count = unconfirmed.dropped, "too many emails were refused to keep a record of each");
         }
         self.write_queue(&mut unconfirmed).await
     }

@@ -35,6 +35,8 @@ use opentelemetry_sdk::error::OTelSdkError;
 use prometheus::{Registry, TextEncoder};
 use rustix::param::{clock_ticks_per_second, page_size};
 
+use crate::telemetry::log;
+
 pub(crate) use checks::{CheckGauges, observe_checks};
 pub(crate) use content_store::{count_content_failure, observe_content_store, record_content_request};
 pub use delivery::count_failover;
@@ -178,7 +180,7 @@ pub fn metrics_text() -> Option<String> {
     settings::drop_removed_providers(&mut families);
     TextEncoder::new()
         .encode_to_string(&families)
-        .inspect_err(|error| tracing::warn!(%error, "metrics could not be written"))
+        .inspect_err(|error| log::warn!(%error, "metrics could not be written"))
         .ok()
 }
 

@@ -14,10 +14,8 @@ use crate::{
     delivery::{HealthCause, Outcome},
     message::{Message, MessageId},
     provider_health::UnavailableReason,
+    telemetry::log,
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::chain::managed_provider::health_tracker";
 
 /// For how many sender domains unconfirmed refusals are remembered.
 const MAX_SENDER_DOMAINS: usize = 1000;
@@ -101,10 +99,7 @@ impl HealthPermit {
         if should_log_domain {
             let provider = health.shared.provider.as_str();
             let cause = cause.as_ref().map(HealthCause::as_str);
-            tracing::error!(
-                target: LOG_TARGET,
-                provider, domain, cause, "provider left out for a sender domain: misconfigured"
-            );
+            log::error!(provider, domain, cause, "provider left out for a sender domain: misconfigured");
         }
     }
 }

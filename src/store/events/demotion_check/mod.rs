@@ -24,6 +24,7 @@ use crate::{
         database::{BY_INDEX, Tx},
         error::interval,
     },
+    telemetry::log,
 };
 use state::{read_history, read_state, write_state};
 
@@ -255,11 +256,11 @@ impl DemotionCheck {
         for demotion in &decision.started {
             let (scope, reason, evidence) = (&demotion.scope, demotion.reason.as_str(), demotion.evidence());
             let since = rfc3339::rounded_up(demotion.since.truncate_to_second());
-            tracing::warn!(provider, %scope, reason, evidence, since, "a provider is demoted");
+            log::warn!(provider, %scope, reason, evidence, since, "a provider is demoted");
         }
         for (demotion, end) in &decision.ended {
             let (scope, reason) = (&demotion.scope, demotion.reason.as_str());
-            tracing::info!(provider, %scope, reason, because = end.as_str(), "a provider's demotion has ended");
+            log::info!(provider, %scope, reason, because = end.as_str(), "a provider's demotion has ended");
         }
     }
 }

@@ -12,6 +12,7 @@ use crate::{
         day::id_range,
         outbox::{VerdictColumns, read_provider},
     },
+    telemetry::log,
 };
 
 /// One attempt in the history of a status event's message.
@@ -53,7 +54,7 @@ impl EventLog {
             match read_results(history, event.status) {
                 Ok(results) => event.recipients = results,
                 // Only log it: returning the error would hold back all later events of the client.
-                Err(error) => tracing::warn!(message_id = %id.message_id, %error, "status event has no recipients"),
+                Err(error) => log::warn!(message_id = %id.message_id, %error, "status event has no recipients"),
             }
         }
         Ok(())

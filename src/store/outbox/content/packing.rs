@@ -26,6 +26,7 @@ use crate::{
     message::MessageId,
     proto::stored,
     store::{Outbox, StoreError, day::Day, error::unreadable},
+    telemetry::log,
 };
 
 const ZSTD_LEVEL: i32 = 1;
@@ -144,9 +145,9 @@ impl Outbox {
         let was_newest = previous >= NEWEST_VERSION;
         let was_older = (1..NEWEST_VERSION).contains(&previous);
         if version < NEWEST_VERSION && (was_unknown || was_newest) {
-            tracing::info!("an older version of Postrider is running; content is not compressed or uploaded");
+            log::info!("an older version of Postrider is running; content is not compressed or uploaded");
         } else if version >= NEWEST_VERSION && was_older {
-            tracing::info!("all running processes read compressed content");
+            log::info!("all running processes read compressed content");
         }
     }
 

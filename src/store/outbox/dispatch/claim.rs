@@ -6,18 +6,18 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::history::{column, recipient_indexes};
-use crate::store::{
-    ClaimRequest, ClaimResult, ClaimedMessage, HistoryKind, LaneClaim, LaneId, LaneResult, Lease, Outbox, Remaining,
-    StoreError,
-    error::{interval, unreadable},
-};
 use crate::{
     delivery::{self, Deferral, DeliveryState, EndReason, ProviderName, ReclaimDecision, ReclaimFacts},
     message::{MessageId, UnknownOutcome},
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::outbox::dispatch::claim";
+use crate::{
+    store::{
+        ClaimRequest, ClaimResult, ClaimedMessage, HistoryKind, LaneClaim, LaneId, LaneResult, Lease, Outbox,
+        Remaining, StoreError,
+        error::{interval, unreadable},
+    },
+    telemetry::log,
+};
 
 /// The maximum number of messages that one statement of [`Outbox::end_overdue`] ends.
 const END_BATCH_SIZE: usize = 1000;
@@ -130,7 +130,7 @@ impl Outbox {
                 Ok(reclaimed) => messages.extend(reclaimed),
                 Err(error) if messages.is_empty() => return Err(error),
                 // The claimed messages are committed, and have to be sent.
-                Err(error) => tracing::warn!(target: LOG_TARGET, %error, "reclaiming messages failed; will retry"),
+                Err(error) => log::warn!(%error, "reclaiming messages failed; will retry"),
             }
         }
         Ok(ClaimResult { messages, lanes, at, was_retried: tries > 1 })
@@ -278,8 +278,8 @@ impl Outbox {
             match row.into_claimed(id, token, request) {
                 Ok(message) => claimed.push(message),
                 Err(error) => {
-                    tracing::error!(
-                        target: LOG_TARGET, message_id = %id, %error,
+                    log::error!(
+                        message_id = %id, %error,
                         "claimed message cannot be read; marking it as failed"
                     );
                     ids.push(id);
@@ -290,8 +290,7 @@ impl Outbox {
         if !ids.is_empty()
             && let Err(error) = self.fail_unreadable(&ids, &tokens).await
         {
-            tracing::error!(
-                target: LOG_TARGET,
+            log::error!(
                 %error,
                 messages = ids.len(),
                 "unreadable messages not marked as failed; they stay until their leases expire"

@@ -5,8 +5,7 @@ use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::outbox::dispatch::overdue";
+use crate::telemetry::log;
 
 const LOG_DELAY: Duration = Duration::from_secs(5);
 
@@ -43,14 +42,13 @@ impl OverdueLog {
     pub(in crate::store) fn log_counts(&self) {
         let Counts { never_tried, given_up } = std::mem::take(&mut *self.0.lock());
         if never_tried > 0 {
-            tracing::warn!(
-                target: LOG_TARGET,
+            log::warn!(
                 messages = never_tried,
                 "messages that were never tried have waited longer than retry.longest_wait; they get a try now"
             );
         }
         if given_up > 0 {
-            tracing::warn!(target: LOG_TARGET, messages = given_up, "messages were given up after retry.longest_wait");
+            log::warn!(messages = given_up, "messages were given up after retry.longest_wait");
         }
     }
 }

@@ -4,10 +4,8 @@
 use crate::{
     delivery::{Attempt, Next, Skip},
     store::{Lease, Settlement, StoreError},
+    telemetry::log,
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::outbox::dispatch::refused_text";
 
 /// How much of each text is kept when the write is retried.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,8 +26,8 @@ where
 {
     for fallback in [TextFallback::Ascii, TextFallback::Nothing] {
         let Some(error) = result.as_ref().err().filter(|error| error.is_refusal()) else { break };
-        tracing::warn!(
-            target: LOG_TARGET, message_id = %lease.id, %error, kept = ?fallback,
+        log::warn!(
+            message_id = %lease.id, %error, kept = ?fallback,
             "an outcome is written with less of its text"
         );
         result = retry(fallback).await;

@@ -15,6 +15,7 @@ use crate::{
     },
     message::{MessageId, RecipientIndex},
     store::{Lease, Outbox, SettleResult, Settlement, StoreError, day::id_range},
+    telemetry::log,
 };
 
 /// What to do if events show only some of the open recipients of a message that is still to be sent.
@@ -65,7 +66,7 @@ impl Outbox {
         let mut has_changed = false;
         for (lease, result) in results {
             if result == SettleResult::Late {
-                tracing::info!(message_id = %lease.id, "a delivery event has settled an unknown outcome");
+                log::info!(message_id = %lease.id, "a delivery event has settled an unknown outcome");
                 has_changed = true;
             }
         }
@@ -76,7 +77,7 @@ impl Outbox {
     /// duplicate follows from that, since the dispatcher looks again before it sends.
     pub(super) async fn try_settle_reported(&self, ids: &[Uuid]) {
         if let Err(error) = Box::pin(self.settle_reported(ids, PartialReports::Ignore)).await {
-            tracing::warn!(%error, messages = ids.len(), "unknown outcomes were not compared with delivery events");
+            log::warn!(%error, messages = ids.len(), "unknown outcomes were not compared with delivery events");
         }
     }
 

@@ -14,10 +14,8 @@ use crate::{
         FaultKind, Lease, Outbox, StoreError,
         error::{interval, is_lost_connection},
     },
+    telemetry::log,
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::outbox::dispatch::unconfirmed";
 
 /// The initial backoff before a claim is looked up again, in case its statement is still running. It doubles each time.
 const FIRST_DELAY: Duration = Duration::from_secs(1);
@@ -126,10 +124,7 @@ impl Outbox {
             return Ok(0);
         }
         let released = self.release(&leases).await?;
-        tracing::info!(
-            target: LOG_TARGET, messages = released,
-            "released messages that were claimed by a statement whose answer was lost"
-        );
+        log::info!(messages = released, "released messages that were claimed by a statement whose answer was lost");
         Ok(released)
     }
 }

@@ -3,16 +3,16 @@
 
 use sqlx::{AssertSqlSafe, Executor, PgConnection, Postgres, Row as _, postgres::PgRow};
 
-use crate::store::{
-    Outbox, StoreError,
-    database::{LONG_TIMEOUT, Tx, close_connection, transaction, within},
-    day::Day,
-    error::has_code,
-    outbox::partitions::{Partition, PartitionState, TABLES, content_lock_key},
+use crate::{
+    store::{
+        Outbox, StoreError,
+        database::{LONG_TIMEOUT, Tx, close_connection, transaction, within},
+        day::Day,
+        error::has_code,
+        outbox::partitions::{Partition, PartitionState, TABLES, content_lock_key},
+    },
+    telemetry::log,
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::outbox::retention::expire_day";
 
 /// Other sessions queue behind a DDL statement that waits for a lock, so it gives up soon.
 const LOCK_TIMEOUT: &str = "lock_timeout = '200ms';";
@@ -85,10 +85,7 @@ async fn detach_and_drop(
     // Check again after detaching, when no more rows can arrive: since the first check, a request by SQL may have been
     // stored here. It brings its own id, which can be of an old day.
     if !is_empty(connection, &day.table("message")).await? {
-        tracing::warn!(
-            target: LOG_TARGET, table = day.table("message"),
-            "partition kept: messages were added while it was being detached"
-        );
+        log::warn!(table = day.table("message"), "partition kept: messages were added while it was being detached");
         return execute(connection, TABLES.map(|(parent, _)| day.attach_statement(parent)).join(";")).await;
     }
     for (parent, _) in TABLES {

@@ -19,11 +19,9 @@ use crate::{
     config,
     message::MessageId,
     store::{StoreError, day::Day},
+    telemetry::log,
 };
 use expire_day::ExpiryResult;
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::outbox::retention";
 
 /// Removes the data that is past retention. Any number of processes may run the job concurrently: only one of them at a
 /// time empties a day's partitions, but all of them remove idempotency keys.
@@ -145,10 +143,7 @@ impl RetentionJob {
         let removed = self.outbox.remove_failed(self.settings.unresolved, self.settings.batch).await?;
         self.outbox.statistics.record_status_changes(removed as usize);
         if removed > 0 {
-            tracing::warn!(
-                target: LOG_TARGET, messages = removed,
-                "removed failed messages older than retention.unresolved"
-            );
+            log::warn!(messages = removed, "removed failed messages older than retention.unresolved");
         }
         Ok(removed)
     }
@@ -184,15 +179,17 @@ impl RetentionJob {
         if result != ExpiryResult::LockTimedOut {
             self.locked.remove(&day);
         } else if self.locked.insert(day) {
-            tracing::warn!(target: LOG_TARGET, table, "partition kept: other sessions are using it; will retry");
+            log::warn!(table, "partition kept: other sessions are using it; will retry");
         }
         let ExpiryResult::Postponed { kept, total } = result else {
             self.postponed.remove(&day);
             return;
         };
         if self.postponed.insert(day) {
-            tracing::warn!(
-                target: LOG_TARGET, table, staying = kept, all = total,
+            log::warn!(
+                table,
+                staying = kept,
+                all = total,
                 "partition kept: most of its messages are still needed; will retry"
             );
         }

@@ -15,10 +15,8 @@ use super::RetentionJob;
 use crate::{
     content_store::{ContentStore, Mark},
     store::{Outbox, StoreError, error::interval},
+    telemetry::log,
 };
-
-/// The log target of earlier releases, kept so that operators' log filters still match.
-const LOG_TARGET: &str = "postrider::outbox::retention";
 
 /// How long a server deletes nothing after it was started or promoted, in addition to one `retention.interval`. If this
 /// server is a clone, the original writes a mark during that time, and that mark stops the clone from deleting.
@@ -68,7 +66,7 @@ impl RetentionJob {
 
     fn warn_of_clone(&mut self, warning: &'static str) {
         if self.clone_warning.replace(warning).is_none() {
-            tracing::warn!(target: LOG_TARGET, "{warning}");
+            log::warn!("{warning}");
         }
     }
 }
