@@ -34,7 +34,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     // Attachments dominate a message's size: as `Bytes` they are slices of the buffer that the call arrived in.
     tonic_prost_build::configure()
         .bytes(".postrider")
-        .codec_path("crate::api::CheckedCodec")
+        .codec_path("crate::server::api::CheckedCodec")
         .compile_fds(descriptors)?;
     Ok(())
 }

@@ -21,59 +21,62 @@
 //!
 //! # Modules
 //!
-//! In reading order. A module may use only the modules in its last column, and the settings structs of [`config`] and
-//! the logs and metrics of [`telemetry`], which all modules may use. The test `tests/map.rs` checks the table.
+//! An email arrives at [`server`]. [`intake`] accepts it, and [`store`] keeps it. [`dispatch`] claims it and hands it
+//! to a [`provider`]. [`operations`] tells clients and operators what became of it. [`app`] assembles these parts, and
+//! [`cli`] has the commands. They all build on [`email`], [`net`], [`monitoring`], [`config`] and [`primitives`].
+//!
+//! The table is in reading order. A module may use only the modules in its last column, and the settings structs of
+//! [`config`] and the logs and metrics of [`monitoring::telemetry`], which all modules may use. A submodule with a row
+//! of its own does not count as part of its parent. The test `tests/map.rs` checks the table.
 //!
 //! | module | contains | may use |
 //! | --- | --- | --- |
-//! | [`rfc3339`] | writes times as RFC 3339, in each precision that is used | |
-//! | [`plural`] | the singular or plural of a noun, for a count | |
-//! | [`sha256`] | SHA-256 hashes | |
-//! | [`blocking`] | moves work on large inputs to a blocking thread | |
-//! | [`file_watch`] | decides when watched files have changed | |
-//! | [`byte_budget`] | limits the bytes that concurrent tasks hold together | |
-//! | [`backoff`] | delays that double with each retry | |
-//! | [`config`] | the settings: structs with defaults, reading and validation | plural, sha256 |
-//! | [`message`] | the message with its id, addresses and attachments; parsing; rendering as MIME | |
-//! | [`delivery`] | status, outcome, retry policy, the transition function; pure | message |
-//! | [`telemetry`] | logs, traces, metrics | message, delivery, rfc3339 |
-//! | [`wording`] | numbers, durations and the words of the API, written for people | delivery, plural |
-//! | [`problem`] | what needs an operator's attention, as one type: code, severity, subject, next step; incidents, and whether email is going out | wording, delivery, message, rfc3339 |
-//! | [`policy`] | validation: what may be sent | message |
-//! | [`eml`] | reads emails of RFC 5322: .eml files and MIME emails, with their repairs and their conversion to fields | policy, message |
-//! | [`provider_health`] | the health of providers, shared between processes, and the division of account limits | delivery, rfc3339 |
-//! | [`outbound`] | parts of outgoing connections: the HTTP client, trusted certificates, the forward proxy | delivery, message, sha256 |
-//! | [`credentials`] | OAuth tokens and AWS keys: requests, caches and renews them | outbound, delivery, message |
-//! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | credentials, outbound, eml, message, delivery, rfc3339, sha256, blocking |
-//! | [`content_store`] | the object store for the bodies of emails: encryption, uploads, reads, its check | credentials, outbound, delivery, message, problem |
-//! | [`store`] | the tables in Postgres: the queue of messages, events, suppressions, webhooks, the audit log, sessions, statistics, the cluster | content_store, message, delivery, provider_health, problem, rfc3339, sha256, blocking, backoff |
-//! | [`suppression_csv`] | the suppression list as CSV | provider, delivery, message, rfc3339, sha256 |
-//! | [`chain`] | failover between providers, circuit breakers, rate, concurrency and daily limits | provider, eml, delivery, message, provider_health, rfc3339, sha256, backoff |
-//! | [`checks`] | checks providers and sends test emails, regularly and on request; reports the results | store, chain, provider, policy, delivery, message, provider_health, backoff |
-//! | [`dispatcher`] | the claim loop, sending, settling, leases, draining | store, chain, provider, policy, delivery, message, provider_health, problem, backoff |
-//! | [`webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, outbound, delivery, message, rfc3339, backoff |
-//! | [`notice`] | sends notices about problems by email and to a webhook | checks, webhooks, problem, chain, store, provider, provider_health, delivery, message |
-//! | [`clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
-//! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message, problem, plural, sha256, blocking, byte_budget, backoff |
-//! | [`status`] | finds a message by its ID or an alias; its history, its recipients, what it waits for | intake, store, delivery, message, provider_health, rfc3339, plural |
-//! | [`net`] | parts of servers: the accept loop, TLS certificates that are reloaded, the memory of requests and answers, HTTP/1.1, the wire format of SMTP | problem, sha256, file_watch, byte_budget |
-//! | [`readiness`] | what the readiness of a process depends on, and its problems in words | |
-//! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule; the list of problems | notice, net, checks, status, intake, provider, suppression_csv, store, eml, policy, delivery, message, provider_health, problem, readiness, wording, rfc3339, plural, blocking |
-//! | [`alerts`] | decides when a notice is due; one process sends them for all | operator, notice, readiness, store, problem, message, backoff |
-//! | [`contract`] | conversion between protobuf and domain types; requests as JSON, also in the form of Resend's API | status, intake, store, eml, policy, delivery, message, provider_health, problem |
-//! | [`refusal`] | why a request to send is refused: the reasons and messages that all ways in share | operator, net, intake, clients, policy, message, plural |
-//! | [`api`] | the server for gRPC and JSON over HTTP: connections, authentication, services, status codes | refusal, operator, status, contract, readiness, net, intake, clients, provider, suppression_csv, store, policy, delivery, message, provider_health, problem, plural, sha256, blocking, backoff |
-//! | [`submission`] | the SMTP server: sessions, logins, limits, replies | refusal, net, intake, clients, policy, message |
-//! | [`sql_intake`] | accepts emails that callers send by a SQL function in their own databases | contract, intake, store, message, problem, sha256 |
-//! | [`console`] | the operator's web pages: sessions, charts, the preview of emails | operator, net, status, clients, policy, readiness, store, provider_health, delivery, message, problem, wording, rfc3339, sha256 |
-//! | [`web`] | the HTTP port for metrics, health checks, the list of problems and the console | net, readiness, console, operator, problem |
-//! | [`event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | net, store, provider, delivery, byte_budget |
-//! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net, rfc3339, plural, backoff |
-//! | [`app`] | assembles the service; startup and shutdown order | alerts, notice, content_store, net, checks, operator, clients, status, readiness, message, delivery, policy, store, provider, outbound, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver, problem, sha256, file_watch, backoff |
-//! | [`bench`] | load tests, baselines with SQL of their own, the table of results | app, sql_intake, sandbox, message, delivery, store, provider, provider_health, rfc3339, plural |
-//! | [`cli`] | the commands and their output | contract, app, sql_intake, web, sandbox, bench, suppression_csv, provider, provider_health, eml, policy, delivery, message, problem, wording, rfc3339, plural, backoff |
-//!
-//! [`bench`]: mod@bench
+//! | [`primitives::rfc3339`] | writes times as RFC 3339, in each precision that is used | |
+//! | [`primitives::plural`] | the singular or plural of a noun, for a count | |
+//! | [`primitives::sha256`] | SHA-256 hashes | |
+//! | [`primitives::blocking`] | moves work on large inputs to a blocking thread | |
+//! | [`primitives::file_watch`] | decides when watched files have changed | |
+//! | [`primitives::byte_budget`] | limits the bytes that concurrent tasks hold together | |
+//! | [`primitives::backoff`] | delays that double with each retry | |
+//! | [`config`] | the settings: structs with defaults, reading and validation | primitives::sha256, primitives::plural |
+//! | [`email::message`] | the message with its id, addresses and attachments; parsing; rendering as MIME | |
+//! | [`email::delivery`] | status, outcome, retry policy, the transition function; pure | email::message |
+//! | [`email::policy`] | validation: what may be sent | email::message |
+//! | [`email::eml`] | reads emails of RFC 5322: .eml files and MIME emails, with their repairs and their conversion to fields | email::policy, email::message |
+//! | [`monitoring::telemetry`] | logs, traces, metrics | email::delivery, email::message, primitives::rfc3339 |
+//! | [`monitoring::wording`] | numbers, durations and the words of the API, written for people | email::delivery, primitives::plural |
+//! | [`monitoring::problem`] | what needs an operator's attention, as one type: code, severity, subject, next step; incidents, and whether email is going out | monitoring::wording, email::delivery, email::message, primitives::rfc3339 |
+//! | [`monitoring::readiness`] | what the readiness of a process depends on, and its problems in words | |
+//! | [`net::outbound`] | parts of outgoing connections: the HTTP client, trusted certificates, the forward proxy | email::delivery, email::message, primitives::sha256 |
+//! | [`net::credentials`] | OAuth tokens and AWS keys: requests, caches and renews them | net::outbound, email::delivery, email::message |
+//! | [`net`] | parts of servers: the accept loop, TLS certificates that are reloaded, the memory of requests and answers, HTTP/1.1, the wire format of SMTP | monitoring::problem, primitives::byte_budget, primitives::file_watch, primitives::sha256 |
+//! | [`provider::health`] | the health of providers, shared between processes, and the division of account limits | email::delivery, primitives::rfc3339 |
+//! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | net::credentials, net::outbound, email::eml, email::delivery, email::message, primitives::blocking, primitives::sha256, primitives::rfc3339 |
+//! | [`store::content_store`] | the object store for the bodies of emails: encryption, uploads, reads, its check | net::credentials, net::outbound, monitoring::problem, email::delivery, email::message |
+//! | [`store`] | the tables in Postgres: the queue of messages, events, suppressions, webhooks, the audit log, sessions, statistics, the cluster | store::content_store, provider::health, monitoring::problem, email::delivery, email::message, primitives::backoff, primitives::blocking, primitives::sha256, primitives::rfc3339 |
+//! | [`dispatch::chain`] | failover between providers, circuit breakers, rate, concurrency and daily limits | provider, provider::health, email::eml, email::delivery, email::message, primitives::backoff, primitives::sha256, primitives::rfc3339 |
+//! | [`dispatch::dispatcher`] | the claim loop, sending, settling, leases, draining | dispatch::chain, store, provider, provider::health, monitoring::problem, email::policy, email::delivery, email::message, primitives::backoff |
+//! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatch::dispatcher, dispatch::chain, store, monitoring::problem, email::eml, email::policy, email::delivery, email::message, primitives::backoff, primitives::byte_budget, primitives::blocking, primitives::sha256, primitives::plural |
+//! | [`operations::suppression_csv`] | the suppression list as CSV | provider, email::delivery, email::message, primitives::sha256, primitives::rfc3339 |
+//! | [`operations::checks`] | checks providers and sends test emails, regularly and on request; reports the results | dispatch::chain, store, provider, provider::health, email::policy, email::delivery, email::message, primitives::backoff |
+//! | [`operations::webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, net::outbound, email::delivery, email::message, primitives::backoff, primitives::rfc3339 |
+//! | [`operations::notice`] | sends notices about problems by email and to a webhook | operations::webhooks, operations::checks, dispatch::chain, store, provider, provider::health, monitoring::problem, email::delivery, email::message |
+//! | [`operations::status`] | finds a message by its ID or an alias; its history, its recipients, what it waits for | intake, store, provider::health, email::delivery, email::message, primitives::plural, primitives::rfc3339 |
+//! | [`operations::operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule; the list of problems | operations::status, operations::notice, operations::checks, operations::suppression_csv, intake, store, provider, provider::health, net, monitoring::readiness, monitoring::problem, monitoring::wording, email::eml, email::policy, email::delivery, email::message, primitives::blocking, primitives::plural, primitives::rfc3339 |
+//! | [`operations::alerts`] | decides when a notice is due; one process sends them for all | operations::operator, operations::notice, store, monitoring::readiness, monitoring::problem, email::message, primitives::backoff |
+//! | [`server::clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
+//! | [`server::contract`] | conversion between protobuf and domain types; requests as JSON, also in the form of Resend's API | operations::status, intake, store, provider::health, monitoring::problem, email::eml, email::policy, email::delivery, email::message |
+//! | [`server::refusal`] | why a request to send is refused: the reasons and messages that all ways in share | server::clients, operations::operator, intake, net, email::policy, email::message, primitives::plural |
+//! | [`server::api`] | the server for gRPC and JSON over HTTP: connections, authentication, services, status codes | server::refusal, server::contract, server::clients, operations::operator, operations::status, operations::suppression_csv, intake, store, provider, provider::health, net, monitoring::readiness, monitoring::problem, email::policy, email::delivery, email::message, primitives::backoff, primitives::blocking, primitives::sha256, primitives::plural |
+//! | [`server::submission`] | the SMTP server: sessions, logins, limits, replies | server::refusal, server::clients, intake, net, email::policy, email::message |
+//! | [`server::sql_intake`] | accepts emails that callers send by a SQL function in their own databases | server::contract, intake, store, monitoring::problem, email::message, primitives::sha256 |
+//! | [`server::console`] | the operator's web pages: sessions, charts, the preview of emails | server::clients, operations::operator, operations::status, store, provider::health, net, monitoring::readiness, monitoring::problem, monitoring::wording, email::policy, email::delivery, email::message, primitives::sha256, primitives::rfc3339 |
+//! | [`server::web`] | the HTTP port for metrics, health checks, the list of problems and the console | server::console, operations::operator, net, monitoring::readiness, monitoring::problem |
+//! | [`server::event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | store, provider, net, email::delivery, primitives::byte_budget |
+//! | [`app::sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net, primitives::backoff, primitives::plural, primitives::rfc3339 |
+//! | [`app`] | assembles the service; startup and shutdown order | server::event_receiver, server::web, server::console, server::sql_intake, server::submission, server::api, server::clients, operations::alerts, operations::operator, operations::status, operations::notice, operations::webhooks, operations::checks, intake, dispatch::dispatcher, dispatch::chain, store, store::content_store, provider, provider::health, net, net::outbound, monitoring::readiness, monitoring::problem, email::policy, email::delivery, email::message, primitives::backoff, primitives::file_watch, primitives::sha256 |
+//! | [`app::bench`] | load tests, baselines with SQL of their own, the table of results | app, app::sandbox, server::sql_intake, store, provider, provider::health, email::delivery, email::message, primitives::plural, primitives::rfc3339 |
+//! | [`cli`] | the commands and their output | app::bench, app, app::sandbox, server::web, server::sql_intake, server::contract, operations::suppression_csv, provider, provider::health, monitoring::problem, monitoring::wording, email::eml, email::policy, email::delivery, email::message, primitives::backoff, primitives::plural, primitives::rfc3339 |
 
 // An unused dependency costs build time. Tests have their own dependencies, so they are excluded.
 #![cfg_attr(not(test), warn(unused_crate_dependencies))]
@@ -83,52 +86,19 @@
 use git_version as _;
 use mimalloc as _;
 
-pub mod alerts;
-pub mod api;
 pub mod app;
-mod backoff;
-pub mod bench;
-mod blocking;
-mod byte_budget;
-pub mod chain;
-pub mod checks;
 pub mod cli;
-pub mod clients;
 pub mod config;
-mod console;
-pub mod content_store;
-mod contract;
-mod credentials;
-pub mod delivery;
-pub mod dispatcher;
-pub mod eml;
-mod event_receiver;
-mod file_watch;
+pub mod dispatch;
+pub mod email;
 pub mod intake;
-pub mod message;
+pub mod monitoring;
 pub mod net;
-pub mod notice;
-pub mod operator;
-mod outbound;
-mod plural;
-pub mod policy;
-pub mod problem;
+pub mod operations;
+mod primitives;
 pub mod provider;
-pub mod provider_health;
-pub mod readiness;
-mod refusal;
-mod rfc3339;
-pub mod sandbox;
-mod sha256;
-pub mod sql_intake;
-pub mod status;
+pub mod server;
 pub mod store;
-pub mod submission;
-mod suppression_csv;
-pub mod telemetry;
-mod web;
-mod webhooks;
-mod wording;
 
 #[cfg(test)]
 #[path = "../tests/support/generated.rs"]

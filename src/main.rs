@@ -30,6 +30,6 @@ fn main() -> ExitCode {
     if rustls::crypto::ring::default_provider().install_default().is_err() {
         return ExitCode::FAILURE;
     }
-    postrider::telemetry::version::set_commit(commit());
+    postrider::monitoring::telemetry::version::set_commit(commit());
     postrider::cli::run(env::args_os().collect())
 }

@@ -11,15 +11,12 @@ use std::{
 use axum::{Router, http::StatusCode, routing::post};
 use parking_lot::Mutex;
 use postrider::{
-    alerts::AlertJob,
-    chain::Chains,
     config::{Reloadable, Settings},
+    dispatch::chain::Chains,
     intake::{Intake, IntakeRules},
     net::MemoryBudget,
-    notice::NoticeSender,
-    operator::Operator,
-    provider_health::registry::ProviderRegistry,
-    status::StatusLookup,
+    operations::{alerts::AlertJob, notice::NoticeSender, operator::Operator, status::StatusLookup},
+    provider::health::registry::ProviderRegistry,
     store::Notifier,
 };
 use secrecy::ExposeSecret as _;

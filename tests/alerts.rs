@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use postrider::{
+    app::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
     proto::v1::{SendEmailRequest, Status},
-    sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
 };
 use secrecy::ExposeSecret as _;
 use tokio::time::sleep;

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use postrider::bench::{self, BenchReport, Options, SCENARIOS, Scale, Scenario};
+use postrider::app::bench::{self, BenchReport, Options, SCENARIOS, Scale, Scenario};
 use secrecy::ExposeSecret as _;
 use serde_json::Value;
 

@@ -20,7 +20,7 @@ mod status;
 mod terminal;
 mod version;
 
-use postrider::sandbox::http::{HttpOptions, HttpServer};
+use postrider::app::sandbox::http::{HttpOptions, HttpServer};
 
 use crate::support::program::Program;
 

@@ -3,14 +3,14 @@
 use std::{cell::Cell, fs, sync::Arc};
 
 use postrider::{
-    problem::{Problem, ProblemCode, Severity},
-    proto::v1::{ProblemSeverity, ProviderMode, Status, email_service_client::EmailServiceClient},
-    sandbox::{
+    app::sandbox::{
         Inbox,
         http::{HttpOptions, HttpServer},
         smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
     },
-    sql_intake,
+    monitoring::problem::{Problem, ProblemCode, Severity},
+    proto::v1::{ProblemSeverity, ProviderMode, Status, email_service_client::EmailServiceClient},
+    server::sql_intake,
     store::Member,
 };
 use time::{Duration, OffsetDateTime};

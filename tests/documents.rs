@@ -9,9 +9,9 @@ use std::{
 };
 
 use postrider::{
-    api::ErrorReason,
-    delivery::{OutcomeClass, Status},
-    problem::ProblemCode,
+    email::delivery::{OutcomeClass, Status},
+    monitoring::problem::ProblemCode,
+    server::api::ErrorReason,
 };
 
 use crate::support::{

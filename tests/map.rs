@@ -6,20 +6,25 @@ use std::{
     path::{Path, PathBuf},
 };
 
+/// Each module of the table, and what it may use.
+type Map = BTreeMap<String, BTreeSet<String>>;
+
 /// `generated` exists only in unit tests.
-const ALLOWED_EVERYWHERE: [&str; 3] = ["config", "telemetry", "generated"];
+const ALLOWED_EVERYWHERE: [&str; 3] = ["config", "monitoring::telemetry", "generated"];
 
 #[test]
 fn every_module_uses_only_what_the_map_allows() {
     let map = read_map();
     let mut violations = Vec::new();
-    for (module, allowed) in &map {
-        for file in rust_files(&module_root(module)) {
-            for used in used_modules(&read_code(&file)) {
-                let fine = used == *module || allowed.contains(&used) || ALLOWED_EVERYWHERE.contains(&used.as_str());
-                if !fine && !is_generated_contract(module, &used) {
-                    violations.push(format!("{} uses {used}", file.display()));
-                }
+    for file in rust_files(Path::new("src")) {
+        let path = module_path(&file);
+        let module = owner(&path, &map);
+        // The other files only declare modules.
+        let Some(allowed) = map.get(&module) else { continue };
+        for used in used_modules(&read_code(&file), &path, &map) {
+            let fine = used == module || allowed.contains(&used) || ALLOWED_EVERYWHERE.contains(&used.as_str());
+            if !fine && !is_generated_contract(&module, &used) {
+                violations.push(format!("{} uses {used}", file.display()));
             }
         }
     }
@@ -39,35 +44,53 @@ fn every_module_uses_only_modules_above_it_in_the_map() {
 #[test]
 fn every_module_is_in_the_map() {
     let map = read_map();
-    let declared: BTreeSet<String> = fs::read_to_string("src/lib.rs")
-        .expect("src/lib.rs can be read")
-        .lines()
-        .filter_map(|line| line.trim_start_matches("pub ").strip_prefix("mod ")?.strip_suffix(';'))
-        .filter(|module| *module != "generated")
-        .map(str::to_owned)
-        .collect();
+    let mut declared = BTreeSet::new();
+    for module in declared_modules(&read_code(Path::new("src/lib.rs"))) {
+        let is_group = !map.contains_key(&module);
+        if is_group {
+            let code = read_code(&Path::new("src").join(&module).join("mod.rs"));
+            let children = declared_modules(&code);
+            assert_eq!(children.len(), code.trim().lines().count(), "{module} has code, but no row");
+            declared.extend(children.iter().map(|child| format!("{module}::{child}")));
+        } else {
+            declared.insert(module);
+        }
+    }
+    // A module with a row may have submodules with rows.
+    let files = rust_files(Path::new("src"));
+    declared.extend(files.iter().map(|file| module_path(file)).filter(|module| map.contains_key(module)));
     assert_eq!(declared, map.into_keys().collect());
 }
 
 #[test]
 fn types_of_dependencies_stay_in_their_modules() {
     let homes: [(&str, &[&str]); 6] = [
-        ("sqlx", &["store", "sql_intake", "bench"]),
-        ("reqwest", &["outbound", "credentials", "provider", "webhooks", "telemetry", "sandbox"]),
-        ("lettre", &["provider", "message"]),
-        ("tonic", &["api", "cli", "bench", "telemetry", "lib"]),
-        ("prost", &["contract", "api", "cli", "bench", "store"]),
-        ("crate::proto::v1", &["contract", "api", "cli", "bench"]),
+        ("sqlx", &["store", "server::sql_intake", "app::bench"]),
+        (
+            "reqwest",
+            &[
+                "net::outbound",
+                "net::credentials",
+                "provider",
+                "operations::webhooks",
+                "monitoring::telemetry",
+                "app::sandbox",
+            ],
+        ),
+        ("lettre", &["provider", "email::message"]),
+        ("tonic", &["server::api", "cli", "app::bench", "monitoring::telemetry", "lib"]),
+        ("prost", &["server::contract", "server::api", "cli", "app::bench", "store"]),
+        ("crate::proto::v1", &["server::contract", "server::api", "cli", "app::bench"]),
     ];
+    let map = read_map();
     let mut violations = Vec::new();
     for file in rust_files(Path::new("src")) {
-        let module = file.components().nth(1).expect("below src").as_os_str().to_string_lossy().into_owned();
-        let module = module.trim_end_matches(".rs");
+        let module = owner(&module_path(&file), &map);
         let paths = paths(&read_code(&file));
         for (foreign, allowed) in homes {
             let below = format!("{foreign}::");
             let is_used = paths.iter().any(|path| path == foreign || path.starts_with(&below));
-            if is_used && !allowed.contains(&module) {
+            if is_used && !allowed.contains(&module.as_str()) {
                 violations.push(format!("{} uses {foreign}", file.display()));
             }
         }
@@ -102,13 +125,28 @@ use crate::policy;
 ";
     let code = without_comments_and_tests(source);
     let modules = ["behind_a_line", "chain", "health", "outbox", "policy"].map(str::to_owned);
-    assert_eq!(used_modules(&code), BTreeSet::from(modules));
+    assert_eq!(used_modules(&code, "chain", &Map::new()), BTreeSet::from(modules));
     for path in ["crate::chain::self", "crate::chain::Chain", "tonic::Code", "tonic::Status", "sqlx::query"] {
         assert!(paths(&code).contains(path), "{path}");
     }
 }
 
-fn read_map() -> BTreeMap<String, BTreeSet<String>> {
+#[test]
+fn uses_within_a_group_are_found() {
+    let map = read_map();
+    for (module, code, used) in [
+        ("store", "use crate::email::{policy::Policy};", "email::policy"),
+        ("dispatch::chain", "use super::dispatcher::Dispatcher;", "dispatch::dispatcher"),
+        ("app::services", "use super::sandbox::Inbox;", "app::sandbox"),
+        ("app", "use self::sandbox::Inbox;", "app::sandbox"),
+        ("app", "sandbox::start()", "app::sandbox"),
+        ("intake", "use crate::store; store::content_store::open()", "store::content_store"),
+    ] {
+        assert!(used_modules(code, module, &map).contains(used), "{code}");
+    }
+}
+
+fn read_map() -> Map {
     read_rows().into_iter().collect()
 }
 
@@ -128,9 +166,23 @@ fn read_rows() -> Vec<(String, BTreeSet<String>)> {
     rows
 }
 
-fn module_root(module: &str) -> PathBuf {
-    let folder = PathBuf::from("src").join(module);
-    if folder.is_dir() { folder } else { folder.with_extension("rs") }
+fn declared_modules(code: &str) -> Vec<String> {
+    let names = code.lines().filter_map(|line| line.split_once("mod ")?.1.strip_suffix(';'));
+    names.map(str::to_owned).collect()
+}
+
+/// The module of a source file: `src/net/tls.rs` gives `net::tls`.
+fn module_path(file: &Path) -> String {
+    let path = file.strip_prefix("src").expect("the file is in src").with_extension("");
+    let names: Vec<_> = path.iter().map(|name| name.to_string_lossy()).filter(|name| name != "mod").collect();
+    names.join("::")
+}
+
+/// The module to which a path belongs: its first two names if they have a row, else its first name.
+fn owner(path: &str, map: &Map) -> String {
+    let names: Vec<&str> = path.split("::").take(2).collect();
+    let submodule = names.join("::");
+    if map.contains_key(&submodule) { submodule } else { names[0].to_owned() }
 }
 
 fn rust_files(root: &Path) -> Vec<PathBuf> {
@@ -165,10 +217,31 @@ fn without_comments_and_tests(source: &str) -> String {
     code.join("\n")
 }
 
-/// The modules named after `crate::`.
-fn used_modules(code: &str) -> BTreeSet<String> {
-    let below_crate = |path: String| path.strip_prefix("crate::")?.split("::").next().map(str::to_owned);
-    paths(code).into_iter().filter_map(below_crate).collect()
+/// The modules that the code of a module names.
+fn used_modules(code: &str, module: &str, map: &Map) -> BTreeSet<String> {
+    let paths = paths(code);
+    let mut absolute: BTreeSet<String> = paths.iter().map(|path| absolute_path(path, module)).collect();
+    // A submodule can also be named through its imported parent.
+    let has_imported_parent = |path: &&String| path.split("::").next().is_some_and(|name| absolute.contains(name));
+    let through_parent: Vec<String> = paths.iter().filter(has_imported_parent).cloned().collect();
+    absolute.extend(through_parent);
+    absolute.iter().map(|path| owner(path, map)).collect()
+}
+
+/// A path in the code of a module, as seen from the root of the crate.
+fn absolute_path(path: &str, module: &str) -> String {
+    let mut names: Vec<&str> = module.split("::").collect();
+    for name in path.split("::") {
+        match name {
+            "crate" => names.clear(),
+            "super" => {
+                names.pop();
+            }
+            "self" => {}
+            _ => names.push(name),
+        }
+    }
+    names.join("::")
 }
 
 /// Every path of more than one name, with groups expanded: `a::{b, c::d}` gives `a::b` and `a::c::d`.
@@ -220,5 +293,5 @@ fn is_of_name(c: char) -> bool {
 
 /// Whether the module may use the generated protobuf code.
 fn is_generated_contract(module: &str, used: &str) -> bool {
-    used == "proto" && ["contract", "api", "cli", "store", "bench"].contains(&module)
+    used == "proto" && ["server::contract", "server::api", "cli", "store", "app::bench"].contains(&module)
 }

@@ -33,13 +33,15 @@ mod tally;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use postrider::{
-    delivery::{
-        Attempt, Growth, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, RetryPolicy, Round,
-        Verdict, next,
-    },
-    message::{
-        ClientId, Email, EmailAddress, Mailbox, Message, MessageId, Priority, RecipientIndex, TraceContext,
-        UnknownOutcome,
+    email::{
+        delivery::{
+            Attempt, Growth, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, RetryPolicy,
+            Round, Verdict, next,
+        },
+        message::{
+            ClientId, Email, EmailAddress, Mailbox, Message, MessageId, Priority, RecipientIndex, TraceContext,
+            UnknownOutcome,
+        },
     },
     store::{
         AcceptResult, ClaimRequest, ClaimedMessage, IdempotencyKey, LaneClaim, LaneDue, LeaseStatus, NewMessage,

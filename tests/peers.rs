@@ -15,7 +15,7 @@ mod submission;
 
 use std::{ffi::OsStr, path::PathBuf, process::Stdio};
 
-use postrider::sandbox::http::{HttpOptions, HttpServer};
+use postrider::app::sandbox::http::{HttpOptions, HttpServer};
 
 use tokio::process::Command;
 

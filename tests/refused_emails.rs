@@ -1,6 +1,6 @@
 //! An operator finds the emails that were refused, whichever way they came in.
 
-use postrider::{config::KeyHash, proto::v1::SendEmailRequest, sql_intake};
+use postrider::{config::KeyHash, proto::v1::SendEmailRequest, server::sql_intake};
 use serde_json::{Value, json};
 
 use crate::{

@@ -1,12 +1,12 @@
 //! Searches as a support person types them, in the API, the console and `postrider list`.
 
 use postrider::{
+    app::sandbox::smtp::{SmtpOptions, SmtpServer},
     config::KeyHash,
     proto::v1::{
         Attachment, EraseMessagesRequest, ListMessagesRequest, ListMessagesResponse, MessageSummary, SendEmailRequest,
         Status, operator_service_client::OperatorServiceClient,
     },
-    sandbox::smtp::{SmtpOptions, SmtpServer},
     store::ContentPurge,
 };
 use serde_json::{Value, json};

@@ -3,13 +3,13 @@
 use std::{sync::Arc, time::Duration};
 
 use postrider::{
+    app::sandbox::smtp::{SmtpOptions, SmtpServer},
     config::KeyHash,
     proto::v1::{
         Attachment, EraseMessagesRequest, GetMessageRequest, GetMessageResponse, Header, SendEmailRequest, Status,
         operator_service_client::OperatorServiceClient,
     },
-    sandbox::smtp::{SmtpOptions, SmtpServer},
-    sql_intake,
+    server::sql_intake,
 };
 use serde_json::json;
 use time::OffsetDateTime;

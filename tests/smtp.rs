@@ -24,8 +24,10 @@ use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
 use postrider::{
     config,
-    delivery::{Outcome, OutcomeClass, ProviderName},
-    message::{ClientId, Email, EmailAddress, Mailbox, Message, RecipientIndex},
+    email::{
+        delivery::{Outcome, OutcomeClass, ProviderName},
+        message::{ClientId, Email, EmailAddress, Mailbox, Message, RecipientIndex},
+    },
     provider::{Provider, SendRequest, smtp::SmtpProvider},
 };
 use secrecy::SecretString;

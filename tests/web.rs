@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use postrider::{
-    proto::v1::ProviderMode,
-    sandbox::{
+    app::sandbox::{
         http::{Fault, HttpOptions, HttpServer},
         postgres::Mode,
     },
+    proto::v1::ProviderMode,
 };
 use serde_json::Value;
 use tokio::{io::AsyncReadExt as _, net::TcpStream, time::timeout};

@@ -18,14 +18,16 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    backoff::Backoff,
-    chain::ManagedProviders,
     config::Reloadable,
-    delivery::ProviderName,
-    problem::{Problem, ProblemSources, Severity},
-    provider_health::LimitShare,
+    dispatch::chain::ManagedProviders,
+    email::delivery::ProviderName,
+    monitoring::{
+        problem::{Problem, ProblemSources, Severity},
+        telemetry::{OutboxGauges, log},
+    },
+    primitives::backoff::Backoff,
+    provider::health::LimitShare,
     store::{Cluster, Member, Membership, Notifier, Outbox, StoreError},
-    telemetry::{OutboxGauges, log},
 };
 
 /// The minimum time between two updates for other processes. It batches the changes of a provider whose health flaps.

@@ -6,13 +6,14 @@ use time::OffsetDateTime;
 
 use super::StartError;
 use crate::{
-    checks::{test_message, test_unrecorded},
     config::{self, Settings},
-    content_store::ContentStore,
-    delivery::{CheckStep, StepResult, TestAddresses},
-    message::Message,
+    email::{
+        delivery::{CheckStep, StepResult, TestAddresses},
+        message::Message,
+    },
+    operations::checks::{test_message, test_unrecorded},
     provider::registry,
-    store::{Store, StoreError},
+    store::{Store, StoreError, content_store::ContentStore},
 };
 
 /// The results of testing the database, the content store and each provider, step by step.

@@ -9,8 +9,8 @@ use tokio_util::sync::CancellationToken;
 use super::{StartError, services::Services};
 use crate::{
     config::{Role, Settings},
-    event_receiver::{EventEndpoints, serve_events},
-    telemetry::log,
+    monitoring::telemetry::log,
+    server::event_receiver::{EventEndpoints, serve_events},
 };
 
 /// Returns the bound address, and a future that serves it until `stop` is canceled. If this process receives no events,

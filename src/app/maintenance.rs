@@ -22,13 +22,13 @@ use super::{
 };
 use crate::{
     config::{Events, Reloadable, Retention, Role, Roles, SentContent, Settings},
-    operator::{Operator, resending_clients},
-    provider_health::demotion::DemotionSettings,
+    monitoring::telemetry::{self, OutboxGauges, log},
+    operations::operator::{Operator, resending_clients},
+    provider::health::demotion::DemotionSettings,
     store::{
         AuditLog, AuditRetention, CheckStore, ContentPurge, DemotionCheck, EventLog, EventRetention, Notifier, Outbox,
         PartitionStatus, ReportCheck, RetentionBacklog, RetentionJob, StoreError,
     },
-    telemetry::{self, OutboxGauges, log},
 };
 
 /// The delay before the next check while there is no partition for new messages.

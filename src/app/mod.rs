@@ -6,6 +6,7 @@
 //!
 //! Stop: report not serving, stop claiming, finish the sends, calls and emails in progress, then write the outcomes.
 
+pub mod bench;
 mod cluster;
 mod connections;
 mod event_listener;
@@ -18,6 +19,7 @@ mod readiness;
 mod refused_emails;
 mod reloadable;
 mod reloader;
+pub mod sandbox;
 mod services;
 mod statistics;
 
@@ -28,24 +30,26 @@ use tokio::{net::TcpListener, task::JoinHandle};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::{
-    alerts::{AlertJob, OutageAlerts},
-    api::{Api, ApiContext},
-    chain::UnknownProvider,
     config::{CertificateError, Role, Settings, SettingsSource},
-    console::{Console, Revocations},
-    delivery::ProviderName,
-    dispatcher::MIN_FINAL_WRITE_TIME,
+    dispatch::{chain::UnknownProvider, dispatcher::MIN_FINAL_WRITE_TIME},
+    email::delivery::ProviderName,
     intake::Intake,
-    operator::Operator,
-    outbound::SettingsError,
-    provider::registry::BuildError,
-    provider_health::registry::ProviderRegistry,
-    sql_intake::SetupError,
+    monitoring::telemetry::log,
+    net::outbound::SettingsError,
+    operations::{
+        alerts::{AlertJob, OutageAlerts},
+        operator::Operator,
+        webhooks::WebhookSettingsError,
+    },
+    provider::{health::registry::ProviderRegistry, registry::BuildError},
+    server::{
+        api::{Api, ApiContext},
+        console::{Console, Revocations},
+        sql_intake::SetupError,
+        submission::{ListenError, SubmissionAddresses, SubmissionPorts, SubmissionServer},
+        web::{LifecycleHandle, WebServer},
+    },
     store::{Outbox, Store, StoreError},
-    submission::{ListenError, SubmissionAddresses, SubmissionPorts, SubmissionServer},
-    telemetry::log,
-    web::{LifecycleHandle, WebServer},
-    webhooks::WebhookSettingsError,
 };
 use reloadable::ReloadableParts;
 use services::Services;

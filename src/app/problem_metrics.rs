@@ -12,9 +12,11 @@ use tokio::{
 };
 
 use crate::{
-    operator::Operator,
-    problem::{Problem, ProblemCode},
-    telemetry::{self, ProblemGauges, ProblemLabels},
+    monitoring::{
+        problem::{Problem, ProblemCode},
+        telemetry::{self, ProblemGauges, ProblemLabels},
+    },
+    operations::operator::Operator,
 };
 
 /// An older list is not exported. Prometheus, too, drops a sample at this age.
@@ -66,7 +68,7 @@ fn labels(problem: &Problem) -> ProblemLabels {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::problem::{ProblemSubject, Severity};
+    use crate::monitoring::problem::{ProblemSubject, Severity};
 
     #[test]
     fn domains_and_times_make_no_series() {

@@ -13,11 +13,12 @@ use super::{
     readiness::{MIN_DAYS_AHEAD, ReadinessInputs},
 };
 use crate::{
-    content_store::ContentStore,
     intake::CallResults,
-    problem::{Problem, ProblemCode, ProblemSource, Severity},
-    readiness::DatabaseState,
-    store::{Outbox, PartitionStatus, StoreError},
+    monitoring::{
+        problem::{Problem, ProblemCode, ProblemSource, Severity},
+        readiness::DatabaseState,
+    },
+    store::{Outbox, PartitionStatus, StoreError, content_store::ContentStore},
 };
 
 /// A failed job is retried at the next run, so a single failure is not reported.

@@ -6,18 +6,22 @@ use time::OffsetDateTime;
 
 use super::StartError;
 use crate::{
-    chain::{ConfiguredProvider, ManagedProviders},
     config::{ApiProvider, ApiService, Changes, ProviderKind, Settings},
-    content_store::ContentStore,
-    delivery::{EventCause, ProviderName},
-    message::Clock,
-    provider::{self, registry::BuildError},
-    provider_health::{
-        CircuitState, Demotion, DemotionReason, ProviderMode, UnavailableReason,
-        registry::{ProviderRegistry, ProviderState},
+    dispatch::chain::{ConfiguredProvider, ManagedProviders},
+    email::{
+        delivery::{EventCause, ProviderName},
+        message::Clock,
     },
-    store::Cluster,
-    telemetry::{self, ProviderGauges},
+    monitoring::telemetry::{self, ProviderGauges},
+    provider::{
+        self,
+        health::{
+            CircuitState, Demotion, DemotionReason, ProviderMode, UnavailableReason,
+            registry::{ProviderRegistry, ProviderState},
+        },
+        registry::BuildError,
+    },
+    store::{Cluster, content_store::ContentStore},
 };
 
 /// Builds the providers of the settings. A provider whose settings did not change keeps its current adapter.
@@ -59,7 +63,7 @@ pub(crate) fn check_providers(settings: &Settings) -> (Vec<String>, Vec<String>)
     let mut errors = Vec::new();
     let mut warnings = Vec::new();
     warnings.extend(super::connections::test_email_warning(settings));
-    warnings.extend(crate::notice::email_warning(settings));
+    warnings.extend(crate::operations::notice::email_warning(settings));
     for (name, provider) in &settings.providers {
         let Err(error) = provider::registry::build(name, provider) else { continue };
         match &provider.kind {
@@ -136,8 +140,8 @@ mod tests {
     use time::{Duration, macros::datetime};
 
     use super::*;
-    use crate::provider_health::DemotionScope;
-    use crate::provider_health::{Cooldown, OpenCircuit, ProviderHealth};
+    use crate::provider::health::DemotionScope;
+    use crate::provider::health::{Cooldown, OpenCircuit, ProviderHealth};
 
     const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 

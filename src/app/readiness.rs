@@ -10,15 +10,16 @@ use tokio::{
 
 use super::faults::affects_all_statements;
 use crate::{
-    api::GrpcHealth,
-    chain::{ChainCapacity, Chains},
     config::Reloadable,
-    message::Clock,
-    provider_health::registry::ProviderRegistry,
-    readiness::{DatabaseState, Readiness},
+    dispatch::chain::{ChainCapacity, Chains},
+    email::message::Clock,
+    monitoring::{
+        readiness::{DatabaseState, Readiness},
+        telemetry::{self, log},
+    },
+    provider::health::registry::ProviderRegistry,
+    server::{api::GrpcHealth, web::LifecycleHandle},
     store::{FaultKind, Outbox, PartitionStatus, StoreError},
-    telemetry::{self, log},
-    web::LifecycleHandle,
 };
 
 /// An operator is warned if partitions exist for fewer days ahead than this.

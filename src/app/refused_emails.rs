@@ -6,7 +6,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::faults::JobFailures;
-use crate::{store::RefusedEmails, telemetry::log};
+use crate::{monitoring::telemetry::log, store::RefusedEmails};
 
 /// The delay after each write. It limits the load that refusals put on the database.
 const WRITE_DELAY: Duration = Duration::from_secs(2);

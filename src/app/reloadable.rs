@@ -9,17 +9,17 @@ use tokio::time::timeout;
 
 use super::{StartError, providers};
 use crate::{
-    chain::{Chains, ConfiguredProvider, ManagedProviders},
-    clients::{ClientDirectory, DEFAULT_CLIENT},
     config::{Changes, Fingerprint, Reloadable, Role, Settings},
-    content_store::ContentStore,
-    event_receiver::EventSources,
+    dispatch::chain::{Chains, ConfiguredProvider, ManagedProviders},
+    email::policy::Policies,
     intake::IntakeRules,
-    policy::Policies,
-    provider::ProviderLists,
-    provider_health::registry::ProviderRegistry,
-    store::{Cluster, Member, Notifier, ReloadFailure, Store},
-    webhooks::{WebhookWorkers, Webhooks},
+    operations::webhooks::{WebhookWorkers, Webhooks},
+    provider::{ProviderLists, health::registry::ProviderRegistry},
+    server::{
+        clients::{ClientDirectory, DEFAULT_CLIENT},
+        event_receiver::EventSources,
+    },
+    store::{Cluster, Member, Notifier, ReloadFailure, Store, content_store::ContentStore},
 };
 
 /// How long a reload waits for the database. It must be possible to revoke a key while the database does not answer.

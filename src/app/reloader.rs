@@ -15,10 +15,12 @@ use tokio::{signal::unix::Signal, task::spawn_blocking, time::timeout};
 use super::reloadable::ReloadableParts;
 use crate::{
     config::{Changes, ReloadResult, Settings, SettingsSource},
-    file_watch::{CHECK_INTERVAL, ChangeDetector},
-    sha256,
+    monitoring::telemetry::{self, log},
+    primitives::{
+        file_watch::{CHECK_INTERVAL, ChangeDetector},
+        sha256,
+    },
     store::ReloadFailure,
-    telemetry::{self, log},
 };
 
 /// Reloads the settings of a running process.

@@ -20,24 +20,21 @@ use super::{
     with_background,
 };
 use crate::{
-    api::ApiContext,
-    backoff,
-    checks::Checker,
     config::{Role, Settings},
-    content_store::ContentStore,
-    delivery::RetryPolicy,
-    dispatcher::{Dispatcher, ExpressPath, ExpressReceiver, Trials},
+    dispatch::dispatcher::{Dispatcher, ExpressPath, ExpressReceiver, Trials},
+    email::delivery::RetryPolicy,
     intake::Intake,
+    monitoring::{
+        problem::ProblemSources,
+        readiness::{DatabaseState, SharedProcessState},
+        telemetry::{self, OutboxGauges, log},
+    },
     net::MemoryBudget,
-    notice::NoticeSender,
-    operator::Operator,
-    problem::ProblemSources,
-    provider_health::registry::ProviderRegistry,
-    readiness::{DatabaseState, SharedProcessState},
-    sql_intake::Readers,
-    status::StatusLookup,
-    store::{Notifier, PartitionStatus, Store, StoreError},
-    telemetry::{self, OutboxGauges, log},
+    operations::{checks::Checker, notice::NoticeSender, operator::Operator, status::StatusLookup},
+    primitives::backoff,
+    provider::health::registry::ProviderRegistry,
+    server::{api::ApiContext, sql_intake::Readers},
+    store::{Notifier, PartitionStatus, Store, StoreError, content_store::ContentStore},
 };
 
 /// The delay doubles with each retry, so the start waits about 13 s in all for the database.

@@ -7,8 +7,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::faults::affects_all_statements;
 use crate::{
+    monitoring::telemetry::log,
     store::{FaultKind, StatisticsStore, StatisticsWriter},
-    telemetry::log,
 };
 
 const INTERVAL: Duration = Duration::from_secs(3);

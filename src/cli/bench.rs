@@ -14,8 +14,8 @@ use super::{
     serve::StopSignals,
 };
 use crate::{
-    bench::{self, BenchError, Options, SCENARIOS, Scale, Scenario},
-    telemetry,
+    app::bench::{self, BenchError, Options, SCENARIOS, Scale, Scenario},
+    monitoring::telemetry,
 };
 
 /// Measure the performance of this build, compared with what the machine can do.

@@ -13,7 +13,7 @@ use super::{
     status,
 };
 use crate::{
-    plural::counted,
+    primitives::plural::counted,
     proto::v1::{
         self, CancelEmailRequest, CancelEmailResponse, CancelMessagesRequest, EraseMessagesRequest,
         EraseMessagesResponse, GetMessageRequest,

@@ -10,8 +10,8 @@ use super::{
 use crate::{
     app,
     config::{self, Settings},
-    delivery::StepResult,
-    telemetry,
+    email::delivery::StepResult,
+    monitoring::telemetry,
 };
 
 /// Check the settings, report every mistake, and print those in effect.

@@ -4,8 +4,10 @@ use std::{panic, path::Path};
 
 use super::{CommandError, input_files::read_file};
 use crate::{
-    eml,
-    policy::{Draft, DraftAttachment, DraftMailbox},
+    email::{
+        eml,
+        policy::{Draft, DraftAttachment, DraftMailbox},
+    },
     proto::v1,
 };
 

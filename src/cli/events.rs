@@ -13,7 +13,7 @@ use super::{
     status::{bounce_reason, delivery_json, enum_name, event_cause, or_null, recipient_json, status_name, time_text},
 };
 use crate::{
-    delivery::text_after_code,
+    email::delivery::text_after_code,
     proto::v1::{DeliveryEvent, RecipientState, RecipientStatus, StatusEvent, StreamEventsRequest, StreamedEvent},
 };
 

@@ -13,12 +13,12 @@ use super::{
     status::{enum_name, time_text},
 };
 use crate::{
-    contract::from_proto::has_recipient_filter,
-    plural::counted,
+    primitives::plural::counted,
     proto::v1::{
         DeliveryFilter, EventCause, ListMessagesRequest, ListMessagesResponse, MessageFilter, MessageIds,
         MessageSelection, MessageSummary, OutcomeClass, Status, message_selection::Selection,
     },
+    server::contract::from_proto::has_recipient_filter,
 };
 
 /// Message filters. A message has to match all that are given.

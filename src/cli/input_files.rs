@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 use super::{CommandError, status::enum_name};
 use crate::{
     config,
-    contract::json_request::{self, JsonError},
     proto::v1,
+    server::contract::json_request::{self, JsonError},
 };
 
 /// Reads a file, or standard input for "-".

@@ -17,9 +17,9 @@ use super::{
     status::{delivery_json, delivery_label, enum_name, or_null, status_name, time_cell, time_text},
 };
 use crate::{
-    delivery::text_after_code,
+    email::delivery::text_after_code,
+    monitoring::wording::SEARCHED_FIELDS,
     proto::v1::{DeliveryEventKind, ListMessagesRequest, MessageSummary},
-    wording::SEARCHED_FIELDS,
 };
 
 const MAX_PAGE_SIZE: usize = 1_000;

@@ -40,7 +40,7 @@ use clap_complete::Shell;
 use futures_util::FutureExt as _;
 use rand::distr::{Alphanumeric, SampleString as _};
 
-use crate::{config::KeyHash, telemetry::version};
+use crate::{config::KeyHash, monitoring::telemetry::version};
 pub(crate) use output::{CommandError, ExitStatus};
 
 /// Runs the program. The first argument is the program's name.

@@ -15,11 +15,11 @@ use super::{
     status::{enum_name, or_null, status_name, time_text},
 };
 use crate::{
+    monitoring::wording,
     proto::v1::{
         DeliveryCount, DeliveryOverview, GetOverviewRequest, GetOverviewResponse, Lane, ListLanesRequest, OldestDue,
         Priority, RunningVersion, SetLaneModeRequest,
     },
-    wording,
 };
 
 /// Show the lanes (queues of one chain, priority and client), or pause one.

@@ -17,7 +17,7 @@ use serde_json::Value;
 use tonic::{Code, TimeoutExpired};
 use tonic_types::StatusExt as _;
 
-use crate::telemetry::printable;
+use crate::monitoring::telemetry::printable;
 
 /// The options for the output format.
 #[derive(Debug, Args)]

@@ -14,7 +14,7 @@ use super::{
     status::{enum_name, or_null},
 };
 use crate::{
-    problem::{json_object, steps_text},
+    monitoring::problem::{json_object, steps_text},
     proto::v1::{ChannelTest, ListProblemsRequest, ListProblemsResponse, Problem, TestAlertsRequest},
 };
 

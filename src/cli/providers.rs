@@ -13,7 +13,7 @@ use super::{
     status::{enum_name, or_null, time_text},
 };
 use crate::{
-    delivery::CheckStep,
+    email::delivery::CheckStep,
     proto::v1::{
         EventCause, GetTestDeliveryRequest, ListProvidersRequest, ListProvidersResponse, Provider, ProviderChain,
         ProviderCondition, ProviderDemotion, ProviderMode, ProviderTest, SetProviderModeRequest, TestProviderRequest,

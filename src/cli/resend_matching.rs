@@ -13,7 +13,7 @@ use super::{
     output::{self, Format},
 };
 use crate::{
-    plural::counted,
+    primitives::plural::counted,
     proto::v1::{ResendMessagesRequest, ResendMessagesResponse},
 };
 

@@ -9,8 +9,8 @@ use super::{CommandError, ConfigFile, ExitStatus, output};
 use crate::{
     app::{self, App, StartError},
     config::{self, Roles, Settings, SettingsSource, Web},
-    telemetry::{self, log},
-    web,
+    monitoring::telemetry::{self, log},
+    server::web,
 };
 
 /// Run the service: the gRPC API, the dispatcher and maintenance, or some of them.

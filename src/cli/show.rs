@@ -17,8 +17,8 @@ use super::{
     status::{self, enum_name, or_null},
 };
 use crate::{
-    message::{safe_filename, split_extension},
-    plural::counted,
+    email::message::{safe_filename, split_extension},
+    primitives::plural::counted,
     proto::v1::{Attachment, Email, GetMessageRequest, GetMessageResponse, Mailbox, SendEmailRequest},
 };
 

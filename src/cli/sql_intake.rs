@@ -8,8 +8,8 @@ use clap::{Args, Subcommand, ValueEnum};
 use super::{CommandError, ConfigFile, ExitStatus, output};
 use crate::{
     config::{self, IntakeReader, Settings},
-    rfc3339,
-    sql_intake::{self, ResumeResult, SetupError},
+    primitives::rfc3339,
+    server::sql_intake::{self, ResumeResult, SetupError},
 };
 
 /// Set up sending by SQL, inside a transaction of the caller's database.

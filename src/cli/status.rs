@@ -13,9 +13,8 @@ use super::{
     output::{self, Format},
 };
 use crate::{
-    backoff::Backoff,
+    primitives::{backoff::Backoff, rfc3339},
     proto::v1::{self, GetStatusRequest, GetStatusResponse, WatchStatusRequest},
-    rfc3339,
 };
 
 /// Show the status and the history of a message.
@@ -249,7 +248,7 @@ pub(super) fn bounce_reason(event: &v1::DeliveryEvent) -> Option<&'static str> {
 
 /// Formats a skipped provider. In the history, the line is printed below the event that followed the skip.
 fn skipped_line(skipped: &v1::SkippedProvider) -> String {
-    if crate::wording::is_own_trial(&skipped.provider, &skipped.reason) {
+    if crate::monitoring::wording::is_own_trial(&skipped.provider, &skipped.reason) {
         return format!("      {}", skipped.reason);
     }
     let until = enclosed(" until ", &time_text(skipped.until), "");

@@ -12,7 +12,7 @@ use super::{
     status::{or_null, time_text},
 };
 use crate::{
-    plural::counted,
+    primitives::plural::counted,
     proto::v1::{FailedWebhook, ListFailedWebhooksRequest, RetryWebhooksRequest},
 };
 

@@ -11,7 +11,7 @@ use super::{
     Pem,
     reader::{RawValue, SettingsProblems, Value},
 };
-use crate::sha256;
+use crate::primitives::sha256;
 
 /// Why certificates or a private key cannot be used.
 #[derive(Debug, thiserror::Error)]

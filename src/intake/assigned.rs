@@ -8,10 +8,12 @@ use std::collections::HashSet;
 
 use super::{Caller, Error, IdOrigin, Intake, IntakeResult, ParsedRequest, RequestParser, parse_requests};
 use crate::{
-    message::{ClientId, EmailAddress, MessageId, TraceContext},
-    policy::{DraftMailbox, EmailRequest, ListLimits, Violations, is_metadata_entry, request::is_correlation_id},
+    email::{
+        message::{ClientId, EmailAddress, MessageId, TraceContext},
+        policy::{DraftMailbox, EmailRequest, ListLimits, Violations, is_metadata_entry, request::is_correlation_id},
+    },
+    monitoring::telemetry::log,
     store::{AcceptResult, Metadata, NewMessage, RefusedRequest, SearchFields, StoreError},
-    telemetry::log,
 };
 
 /// When an invalid request is stored, a tag or document type with more bytes than this is left out.

@@ -13,7 +13,7 @@ use std::{
 use parking_lot::Mutex;
 use time::{Duration, OffsetDateTime};
 
-use crate::problem::{Problem, ProblemCode, ProblemSource, Severity};
+use crate::monitoring::problem::{Problem, ProblemCode, ProblemSource, Severity};
 
 /// How far back calls are counted. A problem is reported if the failures in this window meet all three limits below.
 const WINDOW: Duration = Duration::minutes(2);

@@ -12,9 +12,9 @@ use tokio_util::task::TaskTracker;
 
 use super::{Error, recipient_counts::RecipientReservation};
 use crate::{
-    byte_budget::{ByteBudget, ReservedBytes},
-    dispatcher::ExpressPath,
-    message::MessageId,
+    dispatch::dispatcher::ExpressPath,
+    email::message::MessageId,
+    primitives::byte_budget::{ByteBudget, ReservedBytes},
     store::{AcceptResult, NewMessage, Notifier, Outbox, RowContent, StoreError, encode_content},
 };
 

@@ -15,10 +15,12 @@ use super::{
     parse_requests,
 };
 use crate::{
-    delivery::ProviderName,
-    eml,
-    message::{Email, EmailAddress, Mailbox, Message, MessageId, Original, Priority, RecipientIndex, TraceContext},
-    policy::{Draft, DraftAttachment, DraftHeader, DraftMailbox, EmailRequest, MimeRequest, Violations},
+    email::{
+        delivery::ProviderName,
+        eml,
+        message::{Email, EmailAddress, Mailbox, Message, MessageId, Original, Priority, RecipientIndex, TraceContext},
+        policy::{Draft, DraftAttachment, DraftHeader, DraftMailbox, EmailRequest, MimeRequest, Violations},
+    },
     store::{CopyResult, IdempotencyKey, NewCopy, NewMessage},
 };
 

@@ -18,9 +18,11 @@
 use time::OffsetDateTime;
 
 use crate::{
-    message::{Email, EmailAddress, MessageId, Priority, UnknownOutcome},
-    policy::{Draft, EmailRequest, MimeDraft, PartRole},
-    sha256,
+    email::{
+        message::{Email, EmailAddress, MessageId, Priority, UnknownOutcome},
+        policy::{Draft, EmailRequest, MimeDraft, PartRole},
+    },
+    primitives::sha256,
 };
 
 /// The version of the format, which is the first byte of a fingerprint.
@@ -243,7 +245,7 @@ mod tests {
     use time::{Duration, macros::datetime};
 
     use super::*;
-    use crate::policy::{DraftAttachment, DraftHeader, DraftMailbox};
+    use crate::email::policy::{DraftAttachment, DraftHeader, DraftMailbox};
 
     fn mailbox(address: &str, name: &str) -> DraftMailbox {
         DraftMailbox { address: address.into(), name: name.into() }

@@ -10,15 +10,17 @@ use uuid::Uuid;
 
 use super::commit_queue::{IdOrigin, PendingCommit, Receipt, Shared};
 use crate::{
-    backoff::Backoff,
-    delivery::{DeliveryState, ProviderName, SuppressedRecipients},
-    dispatcher::{ExpressPath, ExpressSlot},
-    message::{MessageId, UnknownOutcome},
+    dispatch::dispatcher::{ExpressPath, ExpressSlot},
+    email::{
+        delivery::{DeliveryState, ProviderName, SuppressedRecipients},
+        message::{MessageId, UnknownOutcome},
+    },
+    monitoring::telemetry::{self, log},
+    primitives::backoff::Backoff,
     store::{
         AcceptResult, ClaimedMessage, CommitError, LaneId, Lease, NewMessage, NewRow, StoreError, StoredMessages,
         encode_content, read_suppressed,
     },
-    telemetry::{self, log},
 };
 
 /// The maximum number of times that a message is stored again. That is needed if its id came from a wrong clock, or if

@@ -8,9 +8,11 @@ use super::{
     parse_requests,
 };
 use crate::{
-    eml,
-    message::MessageId,
-    policy::{MimeDraft, MimeRequest, request::is_idempotency_key},
+    email::{
+        eml,
+        message::MessageId,
+        policy::{MimeDraft, MimeRequest, request::is_idempotency_key},
+    },
     store::IdempotencyKey,
 };
 
@@ -111,7 +113,7 @@ mod tests {
     use time::OffsetDateTime;
 
     use super::*;
-    use crate::message::EmailAddress;
+    use crate::email::message::EmailAddress;
 
     const EMAIL: &str = "From: a@shop.example\nSubject: Invoice\nMessage-ID: <1@a>\nDate: 5 Jan 2026 10:00:00 GMT\n\
         Content-Type: multipart/signed; boundary=one\n\n--one\nContent-Type: multipart/mixed; boundary=two\n\n\
@@ -125,9 +127,13 @@ mod tests {
         let recipients = recipients.split(' ').map(|text| EmailAddress::parse(text).expect("an address")).collect();
         let request = MimeRequest { mail_from: "a@shop.example".to_owned(), recipients, data: data.into() };
         let now = OffsetDateTime::now_utc();
-        let draft =
-            eml::read_mime(&request, MessageId::new_at(now), now, &crate::policy::Policy::new(&Default::default()))
-                .expect("it can be read");
+        let draft = eml::read_mime(
+            &request,
+            MessageId::new_at(now),
+            now,
+            &crate::email::policy::Policy::new(&Default::default()),
+        )
+        .expect("it can be read");
         idempotency_key(&draft, &request.data).map(|key| (key.key, key.fingerprint))
     }
 

@@ -27,18 +27,21 @@ use futures_util::{TryFutureExt as _, future::join_all};
 use time::OffsetDateTime;
 use tracing::Span;
 
-pub use crate::policy::MimeRequest;
+pub use crate::email::policy::MimeRequest;
 use crate::{
-    blocking,
     config::{ClientScope, Reloadable, Settings},
-    delivery::Status,
-    dispatcher::ExpressPath,
-    message::{ClientId, Email, Message, MessageId, TraceContext},
-    plural::counted,
-    policy::{EmailRequest, Policy, Violations, request::is_idempotency_key},
-    problem::{Problem, ProblemSource},
+    dispatch::dispatcher::ExpressPath,
+    email::{
+        delivery::Status,
+        message::{ClientId, Email, Message, MessageId, TraceContext},
+        policy::{EmailRequest, Policy, Violations, request::is_idempotency_key},
+    },
+    monitoring::{
+        problem::{Problem, ProblemSource},
+        telemetry,
+    },
+    primitives::{blocking, plural::counted},
     store::{AcceptResult, IdempotencyKey, NewMessage, Notifier, Outbox, StoreError},
-    telemetry,
 };
 pub(crate) use assigned::RefusalCode;
 pub(crate) use call_results::CallResults;

@@ -15,9 +15,9 @@ use tokio::{
 use super::Error;
 use crate::{
     config,
-    message::ClientId,
+    email::message::ClientId,
+    monitoring::telemetry::log,
     store::{Outbox, QuotaReservation, StoreError},
-    telemetry::log,
 };
 
 /// A reservation that is unused for this long is returned, so that other processes can use it.

@@ -20,11 +20,15 @@ use super::{
     refused_clients::{RefusedCall, RefusedClients},
 };
 use crate::{
-    message::{ClientId, may_hold_address},
-    policy::request::is_correlation_id,
-    problem::Problem,
+    email::{
+        message::{ClientId, may_hold_address},
+        policy::request::is_correlation_id,
+    },
+    monitoring::{
+        problem::Problem,
+        telemetry::{self, log},
+    },
     store::{EmailSummary, NewRefusal, Outbox},
-    telemetry::{self, log},
 };
 
 /// After a log line, further refusals with the same client, protocol and reason are collected for this long.

@@ -14,8 +14,8 @@ use tokio::time::Instant;
 
 use super::Protocol;
 use crate::{
-    message::ClientId,
-    problem::{Problem, ProblemCode, ProblemSubject, Severity},
+    email::message::ClientId,
+    monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity},
 };
 
 /// This many refusals in a row are a problem, until an email is accepted.

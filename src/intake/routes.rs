@@ -7,11 +7,13 @@ use std::{
 };
 
 use crate::{
-    chain::Chain,
     config::{self, DEFAULT_CHAIN},
-    delivery::ProviderName,
-    message::{ClientId, Email, Priority},
-    policy::{DomainPatterns, Violations},
+    dispatch::chain::Chain,
+    email::{
+        delivery::ProviderName,
+        message::{ClientId, Email, Priority},
+        policy::{DomainPatterns, Violations},
+    },
 };
 
 /// Chooses the chain of a message, and checks that a provider of that chain can send the email. Clones share their
@@ -113,10 +115,9 @@ impl Route {
 mod tests {
     use super::*;
     use crate::{
-        chain::ManagedProviders,
-        message::{Clock, EmailAddress, Mailbox},
-        provider::registry,
-        provider_health::registry::ProviderRegistry,
+        dispatch::chain::ManagedProviders,
+        email::message::{Clock, EmailAddress, Mailbox},
+        provider::{health::registry::ProviderRegistry, registry},
     };
 
     fn mailbox(address: &str) -> Mailbox {

@@ -4,10 +4,9 @@ use std::{collections::BTreeMap, time::Duration};
 
 use super::{quotas::Quotas, routes::Routes};
 use crate::{
-    chain::Chains,
     config::{ClientScope, Settings},
-    message::ClientId,
-    policy::Policies,
+    dispatch::chain::Chains,
+    email::{message::ClientId, policy::Policies},
 };
 
 /// The time allowed for a problem to reach the process that sends alerts, and for that process to notice it.

@@ -6,7 +6,7 @@ use rustls_pki_types::{CertificateDer, UnixTime};
 use time::OffsetDateTime;
 use webpki::{EndEntityCert, KeyUsage};
 
-use crate::problem::{Problem, ProblemCode, ProblemSubject, Severity};
+use crate::monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
 
 /// How long before its expiry a certificate is reported.
 const WARN_BEFORE: time::Duration = time::Duration::weeks(2);

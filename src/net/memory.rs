@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::byte_budget::{ByteBudget, ReservedBytes};
+use crate::primitives::byte_budget::{ByteBudget, ReservedBytes};
 
 /// Requests up to this size count as small. They may also use a part of the budget that is set aside for them, so that
 /// a few large requests cannot block them.

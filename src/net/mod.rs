@@ -3,9 +3,11 @@
 
 mod answer;
 mod certificate_expiry;
+pub(crate) mod credentials;
 mod http;
 mod listener;
 mod memory;
+pub(crate) mod outbound;
 pub(crate) mod smtp;
 mod tls;
 mod unauthenticated;

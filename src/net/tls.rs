@@ -25,10 +25,14 @@ use webpki::EndEntityCert;
 use super::certificate_expiry::Expiry;
 use crate::{
     config::{CertificateError, ServerTls, read_ca_certificates, read_identity},
-    file_watch::{CHECK_INTERVAL, ChangeDetector},
-    problem::{Problem, ProblemSource},
-    sha256,
-    telemetry::log,
+    monitoring::{
+        problem::{Problem, ProblemSource},
+        telemetry::log,
+    },
+    primitives::{
+        file_watch::{CHECK_INTERVAL, ChangeDetector},
+        sha256,
+    },
 };
 
 pub(crate) struct Tls {

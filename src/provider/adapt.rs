@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use bytes::{BufMut as _, Bytes};
 
 use super::{AttachmentNames, Capabilities, capabilities, template_tags};
-use crate::message::{Attachment, Email, EmailHeader, HeaderKind, Repair, Repairs};
+use crate::email::message::{Attachment, Email, EmailHeader, HeaderKind, Repair, Repairs};
 
 const NO_SUBJECT: &str = "(no subject)";
 
@@ -184,7 +184,7 @@ fn zip_archive(name: &str, content: &[u8]) -> Option<Bytes> {
 mod tests {
     use super::*;
     use crate::{
-        message::{EmailAddress, Mailbox},
+        email::message::{EmailAddress, Mailbox},
         provider::RepeatedHeaders,
     };
 

@@ -3,7 +3,7 @@
 use std::{collections::HashSet, time::Duration};
 
 use super::template_tags;
-use crate::message::{ConversionError, Email, EmailHeader, Mailbox, RecipientIndex, Requirement, mime};
+use crate::email::message::{ConversionError, Email, EmailHeader, Mailbox, RecipientIndex, Requirement, mime};
 
 mod size;
 

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use crate::{
-    credentials::CredentialError,
-    delivery::{Check, CheckStep, HealthCause, ProviderSignal, SenderDomains, StepResult, Verdict},
+    email::delivery::{Check, CheckStep, HealthCause, ProviderSignal, SenderDomains, StepResult, Verdict},
+    net::credentials::CredentialError,
 };
 
 /// The longest wait for the result of a check. Shorter timeouts in the settings apply too.

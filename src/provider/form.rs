@@ -12,10 +12,14 @@ use super::{
     adapt::adapt_to_limits,
 };
 use crate::{
-    blocking,
-    delivery::{Outcome, OutcomeClass, Verdict, one_line},
-    eml,
-    message::{ClientId, ConversionError, Email, Message, Origin, RecipientIndex, Repair, Repairs, mime::MimeCache},
+    email::{
+        delivery::{Outcome, OutcomeClass, Verdict, one_line},
+        eml,
+        message::{
+            ClientId, ConversionError, Email, Message, Origin, RecipientIndex, Repair, Repairs, mime::MimeCache,
+        },
+    },
+    primitives::blocking,
 };
 
 /// An original with more bytes than this is repaired or converted on a blocking thread, so that it does not delay other

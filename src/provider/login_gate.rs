@@ -2,7 +2,7 @@
 //! logins.
 //!
 //! A refused login closes the gate. Emails then fail without a connection, and only a check logs in. If that login is
-//! accepted, the gate opens. [`crate::checks`] decides for all processes when such a check is due.
+//! accepted, the gate opens. [`crate::operations::checks`] decides for all processes when such a check is due.
 
 use std::time::Duration;
 

@@ -8,6 +8,7 @@ pub mod events;
 mod form;
 pub mod gateway;
 mod graph;
+pub mod health;
 mod http_api;
 mod login_gate;
 mod mailgun;
@@ -37,7 +38,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use tokio::time::Instant;
 
-use crate::{
+use crate::email::{
     delivery::{Check, Outcome, ProviderName},
     message::{EmailAddress, Message, RecipientIndex, mime::MimeCache},
 };

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 
 use super::{Capabilities, LoginGate, Provider, Removal, SendRequest};
-use crate::{
+use crate::email::{
     delivery::{Check, Outcome, ProviderName, ProviderSignal, Verdict, one_line},
     message::EmailAddress,
 };

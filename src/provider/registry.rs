@@ -22,8 +22,8 @@ use super::{
 };
 use crate::{
     config::{self, ApiProvider, ApiService, ProviderEvents, ProviderKind},
-    delivery::ProviderName,
-    outbound::SettingsError,
+    email::delivery::ProviderName,
+    net::outbound::SettingsError,
 };
 
 /// Why an adapter could not be created from its settings.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 
 use super::{Provider, Removal};
-use crate::{delivery::ProviderName, message::EmailAddress};
+use crate::email::{delivery::ProviderName, message::EmailAddress};
 
 /// The suppression lists of all configured providers.
 #[derive(Clone, Default)]

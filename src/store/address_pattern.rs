@@ -8,7 +8,7 @@ use std::{collections::HashMap, sync::LazyLock};
 
 use unicode_normalization::UnicodeNormalization as _;
 
-use crate::message::address_key;
+use crate::email::message::address_key;
 
 /// The maximum number of spellings that are looked up in an index.
 const MAX_SPELLINGS: usize = 256;

@@ -79,7 +79,7 @@ mod tests {
     use time::macros::datetime;
 
     use super::*;
-    use crate::message::MessageId;
+    use crate::email::message::MessageId;
 
     #[test]
     fn the_ids_of_a_day_lie_between_its_bounds() {

@@ -7,7 +7,7 @@ use sqlx::{
     postgres::{PgDatabaseError, PgSeverity, types::PgInterval},
 };
 
-use crate::{content_store::RequestError, message::Priority};
+use crate::{email::message::Priority, store::content_store::RequestError};
 
 /// A fault of the database, with a kind for code to match on and a human-readable reason.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -8,6 +8,7 @@ mod address_pattern;
 mod audit;
 mod checks;
 mod cluster;
+pub mod content_store;
 mod database;
 mod day;
 mod error;

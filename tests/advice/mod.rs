@@ -9,9 +9,9 @@ mod providers;
 use std::cell::OnceCell;
 
 use postrider::{
-    problem::ProblemCode,
+    app::sandbox::smtp::{SmtpOptions, SmtpServer},
+    monitoring::problem::ProblemCode,
     proto::v1::{Problem, Status},
-    sandbox::smtp::{SmtpOptions, SmtpServer},
 };
 use secrecy::ExposeSecret;
 

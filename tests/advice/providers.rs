@@ -1,9 +1,9 @@
 //! Problems of providers and chains.
 
 use postrider::{
-    delivery::{EventCause, ProviderName},
+    email::delivery::{EventCause, ProviderName},
     proto::v1::{Problem, ProviderMode, Status},
-    provider_health::{Demotion, DemotionReason, DemotionScope},
+    provider::health::{Demotion, DemotionReason, DemotionScope},
 };
 use time::{Duration, OffsetDateTime};
 

@@ -1,7 +1,7 @@
 //! Which calls of operators are recorded in the audit log, and how.
 
 use postrider::{
-    delivery::{self, OutcomeClass},
+    email::delivery::{self, OutcomeClass},
     proto::v1::{self as pb, MessageFilter},
     store::{AuditEntry, AuditFilter},
 };

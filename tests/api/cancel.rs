@@ -3,8 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use postrider::{
-    delivery::OutcomeClass,
-    message::MessageId,
+    email::{delivery::OutcomeClass, message::MessageId},
     proto::v1::{CancelEmailRequest, EventKind, GetStatusRequest, SendEmailRequest, Status},
     store::SettleResult,
 };

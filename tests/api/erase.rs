@@ -6,8 +6,10 @@ use std::{
 };
 
 use postrider::{
-    delivery::{Attempt, OutcomeClass, ProviderName, Verdict},
-    message::RecipientIndex,
+    email::{
+        delivery::{Attempt, OutcomeClass, ProviderName, Verdict},
+        message::RecipientIndex,
+    },
     proto::v1::{
         Attachment, CancelEmailRequest, CancelMessagesRequest, EraseMessagesRequest, EraseMessagesResponse,
         GetMessageRequest, GetStatusRequest, Header, ListMessagesRequest, MessageFilter, MessageIds, MessageSelection,

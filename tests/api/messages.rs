@@ -6,8 +6,10 @@ use std::{
 };
 
 use postrider::{
-    delivery::{Next, OutcomeClass as Class, ProviderName},
-    message::{MessageId, RecipientIndex},
+    email::{
+        delivery::{Next, OutcomeClass as Class, ProviderName},
+        message::{MessageId, RecipientIndex},
+    },
     proto::v1::{
         GetMessageRequest, ListMessagesRequest, MessageFilter, MessageSummary, OutcomeClass, Priority,
         SendEmailRequest, Status, UnknownOutcomePolicy, operator_service_client::OperatorServiceClient,
@@ -44,7 +46,7 @@ pub async fn round(service: &Service, provider: &str, class: Class, next: Option
 }
 
 /// A failed status, which needs manual action.
-pub fn person(status: postrider::delivery::Status) -> Option<Next> {
+pub fn person(status: postrider::email::delivery::Status) -> Option<Next> {
     Some(Next::Failed { status, open: vec![RecipientIndex(0)] })
 }
 
@@ -283,10 +285,10 @@ async fn get_message_returns_the_whole_message() {
     }];
     let id = send(&service, request.clone()).await;
     let claimed = claim(&service.database.outbox, 1).await.remove(0);
-    let skip = postrider::delivery::Skip {
+    let skip = postrider::email::delivery::Skip {
         provider: ProviderName::new("first"),
         reason: "circuit is open".into(),
-        until: postrider::delivery::SkipEnd::Never,
+        until: postrider::email::delivery::SkipEnd::Never,
         cause: None,
     };
     let mut tried = attempt("primary", &[Class::MessageRejected, Class::MessageRejected]);
@@ -303,7 +305,7 @@ async fn get_message_returns_the_whole_message() {
     assert!(mime.contains(&format!("Message-ID: <{id}@example.com>\r\n")), "{mime}");
     assert!(!mime.contains("archive@example.com"), "{mime}");
     let message = service.database.outbox.contents(&[id.parse().expect("an id")]).await.expect("read").remove(0).1;
-    assert_eq!(mime.as_bytes(), postrider::message::mime::render(&message.expect("whole")).expect("MIME"));
+    assert_eq!(mime.as_bytes(), postrider::email::message::mime::render(&message.expect("whole")).expect("MIME"));
 }
 
 #[tokio::test]

@@ -1,13 +1,13 @@
 //! The conditions of a filter that hold for one recipient, and what a list says about bounces and copies.
 
 use postrider::{
-    delivery::{
+    email::delivery::{
         Attempt, EventCause,
         OutcomeClass::{Accepted, Declined, RecipientRejected},
         ProviderName,
     },
+    operations::status::matching_recipients,
     proto::v1::{self as pb, ListMessagesRequest, MessageFilter, SendEmailRequest},
-    status::matching_recipients,
     store::{DeliveryFilter, Filter, LastProvider},
 };
 

@@ -1,7 +1,7 @@
 //! `ListMessages` with `search` and `delivery`.
 
 use postrider::{
-    delivery::OutcomeClass,
+    email::delivery::OutcomeClass,
     proto::v1::{
         Attachment, DeliveryEventKind, EraseMessagesRequest, ListMessagesRequest, ListMessagesResponse, MessageFilter,
         MessageSummary, SendEmailRequest, Status,

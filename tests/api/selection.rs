@@ -3,8 +3,10 @@
 use std::time::{Duration, SystemTime};
 
 use postrider::{
-    delivery::{self, OutcomeClass},
-    message::MessageId,
+    email::{
+        delivery::{self, OutcomeClass},
+        message::MessageId,
+    },
     proto::v1::{
         CancelMessagesRequest, DeliveryFilter, EventCause, EventKind, GetStatusRequest, MessageFilter, MessageIds,
         MessageSelection, RetryMessagesRequest, SendEmailRequest, Status, UnknownOutcomePolicy,
@@ -167,9 +169,9 @@ async fn a_retried_message_without_attempts_is_untried_again() {
     let service = service().await;
     let id = send(&service, request()).await;
     let claimed = claim(&service.database.outbox, 1).await.remove(0);
-    let nobody = postrider::delivery::Next::Failed {
+    let nobody = postrider::email::delivery::Next::Failed {
         status: delivery::Status::FailedNotRetryable,
-        open: vec![postrider::message::RecipientIndex(0)],
+        open: vec![postrider::email::message::RecipientIndex(0)],
     };
     let usual = crate::outbox::settlement(&claimed, 1, vec![]);
     let settlement = postrider::store::Settlement { next: nobody, ..usual };
@@ -188,7 +190,7 @@ async fn a_retry_after_an_unknown_outcome_asks_the_same_provider_first() {
     assert_eq!(retry(&service, ids(&[&id]), true).await, 1);
     let claimed = claim(&service.database.outbox, 1).await.remove(0);
     assert_eq!(claimed.provider.as_str(), "second");
-    assert_eq!(claimed.state.unknown_outcome, postrider::message::UnknownOutcome::Resend);
+    assert_eq!(claimed.state.unknown_outcome, postrider::email::message::UnknownOutcome::Resend);
     assert!(claimed.state.unknown_since.is_some(), "it is still recorded that it may have been sent");
 }
 

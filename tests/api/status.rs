@@ -3,7 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use postrider::{
-    message::MessageId,
+    email::message::MessageId,
     proto::v1::{GetStatusRequest, GetStatusResponse, RecipientState, SendEmailRequest, Status},
 };
 use tonic::Code;

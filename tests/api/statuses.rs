@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use postrider::{
-    message::MessageId,
+    email::message::MessageId,
     proto::v1::{
         BatchGetStatusRequest, GetStatusRequest, SendEmailBatchRequest, send_email_batch_result::Result as Item,
     },

@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use postrider::{
-    delivery::{Next, OutcomeClass},
-    message::MessageId,
+    email::{
+        delivery::{Next, OutcomeClass},
+        message::MessageId,
+    },
     proto::v1::{
         CancelEmailRequest, GetStatusRequest, GetStatusResponse, Status, WatchStatusRequest, WatchStatusResponse,
         email_service_client::EmailServiceClient,
@@ -107,7 +109,7 @@ async fn a_watch_ends_at_a_final_status() {
     let mut changes = watch(&mut client, expired).await;
     assert_eq!(next(&mut changes).await.status(), Status::InProcess);
     let mut settlement = settlement(&claimed, 1, vec![attempt("primary", &[OutcomeClass::Unavailable])]);
-    settlement.next = Next::Finished(postrider::delivery::Status::Expired);
+    settlement.next = Next::Finished(postrider::email::delivery::Status::Expired);
     service.database.outbox.settle(&[settlement]).await.expect("settled");
     assert_eq!(next(&mut changes).await.status(), Status::Expired);
     ended(&mut changes).await;

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 use postrider::{
-    proto::v1::{Attachment, Email, Header, Mailbox, SendEmailRequest, SendEmailResponse},
-    sandbox::{
+    app::sandbox::{
         Inbox,
         inbox::InboxLimits,
         smtp::{SmtpOptions, SmtpServer},
     },
+    proto::v1::{Attachment, Email, Header, Mailbox, SendEmailRequest, SendEmailResponse},
 };
 use proptest::{
     collection::{btree_map, vec},

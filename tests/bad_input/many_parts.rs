@@ -5,8 +5,8 @@ use std::{collections::HashMap, io::Write as _};
 
 use flate2::{Compression, write::GzEncoder};
 use postrider::{
+    app::sandbox::http::{HttpOptions, HttpServer},
     proto::DESCRIPTORS,
-    sandbox::http::{HttpOptions, HttpServer},
 };
 use proptest::{
     collection::vec,

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use mail_parser::{Address, MessageParser, MimeHeaders};
 use postrider::{
-    message::MessageId,
+    app::sandbox::events::{EventEndpoint, random_secret},
+    email::message::MessageId,
     proto::v1::{GetTestDeliveryRequest, ProviderCondition::Working, ProviderTest, TestProviderRequest},
-    sandbox::events::{EventEndpoint, random_secret},
 };
 use serde_json::{Value, json};
 use time::OffsetDateTime;

@@ -7,13 +7,13 @@ mod sender_domains;
 mod test_emails;
 
 use postrider::{
+    app::sandbox::{
+        http::{HttpOptions, HttpServer},
+        smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
+    },
     proto::v1::{
         ListProvidersRequest, ListProvidersResponse, Provider, ProviderCondition, ProviderTest, TestProviderRequest,
         operator_service_client::OperatorServiceClient,
-    },
-    sandbox::{
-        http::{HttpOptions, HttpServer},
-        smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
     },
 };
 use tonic::transport::Channel;

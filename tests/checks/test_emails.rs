@@ -3,16 +3,16 @@
 use std::sync::Arc;
 
 use postrider::{
+    app::sandbox::{
+        events::{EventEndpoint, random_secret},
+        http::HttpServer,
+    },
     config,
-    delivery::{DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
+    email::delivery::{DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
     proto::v1::{
         AddSuppressionRequest, EraseMessagesRequest,
         ProviderCondition::{Failing, Working},
         ProviderMode,
-    },
-    sandbox::{
-        events::{EventEndpoint, random_secret},
-        http::HttpServer,
     },
     store::EventRecorder,
 };

@@ -5,7 +5,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use postrider::{config::KeyHash, proto::v1::Status, sandbox::http::Fault};
+use postrider::{app::sandbox::http::Fault, config::KeyHash, proto::v1::Status};
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader, copy_bidirectional},

@@ -11,7 +11,7 @@ use std::{fs, path::Path, time::Duration};
 
 use postrider::{
     config::{self, Chain, Position, ProviderKind, Settings, SettingsErrors, SmtpTls, WhenBusy},
-    delivery::{Growth, RetryPolicy},
+    email::delivery::{Growth, RetryPolicy},
 };
 use secrecy::ExposeSecret;
 use tempfile::TempDir;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use postrider::{
     proto::v1::{SendEmailResponse, Status},
-    sql_intake,
+    server::sql_intake,
 };
 use prost::Message as _;
 use serde_json::{Value, json};

@@ -1,7 +1,7 @@
 //! The emails of each client, and where their figures lead.
 
 use postrider::{
-    message::ClientId,
+    email::message::ClientId,
     proto::v1::SendEmailRequest,
     store::{ClientCounts, StatisticsWriter},
 };

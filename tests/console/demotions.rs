@@ -1,10 +1,10 @@
 //! Providers that accept emails and do not deliver them, and sending those emails again.
 
 use postrider::{
-    delivery::{EventCause, ProviderName},
+    app::sandbox::events::{EventEndpoint, random_secret},
+    email::delivery::{EventCause, ProviderName},
     proto::v1::Status,
-    provider_health::{Demotion, DemotionReason, DemotionScope},
-    sandbox::events::{EventEndpoint, random_secret},
+    provider::health::{Demotion, DemotionReason, DemotionScope},
 };
 use time::{Duration, OffsetDateTime, macros::datetime};
 

@@ -1,6 +1,6 @@
 //! Sessions, form tokens, headers and bad input.
 
-use postrider::{config::Settings, telemetry::version};
+use postrider::{config::Settings, monitoring::telemetry::version};
 use reqwest::Method;
 
 use super::{

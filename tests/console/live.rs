@@ -1,6 +1,6 @@
 //! Pages that keep themselves current: figures, charts, and an outage of the database.
 
-use postrider::sandbox::postgres::Mode;
+use postrider::app::sandbox::postgres::Mode;
 
 use super::{OUTAGE, System};
 use crate::support::{

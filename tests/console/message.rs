@@ -2,7 +2,7 @@
 
 use postrider::{
     config,
-    delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
+    email::delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
     proto::v1::{Attachment, Mailbox, Priority, SendEmailRequest, Status},
     store::EventRecorder,
 };

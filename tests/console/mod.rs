@@ -30,14 +30,14 @@ mod webhooks;
 use std::sync::Arc;
 
 use postrider::{
-    config::KeyHash,
-    proto::v1::{SendEmailRequest, Status},
-    sandbox::{
+    app::sandbox::{
         Inbox,
         events::{EventEndpoint, random_secret},
         http::{HttpOptions, HttpServer},
         smtp::{SmtpOptions, SmtpServer},
     },
+    config::KeyHash,
+    proto::v1::{SendEmailRequest, Status},
 };
 
 use crate::support::{
@@ -81,7 +81,7 @@ impl System {
         system
     }
 
-    /// The first provider reports on each email. The address decides what: see `sandbox/events.rs`.
+    /// The first provider reports on each email. The address decides what: see `app/sandbox/events.rs`.
     async fn start_with_events() -> Self {
         let secret = random_secret();
         let change = |setup: Setup| {

@@ -1,14 +1,13 @@
 //! The list of problems that the console shares with the other front ends.
 
 use postrider::{
-    chain::Chains,
     config::{Reloadable, Settings},
+    dispatch::chain::Chains,
     intake::{Intake, IntakeRules},
+    monitoring::problem::{Problem, ProblemCode, Severity},
     net::MemoryBudget,
-    operator::Operator,
-    problem::{Problem, ProblemCode, Severity},
-    provider_health::registry::ProviderRegistry,
-    status::StatusLookup,
+    operations::{operator::Operator, status::StatusLookup},
+    provider::health::registry::ProviderRegistry,
     store::{Notifier, Store},
 };
 

@@ -2,10 +2,10 @@
 //! of ended demotions.
 
 use postrider::{
-    delivery::ProviderName,
+    app::sandbox::events::random_secret,
+    email::delivery::ProviderName,
     proto::v1::{Problem, ProblemSeverity},
-    provider_health::{Demotion, DemotionReason, DemotionScope},
-    sandbox::events::random_secret,
+    provider::health::{Demotion, DemotionReason, DemotionScope},
     store::Member,
 };
 use time::OffsetDateTime;

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use postrider::{
     config::Retention,
-    message::MessageId,
+    email::message::MessageId,
     store::{Outbox, RetentionJob, Store},
 };
 use sqlx::{Connection as _, PgConnection};

@@ -4,7 +4,7 @@ use std::{fs, time::Duration};
 
 use axum::http::StatusCode;
 use postrider::{
-    delivery::StepResult,
+    email::delivery::StepResult,
     proto::v1::{
         ListMessagesRequest, Status, email_service_client::EmailServiceClient,
         operator_service_client::OperatorServiceClient,

@@ -10,10 +10,7 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use parking_lot::{Mutex, MutexGuard};
-use postrider::{
-    content_store::ContentStore,
-    store::{Outbox, Store},
-};
+use postrider::store::{Outbox, Store, content_store::ContentStore};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio::{net::TcpListener, task::JoinHandle};
 

@@ -16,12 +16,12 @@ use std::{ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use postrider::{
+    app::sandbox::smtp::{SmtpOptions, SmtpServer},
     proto::v1::{
         GetMessageRequest, GetMessageResponse, ResendMessageRequest, SendEmailRequest, Status,
         operator_service_client::OperatorServiceClient,
     },
-    sandbox::smtp::{SmtpOptions, SmtpServer},
-    sql_intake,
+    server::sql_intake,
 };
 use uuid::Uuid;
 

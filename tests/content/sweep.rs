@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use futures_util::stream::{self, StreamExt as _};
 use postrider::{
     config::Retention,
-    message::MessageId,
+    email::message::MessageId,
     proto::v1::Status,
     store::{Outbox, RetentionJob, StoreError},
 };

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use postrider::{
+    email::message::MessageId,
     intake::CommitQueue,
-    message::MessageId,
     store::{NewMessage, Notifier, Outbox},
 };
 

@@ -3,13 +3,13 @@
 use std::{env, path::Path, process::Stdio};
 
 use postrider::{
-    config,
-    delivery::{DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
-    proto::v1::{SendEmailRequest, Status},
-    sandbox::{
+    app::sandbox::{
         http::{HttpOptions, HttpServer},
         postgres::Postgres,
     },
+    config,
+    email::delivery::{DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
+    proto::v1::{SendEmailRequest, Status},
     store::{EventRecorder, Store},
 };
 use sqlx::{Connection as _, PgConnection};

@@ -1,8 +1,8 @@
 //! An outbox in a database that is not UTF-8.
 
 use postrider::{
+    app::sandbox::postgres::Postgres,
     proto::v1::{ListMessagesRequest, SendEmailRequest, Status, operator_service_client::OperatorServiceClient},
-    sandbox::postgres::Postgres,
 };
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 

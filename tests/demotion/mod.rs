@@ -8,8 +8,8 @@ mod waiting;
 
 use futures_util::future::join_all;
 use postrider::{
-    delivery::EventCause,
-    provider_health::{DemotionReason, DemotionScope},
+    email::delivery::EventCause,
+    provider::health::{DemotionReason, DemotionScope},
 };
 use serde_json::json;
 

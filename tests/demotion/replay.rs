@@ -7,7 +7,7 @@ use std::{mem, net::SocketAddr, time::Duration};
 
 use postrider::{
     proto::v1::{OutcomeClass, Priority, SendEmailRequest, Status},
-    provider_health::Demotion,
+    provider::health::Demotion,
 };
 use serde_json::json;
 use time::OffsetDateTime;

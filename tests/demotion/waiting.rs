@@ -11,9 +11,9 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use postrider::{
-    delivery::{EventCause, ProviderName},
+    email::delivery::{EventCause, ProviderName},
     proto::v1::{GetStatusResponse, Priority, SendEmailRequest, Status},
-    provider_health::{Demotion, DemotionReason, DemotionScope},
+    provider::health::{Demotion, DemotionReason, DemotionScope},
 };
 use serde_json::json;
 use time::OffsetDateTime;

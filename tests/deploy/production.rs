@@ -18,7 +18,7 @@ use axum::{
     routing::{get, post},
 };
 use parking_lot::Mutex;
-use postrider::sandbox::{
+use postrider::app::sandbox::{
     postgres::Postgres,
     smtp::{SmtpCredentials, SmtpOptions, SmtpServer, SmtpTls},
 };

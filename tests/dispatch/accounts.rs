@@ -10,8 +10,8 @@ use std::{
 
 use axum::{Json, Router, http::Uri};
 use postrider::{
+    app::sandbox::http::Fault,
     proto::v1::{Priority, ProviderMode, SendEmailRequest, Status},
-    sandbox::http::Fault,
 };
 use serde_json::{Value, json};
 use tokio::{

@@ -8,8 +8,8 @@ use std::{
 
 use axum::{Json, Router};
 use postrider::{
+    app::sandbox::http::Fault,
     proto::v1::{ProviderMode, SendEmailRequest, Status},
-    sandbox::http::Fault,
 };
 use serde_json::{Value, json};
 use tokio::{

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use postrider::{
+    app::sandbox::{http, smtp},
     proto::v1::Status,
-    sandbox::{http, smtp},
 };
 
 use super::{arrived, gateway, relay};

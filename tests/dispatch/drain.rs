@@ -1,6 +1,6 @@
 //! Shutdown of a process during sends.
 
-use postrider::sandbox::http::Fault;
+use postrider::app::sandbox::http::Fault;
 
 use super::{arrived, gateway};
 use crate::support::{

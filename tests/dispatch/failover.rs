@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use postrider::{
+    app::sandbox::postgres::{Mode, Postgres},
     proto::v1::Status,
-    sandbox::postgres::{Mode, Postgres},
 };
 use rustix::process::Signal;
 use sqlx::{Connection, PgConnection};

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use postrider::{
-    clients::DEFAULT_CLIENT,
+    app::sandbox::{Inbox, http::Fault},
     proto::v1::{Attachment, Priority, SendEmailRequest, SetLaneModeRequest, Status},
-    sandbox::{Inbox, http::Fault},
+    server::clients::DEFAULT_CLIENT,
 };
 use tonic::Code;
 

@@ -1,8 +1,8 @@
 //! The log never contains an address, a subject or a body, whatever fails.
 
 use postrider::{
+    app::sandbox::{http, smtp},
     proto::v1::{Mailbox, SendEmailRequest, Status},
-    sandbox::{http, smtp},
 };
 
 use super::{gateway, relay};

@@ -23,7 +23,7 @@ mod statistics;
 mod waiting;
 mod watch;
 
-use postrider::sandbox::{
+use postrider::app::sandbox::{
     Inbox,
     http::{HttpOptions, HttpServer},
     smtp::{SmtpOptions, SmtpServer},

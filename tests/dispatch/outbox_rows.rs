@@ -1,6 +1,6 @@
 //! Rows that claims and settles write.
 
-use postrider::{proto::v1::Status, sandbox::http::Fault};
+use postrider::{app::sandbox::http::Fault, proto::v1::Status};
 
 use super::gateway;
 use crate::support::{app::TestApp, caller::email_to, setup::Setup};

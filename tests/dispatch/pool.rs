@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use postrider::{
+    app::sandbox::http::Fault,
     config::KeyHash,
     proto::v1::{GetStatusRequest, Status, email_service_client::EmailServiceClient},
-    sandbox::http::Fault,
 };
 use serde_json::json;
 use tokio::time::timeout;

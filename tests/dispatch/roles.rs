@@ -1,6 +1,6 @@
 //! Processes with different roles on one database.
 
-use postrider::{proto::v1::Status, sandbox::postgres::Mode};
+use postrider::{app::sandbox::postgres::Mode, proto::v1::Status};
 use serde_json::json;
 use tonic::Code;
 

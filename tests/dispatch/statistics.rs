@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use postrider::{proto::v1::Status, sandbox::http::Fault};
+use postrider::{app::sandbox::http::Fault, proto::v1::Status};
 use serde_json::json;
 
 use super::gateway;

@@ -4,8 +4,8 @@
 use std::{sync::Arc, time::Duration};
 
 use postrider::{
+    app::sandbox::http::Fault,
     proto::v1::{GetStatusResponse, ProviderMode, Status},
-    sandbox::http::Fault,
 };
 use serde_json::json;
 use tokio::time::{Instant, sleep};

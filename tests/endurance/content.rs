@@ -4,10 +4,10 @@ use std::{cell::RefCell, collections::BTreeMap, ops::Range, time::Duration};
 
 use futures_util::stream::{self, StreamExt as _};
 use postrider::{
+    app::sandbox::smtp::{SmtpOptions, SmtpServer},
     config::Retention,
-    message::MessageId,
+    email::message::MessageId,
     proto::v1::{ProviderMode, SendEmailRequest},
-    sandbox::smtp::{SmtpOptions, SmtpServer},
     store::RetentionJob,
 };
 use tokio::time::{Instant, sleep};

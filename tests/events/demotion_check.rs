@@ -5,9 +5,11 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use postrider::{
     config::Roles,
-    delivery::{OutcomeClass, ProviderName, TestAddresses},
-    message::MessageId,
-    provider_health::{Demotion, DemotionScope, ProviderMode, demotion::DemotionSettings},
+    email::{
+        delivery::{OutcomeClass, ProviderName, TestAddresses},
+        message::MessageId,
+    },
+    provider::health::{Demotion, DemotionScope, ProviderMode, demotion::DemotionSettings},
     store::{DemotionCheck, Member, TestEmailAnswer},
 };
 

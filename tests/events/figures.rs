@@ -1,18 +1,20 @@
 //! The deliveries, bounces and complaints of the last 7 days: in the store, the commands and the console.
 
 use postrider::{
-    config::KeyHash,
-    delivery::{
-        Bounce, BounceReason,
-        DeliveryEventKind::{self, Bounced, Complained, Delayed, Delivered},
-        IncomingEvent, ProviderName,
-    },
-    message::MessageId,
-    proto::v1::Status,
-    sandbox::{
+    app::sandbox::{
         Inbox,
         http::{HttpOptions, HttpServer},
     },
+    config::KeyHash,
+    email::{
+        delivery::{
+            Bounce, BounceReason,
+            DeliveryEventKind::{self, Bounced, Complained, Delayed, Delivered},
+            IncomingEvent, ProviderName,
+        },
+        message::MessageId,
+    },
+    proto::v1::Status,
     store::{DeliveryCounts, StatisticsWriter},
 };
 use serde_json::{Value, json};

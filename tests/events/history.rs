@@ -3,17 +3,19 @@
 use std::time::Duration;
 
 use postrider::{
+    app::sandbox::http::{HttpOptions, HttpServer},
     config,
-    delivery::{
-        Bounce, BounceReason, DeliveryEvent,
-        DeliveryEventKind::{self, Bounced, Complained, Delayed, Delivered, Unsubscribed},
-        IncomingEvent, ProviderName,
+    email::{
+        delivery::{
+            Bounce, BounceReason, DeliveryEvent,
+            DeliveryEventKind::{self, Bounced, Complained, Delayed, Delivered, Unsubscribed},
+            IncomingEvent, ProviderName,
+        },
+        message::{EmailAddress, MessageId},
     },
-    message::{EmailAddress, MessageId},
     proto::v1::{
         EventKind, GetStatusResponse, Mailbox, Status, WatchStatusRequest, email_service_client::EmailServiceClient,
     },
-    sandbox::http::{HttpOptions, HttpServer},
     store::{EventRecorder, EventRetention},
 };
 use serde_json::Value;

@@ -7,12 +7,12 @@ use std::{
 };
 
 use postrider::{
+    app::sandbox::smtp::{SmtpOptions, SmtpServer},
     proto::v1::{
         EraseMessagesRequest, ResendMessageRequest, SendEmailRequest, StreamEventsRequest,
         operator_service_client::OperatorServiceClient,
     },
-    sandbox::smtp::{SmtpOptions, SmtpServer},
-    sql_intake,
+    server::sql_intake,
 };
 use serde_json::{Value, json};
 use uuid::Uuid;

@@ -7,7 +7,7 @@ use std::{
 
 use postrider::{
     config::Suppression,
-    delivery::{DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
+    email::delivery::{DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
     proto::v1::{SendEmailRequest, email_service_client::EmailServiceClient},
     store::EventRecorder,
 };

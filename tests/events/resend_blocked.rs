@@ -4,10 +4,12 @@ use std::time::Duration;
 
 use postrider::{
     config::KeyHash,
-    delivery::{Bounce, BounceReason, DeliveryEventKind, EventCause, IncomingEvent, ProviderName},
-    message::EmailAddress,
+    email::{
+        delivery::{Bounce, BounceReason, DeliveryEventKind, EventCause, IncomingEvent, ProviderName},
+        message::EmailAddress,
+    },
     proto::v1::{self, Mailbox, SendEmailRequest, Status, email_service_client::EmailServiceClient},
-    provider_health::{
+    provider::health::{
         ProviderMode,
         demotion::{Demotion, DemotionReason, DemotionScope},
     },

@@ -1,9 +1,9 @@
 //! The events of the test providers, as a user of `postrider dev` sees them.
 
 use postrider::{
+    app::sandbox::events::{EventEndpoint, random_secret},
     config::WebhookSecret,
     proto::v1::{BounceReason, DeliveryEventKind, GetStatusResponse, ProviderMode, Status},
-    sandbox::events::{EventEndpoint, random_secret},
 };
 
 use crate::support::{

@@ -7,13 +7,15 @@ use std::{
 
 use futures_util::future::join_all;
 use postrider::{
-    delivery::{Bounce, BounceReason, DeliveryEventKind, EventCause},
-    message::ClientId,
+    app::sandbox::http::{HttpOptions, HttpServer},
+    email::{
+        delivery::{Bounce, BounceReason, DeliveryEventKind, EventCause},
+        message::ClientId,
+    },
     proto::v1::{
         ListFailedWebhooksRequest, Priority, RecipientState, SendEmailRequest, SetLaneModeRequest, Status,
         StatusEventKind, StreamEventsRequest, StreamedEvent, operator_service_client::OperatorServiceClient,
     },
-    sandbox::http::{HttpOptions, HttpServer},
 };
 use serde_json::{Value, json};
 use tokio::time::timeout;

@@ -4,12 +4,12 @@ use std::{process::Stdio, time::Instant};
 
 use futures_util::future::join_all;
 use postrider::{
+    app::sandbox::postgres::Mode,
     config::Suppression,
     proto::v1::{
         DeliveryEventKind, StreamEventsRequest, StreamEventsResponse, StreamedEvent,
         email_service_client::EmailServiceClient,
     },
-    sandbox::postgres::Mode,
     store::EventRecorder,
 };
 use serde_json::Value;

@@ -3,14 +3,13 @@
 use std::time::Duration;
 
 use postrider::{
-    delivery::OutcomeClass,
-    message::MessageId,
-    proto::v1::Status,
-    sandbox::{
+    app::sandbox::{
         events::{EventEndpoint, random_secret},
         http::{HttpOptions, HttpServer},
         smtp::{SmtpOptions, SmtpServer},
     },
+    email::{delivery::OutcomeClass, message::MessageId},
+    proto::v1::Status,
     store::ReportCheck,
 };
 use serde_json::json;

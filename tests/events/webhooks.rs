@@ -10,8 +10,10 @@ use std::{
 
 use postrider::{
     config::{self, KeyHash, Pooling},
-    delivery::{Bounce, BounceReason, DeliveryEventKind},
-    message::ClientId,
+    email::{
+        delivery::{Bounce, BounceReason, DeliveryEventKind},
+        message::ClientId,
+    },
     proto::v1::{ListFailedWebhooksRequest, operator_service_client::OperatorServiceClient},
     store::{EventBody, WebhookOutcome, WebhookSelection},
 };

@@ -1,8 +1,8 @@
 //! A relay that defers emails: it is asked again for as long as greylisting takes, then the next provider is asked.
 
 use postrider::{
+    app::sandbox::{Inbox, smtp},
     proto::v1::{Mailbox, RecipientState, SendEmailRequest, Status},
-    sandbox::{Inbox, smtp},
 };
 
 use super::relay;

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use postrider::{
+    app::sandbox::{http, smtp},
     proto::v1::{ProviderMode, Status},
-    sandbox::{http, smtp},
 };
 
 use super::{gateway, relay};

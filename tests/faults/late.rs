@@ -1,8 +1,8 @@
 //! Late outcomes: a process is suspended while it waits for an answer, and another reclaims its message.
 
 use postrider::{
+    app::sandbox::http::{Fault, HttpServer},
     proto::v1::{GetStatusResponse, Status},
-    sandbox::http::{Fault, HttpServer},
 };
 
 use super::{arrivals, gateway};

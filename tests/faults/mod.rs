@@ -14,7 +14,7 @@ mod times;
 mod unknown;
 mod waiting;
 
-use postrider::sandbox::{
+use postrider::app::sandbox::{
     Inbox,
     http::{HttpOptions, HttpServer},
     smtp::{SmtpOptions, SmtpServer},

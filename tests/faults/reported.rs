@@ -1,9 +1,9 @@
 //! What a dispatcher does after an unknown outcome, if delivery events show that the provider has the email.
 
 use postrider::{
-    delivery::DeliveryEventKind,
+    app::sandbox::smtp,
+    email::delivery::DeliveryEventKind,
     proto::v1::{Mailbox, SendEmailRequest, Status},
-    sandbox::smtp,
 };
 
 use super::relay;

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use postrider::{
+    app::sandbox::http::Fault,
     proto::v1::{SendEmailRequest, Status},
-    sandbox::http::Fault,
 };
 use prost_types::Timestamp;
 use time::OffsetDateTime;

@@ -2,8 +2,8 @@
 //! it.
 
 use postrider::{
+    app::sandbox::{http, smtp},
     proto::v1::Status,
-    sandbox::{http, smtp},
 };
 
 use super::{arrivals, gateway, relay};

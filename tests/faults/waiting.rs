@@ -1,6 +1,6 @@
 //! While no provider is available, messages wait without using rounds, and continue by themselves.
 
-use postrider::{proto::v1::Status, sandbox::http};
+use postrider::{app::sandbox::http, proto::v1::Status};
 
 use super::gateway;
 use crate::support::{

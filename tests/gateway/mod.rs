@@ -13,8 +13,10 @@ use std::{collections::BTreeMap, time::Duration};
 
 use postrider::{
     config,
-    delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal},
-    message::{Email, Message, UnknownOutcome},
+    email::{
+        delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal},
+        message::{Email, Message, UnknownOutcome},
+    },
     provider::{HttpApiProvider, Provider, SendRequest, gateway},
 };
 use tokio::time::Instant;

@@ -4,7 +4,7 @@
 
 use std::time::Instant;
 
-use postrider::delivery::OutcomeClass;
+use postrider::email::delivery::OutcomeClass;
 
 use super::{
     explore::explore,

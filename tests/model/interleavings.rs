@@ -8,7 +8,7 @@
 
 use std::{cell::RefCell, collections::BTreeSet, env, str::FromStr};
 
-use postrider::{delivery::Status, store::HistoryKind};
+use postrider::{email::delivery::Status, store::HistoryKind};
 use proptest::{
     collection::vec,
     test_runner::{Config, RngAlgorithm, TestCaseError, TestError, TestRng, TestRunner},

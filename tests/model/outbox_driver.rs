@@ -9,8 +9,10 @@ use std::{
 };
 
 use postrider::{
-    delivery::{Attempt, Next, OutcomeClass, Status},
-    message::{ClientId, Email, EmailAddress, Mailbox, Message, MessageId, UnknownOutcome},
+    email::{
+        delivery::{Attempt, Next, OutcomeClass, Status},
+        message::{ClientId, Email, EmailAddress, Mailbox, Message, MessageId, UnknownOutcome},
+    },
     store::{
         self, ClaimRequest, LaneClaim, LaneId, Lease, LeaseStatus, NewMessage, Outbox, SettleResult, Settlement,
         StoreError,

@@ -4,7 +4,7 @@
 //! agree.
 
 use postrider::{
-    delivery::{OutcomeClass, Status},
+    email::delivery::{OutcomeClass, Status},
     store::HistoryKind,
 };
 

@@ -1,8 +1,10 @@
 //! Reads the rows of Postgres in the form of the model.
 
 use postrider::{
-    delivery::{OutcomeClass, Status},
-    message::RecipientIndex,
+    email::{
+        delivery::{OutcomeClass, Status},
+        message::RecipientIndex,
+    },
     store,
 };
 use serde_json::Value;

@@ -3,7 +3,7 @@
 //! Like [`super::record`] they mirror the rules of the SQL, with its check of the lease.
 
 use postrider::{
-    delivery::{OutcomeClass, Status},
+    email::delivery::{OutcomeClass, Status},
     store::HistoryKind,
 };
 

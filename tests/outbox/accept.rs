@@ -4,8 +4,10 @@ use std::{sync::Arc, time::Duration};
 
 use postrider::{
     config,
-    delivery::{OutcomeClass, Status},
-    message::{Attachment, EmailHeader, MessageId},
+    email::{
+        delivery::{OutcomeClass, Status},
+        message::{Attachment, EmailHeader, MessageId},
+    },
     store::{AcceptResult, NewMessage, Store, StoreError},
 };
 use tokio::{sync::Barrier, task::JoinSet};

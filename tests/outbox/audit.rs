@@ -3,7 +3,7 @@
 use futures_util::future::try_join_all;
 use postrider::{
     config::Retention,
-    message::{ClientId, MessageId},
+    email::message::{ClientId, MessageId},
     store::{Actor, AuditAction, AuditFilter, AuditRetention, AuditSource},
 };
 

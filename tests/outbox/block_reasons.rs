@@ -1,8 +1,10 @@
 //! Blocked messages are found and released by their block reason.
 
 use postrider::{
-    delivery::{BlockReason, Next, ProviderName, Status},
-    message::{MessageId, RecipientIndex},
+    email::{
+        delivery::{BlockReason, Next, ProviderName, Status},
+        message::{MessageId, RecipientIndex},
+    },
     store::{ClaimedMessage, Settlement},
 };
 

@@ -1,8 +1,10 @@
 //! Cancellation of messages.
 
 use postrider::{
-    delivery::{Next, OutcomeClass, ProviderName, Status},
-    message::{ClientId, MessageId, RecipientIndex, UnknownOutcome},
+    email::{
+        delivery::{Next, OutcomeClass, ProviderName, Status},
+        message::{ClientId, MessageId, RecipientIndex, UnknownOutcome},
+    },
     store::{ClaimedMessage, HistoryKind, LeaseStatus, SettleResult},
 };
 

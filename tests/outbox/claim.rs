@@ -6,8 +6,10 @@ use std::{
 };
 
 use postrider::{
-    delivery::{Attempt, DeliveryState, Next, OutcomeClass, ProviderName, Round, Status, next},
-    message::{ClientId, MessageId, RecipientIndex, UnknownOutcome},
+    email::{
+        delivery::{Attempt, DeliveryState, Next, OutcomeClass, ProviderName, Round, Status, next},
+        message::{ClientId, MessageId, RecipientIndex, UnknownOutcome},
+    },
     store::{
         ClaimRequest, ClaimResult, ClaimedMessage, HistoryKind, LaneClaim, LaneResult, LeaseStatus, MessageStatus,
         Outbox, Remaining, Store,

@@ -3,10 +3,10 @@
 use std::{future::Future, time::Duration};
 
 use postrider::{
+    app::sandbox::postgres::Postgres,
     config,
-    delivery::OutcomeClass,
+    email::delivery::OutcomeClass,
     intake::{CommitQueue, Receipt},
-    sandbox::postgres::Postgres,
     store::{AcceptResult, FaultKind, LeaseStatus, Notifier, SettleResult, Store, StoreError},
 };
 use secrecy::ExposeSecret;

@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use postrider::{
-    delivery::{OutcomeClass, Status},
-    message::MessageId,
+    email::{
+        delivery::{OutcomeClass, Status},
+        message::MessageId,
+    },
     store::{ContentPurge, StoreError},
 };
 

@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use postrider::{
-    delivery::{Attempt, Next, OutcomeClass, ProviderName, Skip, SkipEnd, Status},
-    message::RecipientIndex,
+    email::{
+        delivery::{Attempt, Next, OutcomeClass, ProviderName, Skip, SkipEnd, Status},
+        message::RecipientIndex,
+    },
     store::{HistoryKind, MessageStatus, SettleResult, Settlement},
 };
 use time::{OffsetDateTime, macros::datetime};

@@ -2,8 +2,7 @@
 
 use postrider::{
     config::Retention,
-    delivery::OutcomeClass,
-    message::EmailAddress,
+    email::{delivery::OutcomeClass, message::EmailAddress},
     store::{ErasureMode, Outbox, RetentionJob, Settlement},
 };
 

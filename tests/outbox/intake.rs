@@ -2,13 +2,14 @@
 
 use futures_util::{FutureExt as _, future::join_all};
 use postrider::{
-    chain::{Chain, ManagedProviders},
     config::{self, Dispatch, ProviderKind, SmtpProvider},
-    delivery::Status,
-    dispatcher::{ExpressPath, ExpressReceiver},
+    dispatch::{
+        chain::{Chain, ManagedProviders},
+        dispatcher::{ExpressPath, ExpressReceiver},
+    },
+    email::delivery::Status,
     intake::{CommitQueue, Error, Receipt},
-    provider::registry,
-    provider_health::registry::ProviderRegistry,
+    provider::{health::registry::ProviderRegistry, registry},
     store::{Notifier, StoreError},
 };
 use sqlx::{Postgres, Transaction};

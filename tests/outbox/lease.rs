@@ -1,8 +1,10 @@
 //! Renewal, release and loss of leases.
 
 use postrider::{
-    delivery::{OutcomeClass, ProviderName, Status},
-    message::{RecipientIndex, UnknownOutcome},
+    email::{
+        delivery::{OutcomeClass, ProviderName, Status},
+        message::{RecipientIndex, UnknownOutcome},
+    },
     store::{ContentFault, HistoryKind, Lease, LeaseStatus, SettleResult},
 };
 

@@ -5,7 +5,7 @@ use std::sync::{
     atomic::{AtomicBool, AtomicI64, Ordering},
 };
 
-use postrider::{delivery::OutcomeClass, store::Settlement};
+use postrider::{email::delivery::OutcomeClass, store::Settlement};
 use tokio::task::JoinSet;
 
 use super::{Draft, attempt, claim, settlement};

@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 
 use postrider::{
     config::Roles,
-    delivery::{ProviderName, Status},
-    message::{ClientId, Priority},
-    provider_health::LimitShare,
+    email::{
+        delivery::{ProviderName, Status},
+        message::{ClientId, Priority},
+    },
+    provider::health::LimitShare,
     store::{DueWork, LaneId, LaneMode, Member, Membership, Notifier},
 };
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use postrider::{
-    message::{EmailAddress, Message, Requirement},
+    email::message::{EmailAddress, Message, Requirement},
     store::{NewMessage, StoreError},
 };
 

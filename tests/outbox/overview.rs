@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use postrider::{
-    delivery::OutcomeClass,
-    message::{ClientId, Priority},
+    email::{
+        delivery::OutcomeClass,
+        message::{ClientId, Priority},
+    },
     store::LaneMode,
 };
 

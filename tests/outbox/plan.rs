@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 
 use postrider::{
     config,
-    delivery::{BlockReason, OutcomeClass, Status},
-    message::EmailAddress,
+    email::{
+        delivery::{BlockReason, OutcomeClass, Status},
+        message::EmailAddress,
+    },
     store::{ContentPurge, ErasureMode, Filter, ListQuery, Outbox, RetryOptions, Settlement, Store},
 };
 

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use postrider::{
     config,
-    delivery::OutcomeClass,
+    email::delivery::OutcomeClass,
     store::{ClaimRequest, Outbox, Remaining, Settlement, Store},
 };
 use sqlx::{AssertSqlSafe, Connection, PgConnection, Row};

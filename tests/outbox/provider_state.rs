@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use postrider::{
     config::Roles,
-    delivery::{HealthCause, ProviderName},
-    provider_health::{
+    email::delivery::{HealthCause, ProviderName},
+    provider::health::{
         Cooldown, HealthChange, OpenCircuit, ProviderHealth, ProviderMode, ProviderStatus, UnavailableReason,
     },
     store::{Cluster, Member, ProviderTimes},

@@ -1,8 +1,10 @@
 //! Statuses of messages, read by one statement however many they are.
 
 use postrider::{
-    delivery::{OutcomeClass, Status},
-    message::{ClientId, MessageId},
+    email::{
+        delivery::{OutcomeClass, Status},
+        message::{ClientId, MessageId},
+    },
     store::{AcceptResult, HistoryKind, Settlement, StatusSnapshot, StatusVersion},
 };
 

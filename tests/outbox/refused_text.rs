@@ -1,8 +1,10 @@
 //! Outcomes whose text the database refuses.
 
 use postrider::{
-    delivery::{Attempt, OutcomeClass, ProviderName},
-    message::RecipientIndex,
+    email::{
+        delivery::{Attempt, OutcomeClass, ProviderName},
+        message::RecipientIndex,
+    },
     store::{LeaseStatus, SettleResult},
 };
 

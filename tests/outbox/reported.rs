@@ -1,10 +1,12 @@
 //! Delivery events that settle an unknown outcome.
 
 use postrider::{
-    delivery::{
-        Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, OutcomeClass, ProviderName, Status,
+    email::{
+        delivery::{
+            Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, OutcomeClass, ProviderName, Status,
+        },
+        message::{EmailAddress, MessageId, UnknownOutcome},
     },
-    message::{EmailAddress, MessageId, UnknownOutcome},
     store::ClaimedMessage,
 };
 use time::OffsetDateTime;

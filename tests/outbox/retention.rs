@@ -4,8 +4,10 @@ use std::{cell::Cell, sync::Arc};
 
 use postrider::{
     config::Retention,
-    delivery::{OutcomeClass, Status},
-    message::{Email, MessageId},
+    email::{
+        delivery::{OutcomeClass, Status},
+        message::{Email, MessageId},
+    },
     store::{AcceptResult, HistoryKind, Outbox, RetentionJob, RetentionResult},
 };
 use sqlx::Connection;

@@ -10,8 +10,10 @@ use std::{
 
 use postrider::{
     config::{self, Pooling},
-    delivery::{OutcomeClass, Status},
-    message::MessageId,
+    email::{
+        delivery::{OutcomeClass, Status},
+        message::MessageId,
+    },
     store::{AcceptResult, Outbox, RetentionJob, RetentionResult, Settlement, Store},
 };
 use sqlx::Connection;

@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 
 use postrider::{
-    delivery::{Next, OutcomeClass, ProviderName, Status},
-    message::{MessageId, RecipientIndex, UnknownOutcome},
+    email::{
+        delivery::{Next, OutcomeClass, ProviderName, Status},
+        message::{MessageId, RecipientIndex, UnknownOutcome},
+    },
     store::{ClaimedMessage, HistoryKind, LeaseStatus, MessageStatus, SettleResult, Settlement, StoreError},
 };
 use tokio::task::JoinSet;

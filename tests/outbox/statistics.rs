@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use postrider::{
-    delivery::{
-        Attempt,
-        OutcomeClass::{self, Accepted, RecipientRejected, Unavailable},
+    email::{
+        delivery::{
+            Attempt,
+            OutcomeClass::{self, Accepted, RecipientRejected, Unavailable},
+        },
+        message::MessageId,
     },
-    message::MessageId,
     store::{ProviderTotals, RetryOptions, StatisticsWriter, Store, UnfinishedCounts},
 };
 use time::OffsetDateTime;

@@ -2,8 +2,10 @@
 
 use postrider::{
     config,
-    delivery::{Next, OutcomeClass, RecipientState, Status, StatusEvent},
-    message::{ClientId, MessageId, RecipientIndex, UnknownOutcome},
+    email::{
+        delivery::{Next, OutcomeClass, RecipientState, Status, StatusEvent},
+        message::{ClientId, MessageId, RecipientIndex, UnknownOutcome},
+    },
     store::{
         EventBody, EventRetention, Member, RetentionJob, RetryOptions, StreamBounds, StreamPosition, StreamSelection,
         WebhookSelection,

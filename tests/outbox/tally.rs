@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use postrider::{delivery::Status, sandbox::postgres::Postgres, store::Outbox};
+use postrider::{app::sandbox::postgres::Postgres, email::delivery::Status, store::Outbox};
 use sqlx::Connection;
 
 use super::Draft;

@@ -2,12 +2,12 @@
 //! as the OpenAPI description has them.
 
 use postrider::{
-    config::KeyHash,
-    proto::DESCRIPTORS,
-    sandbox::{
+    app::sandbox::{
         AddressPattern,
         http::{Fault, HttpServer},
     },
+    config::KeyHash,
+    proto::DESCRIPTORS,
 };
 use tokio::process::Command;
 

@@ -3,7 +3,7 @@
 use std::{fs, path::Path};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use postrider::{config::KeyHash, sandbox::http::HttpServer};
+use postrider::{app::sandbox::http::HttpServer, config::KeyHash};
 use serde_json::json;
 use tokio::process::Command;
 

@@ -2,7 +2,7 @@
 
 use postrider::{
     config::Pooling,
-    message::{ClientId, MessageId},
+    email::message::{ClientId, MessageId},
     store::{Actor, AuditAction, AuditFilter, AuditSource},
 };
 

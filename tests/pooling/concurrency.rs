@@ -9,9 +9,11 @@ use std::{
 use futures_util::{FutureExt as _, future::join_all};
 use postrider::{
     config::Pooling,
-    delivery::{OutcomeClass, ProviderName, Status},
+    email::{
+        delivery::{OutcomeClass, ProviderName, Status},
+        message::{MessageId, RecipientIndex},
+    },
     intake::CommitQueue,
-    message::{MessageId, RecipientIndex},
     store::{
         AcceptResult, ClaimedMessage, HistoryKind, Lease, LeaseStatus, NewMessage, Notifier, Outbox, SettleResult,
     },

@@ -4,8 +4,10 @@ use std::{collections::BTreeSet, time::Duration};
 
 use postrider::{
     config::{self, Pooling, Retention},
-    delivery::{OutcomeClass, ProviderName},
-    message::RecipientIndex,
+    email::{
+        delivery::{OutcomeClass, ProviderName},
+        message::RecipientIndex,
+    },
     store::{LaneId, Outbox, RetentionJob, RetentionResult, SettleResult, Store},
 };
 

@@ -12,7 +12,7 @@ use std::{ops::Deref, time::Duration};
 
 use postrider::{
     config::Pooling,
-    delivery::ProviderName,
+    email::delivery::ProviderName,
     store::{ClaimRequest, ClaimedMessage, LaneClaim, LaneDue, Outbox},
 };
 use sqlx::PgConnection;

@@ -2,7 +2,7 @@
 
 use postrider::{
     config::{self, Pooling, Retention},
-    delivery::{OutcomeClass, Status},
+    email::delivery::{OutcomeClass, Status},
     store::{Outbox, RetentionJob, SettleResult, Store},
 };
 

@@ -3,11 +3,10 @@
 use std::{sync::Arc, time::Duration};
 
 use postrider::{
+    app::sandbox::http::{Fault, HttpOptions, HttpServer},
     config::{self, Pooling, Retention},
-    delivery::OutcomeClass,
-    message::MessageId,
+    email::{delivery::OutcomeClass, message::MessageId},
     proto::v1::Status,
-    sandbox::http::{Fault, HttpOptions, HttpServer},
     store::{RetentionJob, StatisticsWriter, Store, StoreError},
 };
 use secrecy::ExposeSecret;

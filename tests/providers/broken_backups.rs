@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, iter, net::SocketAddr, sync::Arc, time::Duration};
 
 use postrider::{
+    app::sandbox::http::{HttpOptions, HttpServer},
     proto::v1::{ProviderCondition, Status},
-    sandbox::http::{HttpOptions, HttpServer},
 };
 use tempfile::NamedTempFile;
 use tokio::net::TcpSocket;

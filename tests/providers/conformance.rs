@@ -7,8 +7,10 @@ mod rows;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use postrider::{
-    delivery::Outcome,
-    message::{Message, UnknownOutcome},
+    email::{
+        delivery::Outcome,
+        message::{Message, UnknownOutcome},
+    },
     provider::Provider,
 };
 use tokio::task::JoinSet;
@@ -118,7 +120,7 @@ async fn send(account: &dyn Provider, unknown_outcome: UnknownOutcome) -> Outcom
 
 /// One line for an outcome that is the same for all recipients.
 fn uniform(outcome: &Outcome) -> String {
-    let verdict = |(_, verdict): &(_, postrider::delivery::Verdict)| {
+    let verdict = |(_, verdict): &(_, postrider::email::delivery::Verdict)| {
         format!("{} {} {}", verdict.class.as_str(), verdict.scope.as_str(), verdict.code)
     };
     let mut verdicts: Vec<String> = outcome.verdicts.iter().map(verdict).collect();

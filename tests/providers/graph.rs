@@ -15,7 +15,7 @@ use base64::{
 use mail_parser::{Address, MessageParser};
 use postrider::{
     config::{self, ApiService, GraphAccount, OAuth},
-    message::mime,
+    email::message::mime,
 };
 use serde_json::{Value, json};
 

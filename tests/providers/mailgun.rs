@@ -3,7 +3,7 @@
 use mail_parser::{MessageParser, MimeHeaders};
 use postrider::{
     config::{ApiService, MailgunRegion},
-    message::{Message, mime},
+    email::message::{Message, mime},
 };
 use serde_json::{Value, json};
 

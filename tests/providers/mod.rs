@@ -28,8 +28,10 @@ use std::{sync::Arc, time::Duration};
 
 use postrider::{
     config::{self, ApiProvider, ApiService, ProviderKind},
-    delivery::{Outcome, ProviderSignal},
-    message::Message,
+    email::{
+        delivery::{Outcome, ProviderSignal},
+        message::Message,
+    },
     provider::{Provider, registry},
 };
 use serde_json::Value;

@@ -1,6 +1,6 @@
 //! Text that a provider could take for HTML or for a template stays text.
 
-use postrider::message::Requirement;
+use postrider::email::message::Requirement;
 use serde_json::{Value, json};
 
 use super::{Behaviour, HttpPeer, Way, brevo, build, send_request, sent, summary, to_one};

@@ -1,7 +1,7 @@
 //! The adapter for Postmark: its requests, and the outcomes of responses.
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::{config::ApiService, message::EmailHeader};
+use postrider::{config::ApiService, email::message::EmailHeader};
 use serde_json::{Value, json};
 
 use super::{

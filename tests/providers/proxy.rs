@@ -4,8 +4,10 @@ use std::{fs, sync::Arc, time::Duration};
 
 use postrider::{
     config::{self, OAuth, ProviderKind, SmtpTls},
-    delivery::{Outcome, OutcomeClass, ProviderSignal},
-    message::{Message, UnknownOutcome},
+    email::{
+        delivery::{Outcome, OutcomeClass, ProviderSignal},
+        message::{Message, UnknownOutcome},
+    },
     proto::v1::Status,
 };
 use serde_json::json;

@@ -5,8 +5,10 @@ use std::sync::{Arc, Mutex};
 
 use axum::{Router, body::Bytes, http::StatusCode};
 use postrider::{
-    delivery::ProviderSignal,
-    message::{EmailAddress, Mailbox},
+    email::{
+        delivery::ProviderSignal,
+        message::{EmailAddress, Mailbox},
+    },
     provider::Provider,
 };
 use proptest::{collection::vec, prelude::*, sample::select};

@@ -8,7 +8,7 @@ use std::process::Stdio;
 use base64::{Engine, prelude::BASE64_STANDARD};
 use postrider::{
     config::{ApiService, SesAccount},
-    message::{EmailHeader, Mailbox, Message},
+    email::message::{EmailHeader, Mailbox, Message},
 };
 use serde_json::{Value, json};
 use tokio::process::Command;

@@ -5,7 +5,7 @@ use std::{sync::atomic::Ordering, time::Duration};
 use base64::{Engine, prelude::BASE64_STANDARD};
 use postrider::{
     config::{ApiService, SesAccount},
-    message::mime,
+    email::message::mime,
     proto::v1::Status,
 };
 use serde_json::{Value, json};

@@ -1,6 +1,6 @@
 //! Checks the outcomes of responses, over real HTTP.
 
-use postrider::message::{Message, UnknownOutcome};
+use postrider::email::message::{Message, UnknownOutcome};
 
 use super::{Behaviour, HttpPeer, Subject, Way, all_recipients, build, response, send_request, summary, to_one};
 

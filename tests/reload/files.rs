@@ -3,11 +3,11 @@
 use std::{fs, os::unix::fs::symlink, path::Path};
 
 use postrider::{
-    proto::v1::Status,
-    sandbox::{
+    app::sandbox::{
         Inbox,
         smtp::{SmtpOptions, SmtpServer, SmtpTls},
     },
+    proto::v1::Status,
 };
 use rcgen::{KeyPair, PKCS_ED25519};
 

@@ -10,13 +10,13 @@ mod providers;
 use std::ops::Deref;
 
 use postrider::{
-    config::KeyHash,
-    proto::v1::{SendEmailRequest, Status, email_service_client::EmailServiceClient},
-    sandbox::{
+    app::sandbox::{
         Inbox,
         http::{HttpOptions, HttpServer},
         smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
     },
+    config::KeyHash,
+    proto::v1::{SendEmailRequest, Status, email_service_client::EmailServiceClient},
 };
 use secrecy::ExposeSecret as _;
 use serde_json::Value;

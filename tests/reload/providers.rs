@@ -1,8 +1,8 @@
 //! Providers, chains and routes.
 
 use postrider::{
+    app::sandbox::{Inbox, http::Fault},
     proto::v1::{ProviderMode, Status},
-    sandbox::{Inbox, http::Fault},
 };
 use secrecy::ExposeSecret as _;
 

@@ -2,11 +2,11 @@
 
 use futures_util::future::join_all;
 use postrider::{
+    app::sandbox::smtp::{SmtpOptions, SmtpServer},
     proto::v1::{
         DeliveryFilter, ListMessagesRequest, Mailbox, MessageFilter, Priority, ProviderMode, ResendMessageRequest,
         ResendMessagesRequest, ResendMessagesResponse, SendEmailRequest, SetLaneModeRequest, Status,
     },
-    sandbox::smtp::{SmtpOptions, SmtpServer},
 };
 use serde_json::Value;
 

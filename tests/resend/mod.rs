@@ -8,12 +8,12 @@ mod submitted;
 mod timing;
 
 use postrider::{
+    app::sandbox::smtp::{SmtpOptions, SmtpServer},
     config::KeyHash,
     proto::v1::{
         AddSuppressionRequest, Mailbox, ResendMessageRequest, ResendMessageResponse, SendEmailRequest, Status,
         operator_service_client::OperatorServiceClient,
     },
-    sandbox::smtp::{SmtpOptions, SmtpServer},
 };
 use tonic::{Request, transport::Channel};
 use tonic_types::StatusExt as _;

@@ -3,7 +3,7 @@
 use std::time::SystemTime;
 
 use postrider::{
-    delivery::DeliveryEventKind,
+    email::delivery::DeliveryEventKind,
     proto::v1::{MessageFilter, ProviderMode, ResendMessagesRequest, ResendMessagesResponse, SendEmailRequest, Status},
 };
 

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use postrider::{
+    app::sandbox::{Inbox, http::Fault},
     proto::v1::Status,
-    sandbox::{Inbox, http::Fault},
 };
 
 use super::{gateway, passed_over, taken_by};

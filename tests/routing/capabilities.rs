@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use postrider::{
+    app::sandbox::http::Fault,
     proto::v1::{SendEmailRequest, Status},
-    sandbox::http::Fault,
 };
 use tonic::Code;
 use tonic_types::StatusExt as _;

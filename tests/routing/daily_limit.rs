@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use postrider::{
-    delivery::ProviderName,
+    app::sandbox::http::Fault,
+    email::delivery::ProviderName,
     proto::v1::{
         Mailbox, Priority, ProviderCondition, SendEmailRequest, Status, TestAlertsRequest, TestProviderRequest,
         operator_service_client::OperatorServiceClient,
     },
-    sandbox::http::Fault,
 };
 use time::{OffsetDateTime, Time};
 

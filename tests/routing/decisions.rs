@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use postrider::{
+    app::sandbox::http::Fault,
     proto::v1::{Priority, SendEmailRequest, SetLaneModeRequest, Status},
-    sandbox::http::Fault,
 };
 use prost_types::Timestamp;
 use time::OffsetDateTime;

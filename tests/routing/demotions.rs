@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use postrider::{
-    delivery::{EventCause, ProviderName},
+    email::delivery::{EventCause, ProviderName},
     proto::v1::{
         self as pb, GetOverviewRequest, ProviderCondition, ProviderMode, Status,
         operator_service_client::OperatorServiceClient,
     },
-    provider_health::{Demotion, DemotionReason, DemotionScope},
+    provider::health::{Demotion, DemotionReason, DemotionScope},
 };
 
 use super::{gateway, passed_over, taken_by};

@@ -10,11 +10,11 @@ mod shares;
 mod unknown;
 
 use postrider::{
-    proto::v1::{GetStatusResponse, SkippedProvider},
-    sandbox::{
+    app::sandbox::{
         http::{Fault, HttpOptions, HttpServer},
         smtp::{SmtpOptions, SmtpServer},
     },
+    proto::v1::{GetStatusResponse, SkippedProvider},
 };
 
 /// A gateway with an inbox of its own.

@@ -4,11 +4,11 @@
 use std::{sync::Arc, time::Duration};
 
 use postrider::{
-    proto::v1::Status,
-    sandbox::{
+    app::sandbox::{
         http::Fault,
         smtp::{self, Stage},
     },
+    proto::v1::Status,
 };
 
 use super::{gateway, passed_over, relay, status};
@@ -95,7 +95,7 @@ async fn after_a_kill_only_the_provider_that_may_have_the_message_is_asked_again
         let killed = Process::start(&database, &setup).await;
         first.set_fault(Fault::Delay(Duration::from_secs(60))).unwrap();
         let id = killed.send(request).await;
-        let arrived = |inbox: &postrider::sandbox::Inbox| inbox.by_recipient(address).len() == 1;
+        let arrived = |inbox: &postrider::app::sandbox::Inbox| inbox.by_recipient(address).len() == 1;
         first.inbox().wait_until(arrived, PATIENCE).await.expect("it is taken");
         killed.kill().await;
         first.set_fault(Fault::None).unwrap();

@@ -2,7 +2,7 @@
 
 use std::{io, net::SocketAddr, time::Duration};
 
-use postrider::sandbox::{
+use postrider::app::sandbox::{
     AddressPattern,
     http::{Fault, HttpOptions, HttpServer},
 };

@@ -1,6 +1,6 @@
 //! The server of the inbox page, as curl sees it.
 
-use postrider::sandbox::{
+use postrider::app::sandbox::{
     Inbox,
     http::{Fault, HttpOptions, HttpServer},
     inbox_server::InboxServer,

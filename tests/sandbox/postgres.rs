@@ -7,7 +7,7 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use postrider::sandbox::{
+use postrider::app::sandbox::{
     SandboxError,
     postgres::{Mode, Postgres, PostgresOptions},
 };

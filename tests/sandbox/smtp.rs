@@ -2,7 +2,7 @@
 
 use std::{io, time::Duration};
 
-use postrider::sandbox::{
+use postrider::app::sandbox::{
     AddressPattern,
     smtp::{Fault, Reply, SmtpOptions, SmtpServer, Stage},
 };

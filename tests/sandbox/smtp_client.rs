@@ -10,7 +10,7 @@ use lettre::{
         client::{Certificate, Tls, TlsParameters},
     },
 };
-use postrider::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer, SmtpTls};
+use postrider::app::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer, SmtpTls};
 use tokio::{io::AsyncWriteExt, process::Command};
 
 use crate::support::installed::PYTHON;

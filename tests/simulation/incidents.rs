@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use postrider::{
-    delivery::EventCause::{Account, Authentication, Ip},
-    provider_health::Demotion,
+    email::delivery::EventCause::{Account, Authentication, Ip},
+    provider::health::Demotion,
 };
 
 use super::{

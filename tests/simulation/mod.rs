@@ -8,8 +8,8 @@ mod world;
 use std::time::Duration;
 
 use postrider::{
-    delivery::EventCause::{Account, Authentication, Ip},
-    provider_health::{Demotion, DemotionStrength},
+    email::delivery::EventCause::{Account, Authentication, Ip},
+    provider::health::{Demotion, DemotionStrength},
 };
 
 use self::{

@@ -10,8 +10,8 @@ use std::{
 
 use postrider::{
     config::Events,
-    delivery::{DeliveryEventKind, EventCause},
-    provider_health::demotion::{
+    email::delivery::{DeliveryEventKind, EventCause},
+    provider::health::demotion::{
         DecisionInput, DecisionState, Deferral, DeliveryHistory, Demotion, DemotionSettings, EmailFacts, MAX_EMAILS,
         MAX_REPORTS, ReportedEvent, SentEmail, decide,
     },

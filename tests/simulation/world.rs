@@ -4,8 +4,8 @@
 use std::{collections::VecDeque, mem, time::Duration};
 
 use postrider::{
-    chain::{BetterProvider, MessageTimes},
-    provider_health::{
+    dispatch::chain::{BetterProvider, MessageTimes},
+    provider::health::{
         DemotionStrength, UnavailableReason,
         demotion::{Demotion, DemotionSettings},
     },

@@ -5,10 +5,10 @@ use std::{sync::Arc, time::Duration};
 use base64::{Engine, prelude::BASE64_STANDARD};
 use futures_util::future::join_all;
 use postrider::{
+    app::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
     config::{SmtpProvider as Settings, SmtpTls},
-    delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
+    email::delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
     provider::Provider,
-    sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
 };
 use tokio::net::{TcpListener, TcpSocket};
 use tokio_rustls::TlsAcceptor;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use postrider::{
     config::SmtpProvider as Settings,
-    delivery::{OutcomeClass, ProviderSignal},
+    email::delivery::{OutcomeClass, ProviderSignal},
     provider::Provider,
 };
 use tokio::time::Instant;

@@ -5,7 +5,7 @@ use std::{os::unix::fs::PermissionsExt, path::PathBuf, sync::Arc};
 use base64::{Engine, prelude::BASE64_STANDARD};
 use postrider::{
     config::{SmtpAuth, SmtpProvider as Settings, SmtpTls},
-    delivery::{OutcomeClass, ProviderName, ProviderSignal},
+    email::delivery::{OutcomeClass, ProviderName, ProviderSignal},
     provider::{Provider, smtp::SmtpProvider},
 };
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};

@@ -1,10 +1,12 @@
 //! MIME emails: their form by the server's extensions, and their envelope.
 
 use postrider::{
-    delivery::OutcomeClass,
-    message::{
-        EmailAddress, Message,
-        Requirement::{Conversion, EightBitBody, SevenBit, Utf8Headers},
+    email::{
+        delivery::OutcomeClass,
+        message::{
+            EmailAddress, Message,
+            Requirement::{Conversion, EightBitBody, SevenBit, Utf8Headers},
+        },
     },
     provider::Provider as _,
 };

@@ -1,6 +1,6 @@
 //! Working servers with unusual behaviour: emails are sent through them all the same.
 
-use postrider::{delivery::OutcomeClass, provider::Provider};
+use postrider::{email::delivery::OutcomeClass, provider::Provider};
 
 use super::{
     impatient, message, message_to, provider, send, settings,

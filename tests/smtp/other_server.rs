@@ -2,8 +2,10 @@
 
 use postrider::{
     config::{SmtpAuth, SmtpProvider as Settings, SmtpTls},
-    delivery::{OutcomeClass, ProviderName},
-    message::mime,
+    email::{
+        delivery::{OutcomeClass, ProviderName},
+        message::mime,
+    },
     provider::{Provider, smtp::SmtpProvider},
 };
 use secrecy::SecretString;

@@ -1,7 +1,7 @@
 //! Pipelining: which commands are sent together, and which command each reply belongs to.
 
 use postrider::{
-    delivery::{OutcomeClass, ProviderSignal},
+    email::delivery::{OutcomeClass, ProviderSignal},
     provider::{Provider, smtp::SmtpProvider},
 };
 

@@ -10,7 +10,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use postrider::{delivery::OutcomeClass, provider::Provider};
+use postrider::{email::delivery::OutcomeClass, provider::Provider};
 use tokio::{
     io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
     net::{TcpListener, TcpStream},

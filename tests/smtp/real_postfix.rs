@@ -2,7 +2,7 @@
 
 use postrider::{
     config::{SmtpProvider as Settings, SmtpTls},
-    delivery::{OutcomeClass, ProviderSignal},
+    email::delivery::{OutcomeClass, ProviderSignal},
     provider::Provider,
 };
 

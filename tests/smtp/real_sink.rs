@@ -2,7 +2,7 @@
 
 use postrider::{
     config::SmtpProvider as Settings,
-    delivery::{
+    email::delivery::{
         OutcomeClass::{self, *},
         ProviderSignal,
     },

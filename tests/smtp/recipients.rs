@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use postrider::{
-    delivery::{OutcomeClass, ProviderSignal},
-    message::{EmailAddress, mime},
+    email::{
+        delivery::{OutcomeClass, ProviderSignal},
+        message::{EmailAddress, mime},
+    },
     provider::Provider,
 };
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use postrider::{
     config::SmtpProvider as Settings,
-    delivery::OutcomeClass,
+    email::delivery::OutcomeClass,
     provider::{Provider, smtp::SmtpProvider},
 };
 

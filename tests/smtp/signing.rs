@@ -5,8 +5,10 @@ use std::{collections::BTreeMap, path::Path, sync::Arc};
 use bytes::Bytes;
 use postrider::{
     config::{Dkim, SmtpProvider as Settings, SmtpTls},
-    delivery::{OutcomeClass, ProviderName},
-    message::{Attachment, EmailHeader, Mailbox, Requirement},
+    email::{
+        delivery::{OutcomeClass, ProviderName},
+        message::{Attachment, EmailHeader, Mailbox, Requirement},
+    },
     provider::{Provider, SendRequest, smtp::SmtpProvider},
 };
 

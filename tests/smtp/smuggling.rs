@@ -7,8 +7,7 @@ use std::{io, process::Command};
 use bytes::Bytes;
 use postrider::{
     config::{SmtpProvider as Settings, SmtpTls},
-    delivery::OutcomeClass,
-    message::Attachment,
+    email::{delivery::OutcomeClass, message::Attachment},
     provider::{Provider, SendRequest},
 };
 use tokio::{
@@ -81,7 +80,7 @@ fn in_attachment(request: &mut SendRequest, payload: String) {
     });
 }
 
-fn email(request: &mut SendRequest) -> &mut postrider::message::Email {
+fn email(request: &mut SendRequest) -> &mut postrider::email::message::Email {
     &mut std::sync::Arc::make_mut(&mut request.message).email
 }
 

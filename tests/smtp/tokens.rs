@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, iter, sync::Arc, time::Duration};
 use futures_util::future::join_all;
 use postrider::{
     config::{OAuth, SmtpAuth, SmtpProvider as Settings},
-    delivery::{Outcome, OutcomeClass, ProviderName, ProviderSignal},
+    email::delivery::{Outcome, OutcomeClass, ProviderName, ProviderSignal},
     proto::v1::Status,
     provider::{Provider, smtp::SmtpProvider},
 };

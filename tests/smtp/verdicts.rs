@@ -5,7 +5,7 @@
 
 use postrider::{
     config::SmtpProvider as Settings,
-    delivery::{
+    email::delivery::{
         Outcome,
         OutcomeClass::{self, *},
         OutcomeScope::{self, *},

@@ -3,16 +3,16 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use postrider::{
-    config::{Dispatch, IntakeSource, Reloadable, Retention, Settings},
-    dispatcher::{ExpressPath, ExpressReceiver},
-    intake::{Intake, IntakeRules},
-    message::{ClientId, MessageId},
-    proto::v1::{BatchGetStatusRequest, GetStatusRequest, Status, email_service_client::EmailServiceClient},
-    sandbox::{
+    app::sandbox::{
         Inbox,
         http::{HttpOptions, HttpServer},
     },
-    sql_intake::{Acceptor, SqlRequest},
+    config::{Dispatch, IntakeSource, Reloadable, Retention, Settings},
+    dispatch::dispatcher::{ExpressPath, ExpressReceiver},
+    email::message::{ClientId, MessageId},
+    intake::{Intake, IntakeRules},
+    proto::v1::{BatchGetStatusRequest, GetStatusRequest, Status, email_service_client::EmailServiceClient},
+    server::sql_intake::{Acceptor, SqlRequest},
     store::{Notifier, RetentionJob},
 };
 use serde_json::{Value, json};

@@ -3,10 +3,10 @@
 use std::{process::Stdio, sync::Arc};
 
 use postrider::{
+    app::sandbox::http::{HttpOptions, HttpServer},
     config::IntakeReader,
     proto::{DESCRIPTORS, v1::Status},
-    sandbox::http::{HttpOptions, HttpServer},
-    sql_intake,
+    server::sql_intake,
 };
 use prost::Message as _;
 use prost_types::FileDescriptorSet;

@@ -1,6 +1,6 @@
 //! A publication that is dropped and created again. Postgres before 18 cannot decode what was written in between.
 
-use postrider::{config::IntakeReader, sql_intake};
+use postrider::{config::IntakeReader, server::sql_intake};
 
 use crate::support::{
     caller::until,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use postrider::{
     config::{Client, Settings},
-    message::ClientId,
+    email::message::ClientId,
     proto::v1::{RecipientState, Status},
     store::{ContentPurge, StreamSelection},
 };

@@ -2,7 +2,7 @@
 
 use std::process::Stdio;
 
-use postrider::{config::IntakeReader, sql_intake};
+use postrider::{config::IntakeReader, server::sql_intake};
 use tokio::process::Command;
 
 use crate::support::{

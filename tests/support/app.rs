@@ -2,7 +2,7 @@
 
 use std::{ops::Deref, sync::Arc};
 
-use postrider::{app::App, delivery::ProviderName, provider_health::registry::ProviderRegistry};
+use postrider::{app::App, email::delivery::ProviderName, provider::health::registry::ProviderRegistry};
 use time::OffsetDateTime;
 
 use super::{caller::Caller, postgres::Database, setup::Setup};

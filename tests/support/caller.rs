@@ -3,7 +3,7 @@
 use std::{cell::Cell, time::Duration};
 
 use postrider::{
-    api::CLIENT_ID,
+    app::sandbox::Inbox,
     proto::v1::{
         CancelEmailRequest, CancelEmailResponse, Email, Event, GetMessageRequest, GetStatusRequest, GetStatusResponse,
         ListProvidersRequest, Mailbox, MessageIds, MessageSelection, OutcomeClass, Provider, ProviderMode,
@@ -12,7 +12,7 @@ use postrider::{
         message_selection::Selection, operator_service_client::OperatorServiceClient,
         send_email_batch_result::Result as Item,
     },
-    sandbox::Inbox,
+    server::api::CLIENT_ID,
 };
 use time::OffsetDateTime;
 use tokio::time::{Instant, sleep, timeout};

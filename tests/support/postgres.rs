@@ -20,8 +20,8 @@ use std::{
 };
 
 use postrider::{
+    app::sandbox::postgres::{Postgres, PostgresOptions},
     config,
-    sandbox::postgres::{Postgres, PostgresOptions},
     store::{Outbox, Store},
 };
 use secrecy::SecretString;

@@ -3,15 +3,16 @@
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use postrider::{
-    api::{Api, ApiContext, GrpcHealth, ServeError},
-    chain::Chains,
-    clients::ClientDirectory,
     config::{Reloadable, Settings},
+    dispatch::chain::Chains,
     intake::{Intake, IntakeRules},
     net::MemoryBudget,
-    operator::Operator,
-    provider_health::registry::ProviderRegistry,
-    status::StatusLookup,
+    operations::{operator::Operator, status::StatusLookup},
+    provider::health::registry::ProviderRegistry,
+    server::{
+        api::{Api, ApiContext, GrpcHealth, ServeError},
+        clients::ClientDirectory,
+    },
     store::{Notifier, Store},
 };
 use sqlx::{Postgres, Transaction};

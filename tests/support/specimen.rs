@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use postrider::{
-    message::{
+    email::message::{
         Attachment, ClientId, Email, EmailAddress, EmailHeader, Mailbox, Message, MessageId, Priority, RecipientIndex,
         TraceContext, UnknownOutcome,
     },

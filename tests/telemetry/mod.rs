@@ -27,8 +27,8 @@ use http::HeaderMap;
 use opentelemetry_proto::tonic::trace::v1::{span::SpanKind, status::StatusCode};
 use postrider::{
     config::{self, Web},
-    delivery::{OutcomeClass, ProviderName, Round, Skip, SkipEnd, Status},
-    telemetry::{self, OutboxGauges},
+    email::delivery::{OutcomeClass, ProviderName, Round, Skip, SkipEnd, Status},
+    monitoring::telemetry::{self, OutboxGauges},
 };
 use service::{
     CALLER, CommandOutput, METHOD, TRACE, accept, attempt, called_with_context, headers, hex, is_service, message, run,

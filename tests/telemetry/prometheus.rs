@@ -6,7 +6,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use postrider::problem::ProblemCode;
+use postrider::monitoring::problem::ProblemCode;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::{process::Child, time::Instant};

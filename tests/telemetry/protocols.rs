@@ -6,7 +6,7 @@ use http::HeaderMap;
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use postrider::{
     config::{self, Web},
-    telemetry,
+    monitoring::telemetry,
 };
 use prost::Message;
 

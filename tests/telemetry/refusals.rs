@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use postrider::{config::KeyHash, proto::v1::SendEmailRequest, sql_intake};
+use postrider::{config::KeyHash, proto::v1::SendEmailRequest, server::sql_intake};
 use serde_json::{Value, json};
 use uuid::Uuid;
 

@@ -5,9 +5,11 @@ use std::{env, sync::Arc, time::Duration};
 use http::{HeaderMap, HeaderValue};
 use postrider::{
     config,
-    delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
-    message::{ClientId, Email, EmailAddress, Mailbox, Message, RecipientIndex, TraceContext},
-    telemetry,
+    email::{
+        delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
+        message::{ClientId, Email, EmailAddress, Mailbox, Message, RecipientIndex, TraceContext},
+    },
+    monitoring::telemetry,
 };
 use time::OffsetDateTime;
 use tokio::process::Command;

@@ -19,15 +19,15 @@ use super::{
     output,
 };
 use crate::{
+    app::sandbox::{AddressPattern, DeliveryFault, http::Fault, smtp},
     config::{Telemetry, Web},
-    delivery::ProviderName,
+    email::delivery::ProviderName,
+    monitoring::telemetry,
     proto::v1::{
         self, GetStatusRequest, email_service_client::EmailServiceClient,
         operator_service_client::OperatorServiceClient,
     },
-    provider_health::{Demotion, DemotionReason},
-    sandbox::{AddressPattern, DeliveryFault, http::Fault, smtp},
-    telemetry,
+    provider::health::{Demotion, DemotionReason},
 };
 
 /// The domains of most recipients. The demo needs several unrelated ones: if emails were late at only a few domains,

@@ -6,10 +6,10 @@ use time::OffsetDateTime;
 use tokio::time::Instant;
 
 use crate::{
+    app::sandbox::Inbox,
     cli::dev::{BACKUP, PRIMARY, SPARE},
-    plural::counted,
+    primitives::plural::counted,
     proto::v1,
-    sandbox::Inbox,
 };
 
 /// The time since the start, and what happened then.

@@ -17,10 +17,12 @@ use secrecy::SecretString;
 
 use super::{CommandError, ExitStatus, output, serve::StopSignals};
 use crate::{
-    app::{App, StartError},
+    app::{
+        App, StartError,
+        sandbox::{events::random_secret, inbox_server::InboxServer},
+    },
     config::{self, Client, ClientScope, DevSettings, KeyHash, Settings},
-    sandbox::{events::random_secret, inbox_server::InboxServer},
-    telemetry::{self, log},
+    monitoring::telemetry::{self, log},
 };
 pub(super) use system::{BACKUP, LocalSystem, PRIMARY, SPARE};
 use welcome::Welcome;

@@ -6,21 +6,22 @@ use url::Url;
 
 use super::{CommandError, Dev, example_client};
 use crate::{
-    app::{self, App},
+    app::{
+        self, App,
+        sandbox::{
+            Inbox, SandboxError,
+            events::{EventEndpoint, random_secret},
+            http::{HttpOptions, HttpServer},
+            inbox::InboxLimits,
+            postgres::{Mode, Postgres, PostgresOptions},
+            smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
+        },
+    },
     config::{
         Breaker, DEFAULT_CHAIN, HttpProvider, IntakeSource, Provider, ProviderEvents, ProviderKind, Settings,
         SmtpProvider, SmtpTls,
     },
-    sandbox::{
-        Inbox, SandboxError,
-        events::{EventEndpoint, random_secret},
-        http::{HttpOptions, HttpServer},
-        inbox::InboxLimits,
-        postgres::{Mode, Postgres, PostgresOptions},
-        smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
-    },
-    sql_intake,
-    web::on_this_machine,
+    server::{sql_intake, web::on_this_machine},
 };
 
 /// The first provider of the chain, over HTTP.

@@ -10,7 +10,7 @@ use url::{Position, Url};
 use super::{BACKUP, LocalSystem, OPERATOR, PRIMARY, example_client, system::DATABASE};
 use crate::{
     config::{Policy, Server, Settings, Webhook, dev_key, is_loopback},
-    web::on_this_machine,
+    server::web::on_this_machine,
 };
 
 pub(super) struct Welcome<'a> {

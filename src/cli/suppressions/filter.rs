@@ -12,9 +12,9 @@ use crate::{
         input_files::{parse_timestamp, read_file},
     },
     config::is_client_name,
-    delivery::SuppressionReason,
+    email::delivery::SuppressionReason,
+    operations::suppression_csv::import_id,
     proto::v1,
-    suppression_csv::import_id,
 };
 
 /// Filters. An entry has to match all that are given.

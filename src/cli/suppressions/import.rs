@@ -18,11 +18,10 @@ use crate::{
         input_files::read_file,
         output::{self, Format, table},
     },
-    delivery::SuppressionEntry,
-    message::ClientId,
-    plural::counted,
+    email::{delivery::SuppressionEntry, message::ClientId},
+    operations::suppression_csv::{CsvParts, DateOrder, Import, ImportOptions, import_id},
+    primitives::plural::counted,
     proto::v1,
-    suppression_csv::{CsvParts, DateOrder, Import, ImportOptions, import_id},
 };
 
 #[derive(Debug, Args)]

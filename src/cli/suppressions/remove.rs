@@ -20,9 +20,9 @@ use crate::{
         output::{self, Format},
         status::{enum_name, or_null},
     },
-    plural::counted,
+    operations::suppression_csv::{NamedEntry, import_id, named_entries},
+    primitives::plural::counted,
     proto::v1::{self, RemoveSuppressionsRequest},
-    suppression_csv::{NamedEntry, import_id, named_entries},
 };
 
 /// The maximum number of addresses per call.

@@ -7,7 +7,7 @@ use std::{
 };
 
 use super::value::{Value, ValueOrigin};
-use crate::plural::counted;
+use crate::primitives::plural::counted;
 
 pub(crate) const EXPECTED_DOMAIN_PATTERN: &str =
     "expected a domain such as \"example.com\", or \"*.example.com\" for all its subdomains; in ASCII (xn--…)";

@@ -9,7 +9,7 @@ use std::{
 };
 
 use super::source::read_inline;
-use crate::{config::pem::is_pem, plural};
+use crate::{config::pem::is_pem, primitives::plural};
 
 // Units for the bounds of settings.
 pub(crate) const SECOND: Duration = Duration::from_secs(1);

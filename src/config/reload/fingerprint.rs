@@ -11,7 +11,7 @@ use crate::{
         Settings,
         reader::{Section, Value, ValueRule, Visitor},
     },
-    sha256,
+    primitives::sha256,
 };
 
 /// A hash of each setting, by its path. If a reloadable setting names a file, its hash covers the file's content too.

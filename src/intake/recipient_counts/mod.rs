@@ -20,9 +20,9 @@ use tokio::{sync::Notify, time::Instant};
 
 use self::table::RecipientTable;
 use crate::{
-    message::{ClientId, Email, MessageId},
-    plural::counted,
-    problem::{Problem, ProblemCode, ProblemSubject, Severity},
+    email::message::{ClientId, Email, MessageId},
+    monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity},
+    primitives::plural::counted,
 };
 
 /// This many refusals for one address within its one-hour window are reported as a problem.

@@ -2,7 +2,7 @@ use futures_util::FutureExt as _;
 use tokio::time::advance;
 
 use super::*;
-use crate::message::{EmailAddress, Mailbox};
+use crate::email::message::{EmailAddress, Mailbox};
 
 const MINUTE: Duration = Duration::from_secs(60);
 const PROBLEM_LIFETIME: Duration = Duration::from_secs(600);

@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 
 use crate::{
     config::ProviderEvents,
-    delivery::BounceReason,
+    email::delivery::BounceReason,
     provider::{
         events::{
             EventBatch, EventRefusal, EventRequest, EventSource,

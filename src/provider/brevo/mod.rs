@@ -20,9 +20,11 @@ use super::{
 };
 use crate::{
     config::ApiProvider,
-    delivery::{HealthCause, OutcomeClass},
-    message::{Attachment, Email, EmailAddress, Mailbox, Message},
-    outbound::{ApiResponse, Request, SettingsError, api_key, body::JsonAttachments, secret_header},
+    email::{
+        delivery::{HealthCause, OutcomeClass},
+        message::{Attachment, Email, EmailAddress, Mailbox, Message},
+    },
+    net::outbound::{ApiResponse, Request, SettingsError, api_key, body::JsonAttachments, secret_header},
 };
 
 /// How long Brevo remembers an idempotency key.

@@ -3,7 +3,7 @@
 use time::OffsetDateTime;
 
 use super::{Capabilities, Encoding};
-use crate::message::{ClientId, Email, Message, RecipientIndex, mime};
+use crate::email::message::{ClientId, Email, Message, RecipientIndex, mime};
 
 /// The largest factor by which encoding can grow a text: JSON writes a control character as `\u0001`.
 const MAX_TEXT_GROWTH: usize = 6;

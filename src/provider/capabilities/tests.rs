@@ -1,7 +1,7 @@
 use bytes::Bytes;
 
 use super::{MissingCapability::*, OtherRecipients::*, *};
-use crate::message::{Attachment, EmailAddress, EmailHeader, Mailbox};
+use crate::email::message::{Attachment, EmailAddress, EmailHeader, Mailbox};
 
 fn restricted() -> Capabilities {
     Capabilities {

@@ -10,8 +10,8 @@ use super::{
 };
 use crate::{
     config::{ProviderEvents, WebhookSecret},
-    outbound::SettingsError,
-    sha256,
+    net::outbound::SettingsError,
+    primitives::sha256,
 };
 
 /// The largest difference between a signature's timestamp and our clock, for senders that sign each retry again.

@@ -9,7 +9,7 @@ use super::{
     bounce_reason::{self, cause::cause_of_reply},
     reply_text::{SmtpStatus, addresses},
 };
-use crate::{
+use crate::email::{
     delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent},
     message::{EmailAddress, MessageId},
 };

@@ -23,11 +23,13 @@ use self::{
 };
 use super::reply_text::{RefusedStep, SmtpStatus, beginning, quoted_reply, without_introduction, words};
 use crate::{
-    delivery::{
-        Bounce,
-        BounceReason::{self, Blocked, Content, MailboxFull, NoSuchAddress, Other},
+    email::{
+        delivery::{
+            Bounce,
+            BounceReason::{self, Blocked, Content, MailboxFull, NoSuchAddress, Other},
+        },
+        message::EmailAddress,
     },
-    message::EmailAddress,
     provider::smtp::{
         refusal_reason::{RefusalReason, contains_phrase},
         reply::Reply,

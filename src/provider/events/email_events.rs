@@ -15,8 +15,10 @@ use super::{
     report_email::{Fields, MAX_RECIPIENTS, ReportEmail},
 };
 use crate::{
-    delivery::{Bounce, BounceReason},
-    message::{EmailAddress, MessageId},
+    email::{
+        delivery::{Bounce, BounceReason},
+        message::{EmailAddress, MessageId},
+    },
     provider::smtp::refusal_reason::contains_phrase,
 };
 

@@ -11,7 +11,7 @@ use url::Url;
 use super::report_email::{EMAIL_TYPE, MAX_EMAIL_BYTES};
 use crate::{
     config::{Pem, WebhookSecret},
-    outbound::{
+    net::outbound::{
         Client, ClientOptions, Request, SettingsError,
         body::{Piece, RequestBody},
     },

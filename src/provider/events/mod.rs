@@ -18,7 +18,7 @@ use http::{HeaderMap, StatusCode};
 use serde::Deserialize;
 use time::OffsetDateTime;
 
-use crate::delivery::ProviderName;
+use crate::email::delivery::ProviderName;
 pub(crate) use batch::EventBatch;
 pub(crate) use bounce_reason::{bounce_of_reply, contradicts_unknown_address, is_unknown_address};
 pub(crate) use forward::BounceForwarder;

@@ -3,7 +3,7 @@
 
 use memchr::memmem;
 
-use crate::message::EmailAddress;
+use crate::email::message::EmailAddress;
 
 /// How many bytes of a reply are examined.
 const MAX_REPLY_BYTES: usize = 2000;

@@ -11,14 +11,16 @@ use time::OffsetDateTime;
 
 use super::response::GatewayResponse;
 use crate::{
-    delivery::{ProviderSignal, StepResult},
-    message::MessageId,
-    outbound::{
+    email::{
+        delivery::{ProviderSignal, StepResult},
+        message::MessageId,
+    },
+    net::outbound::{
         ApiResponse, Request,
         body::{Piece, RequestBody},
     },
+    primitives::rfc3339,
     provider::{check::CheckFinding, http_api::fields},
-    rfc3339,
 };
 
 /// A reserved domain (RFC 2606).

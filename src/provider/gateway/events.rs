@@ -7,9 +7,11 @@ use serde_json::{Value, value::RawValue};
 
 use crate::{
     config::ProviderEvents,
-    delivery::{Bounce, BounceReason, DeliveryEventKind},
-    message::MessageId,
-    outbound::SettingsError,
+    email::{
+        delivery::{Bounce, BounceReason, DeliveryEventKind},
+        message::MessageId,
+    },
+    net::outbound::SettingsError,
     provider::events::{
         EventBatch, EventRefusal, EventRequest, EventSource,
         authentication::StandardWebhooks,

@@ -18,9 +18,11 @@ use super::{
 };
 use crate::{
     config,
-    delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, Verdict},
-    message::{RecipientIndex, address_key},
-    outbound::{ApiResponse, ClientOptions, Request, SettingsError, authorization_header, parse_url},
+    email::{
+        delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, Verdict},
+        message::{RecipientIndex, address_key},
+    },
+    net::outbound::{ApiResponse, ClientOptions, Request, SettingsError, authorization_header, parse_url},
 };
 use response::{GatewayError, GatewayResponse, RecipientResult};
 

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde::{Serialize, ser::Error as _};
 
 use crate::{
-    message::{Attachment, EmailHeader, Mailbox, Message, RecipientIndex, mime},
-    outbound::body::{JsonAttachments, RequestBody},
-    rfc3339,
+    email::message::{Attachment, EmailHeader, Mailbox, Message, RecipientIndex, mime},
+    net::outbound::body::{JsonAttachments, RequestBody},
+    primitives::rfc3339,
 };
 
 #[derive(Serialize)]

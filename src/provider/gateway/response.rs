@@ -6,8 +6,8 @@
 use serde_json::Value;
 
 use crate::{
-    delivery::OutcomeClass,
-    outbound::response::json_object,
+    email::delivery::OutcomeClass,
+    net::outbound::response::json_object,
     provider::http_api::fields::{plain_code, provider_id},
 };
 

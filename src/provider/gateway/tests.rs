@@ -1,5 +1,5 @@
 use super::*;
-use crate::{delivery::ProviderSignal, message::UnknownOutcome};
+use crate::email::{delivery::ProviderSignal, message::UnknownOutcome};
 
 const ADDRESSES: [&str; 3] = ["anna@example.com", "boris@example.com", "vera@example.com"];
 

@@ -26,13 +26,17 @@ use super::{
 };
 use crate::{
     config::{ApiProvider, GraphAccount, OAuth},
-    credentials::{CredentialCache, CredentialError, oauth::TokenServer},
-    delivery::{OutcomeClass, ProviderName},
-    message::mime,
-    outbound::{
-        ApiResponse, Request, SettingsError, authorization_header,
-        body::{Piece, RequestBody},
-        parse_url,
+    email::{
+        delivery::{OutcomeClass, ProviderName},
+        message::mime,
+    },
+    net::{
+        credentials::{CredentialCache, CredentialError, oauth::TokenServer},
+        outbound::{
+            ApiResponse, Request, SettingsError, authorization_header,
+            body::{Piece, RequestBody},
+            parse_url,
+        },
     },
 };
 

@@ -4,8 +4,8 @@
 //! A problem with one sender's mailbox does not count against the provider, so other senders can continue.
 
 use crate::{
-    delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal},
-    outbound::ApiResponse,
+    email::delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal},
+    net::outbound::ApiResponse,
     provider::{
         check::CheckFinding,
         http_api::{Classification, RequestContext, classify, fields},

@@ -85,7 +85,7 @@ fn mentions(context: &RequestContext<'_>, text: &str, phrases: &[&str]) -> bool 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::message::UnknownOutcome;
+    use crate::email::message::UnknownOutcome;
 
     #[test]
     fn refusals_about_our_account_are_distinguished_from_those_about_a_message() {

@@ -6,9 +6,11 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{Api, HttpApiProvider, RequestContext};
 use crate::{
-    delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
-    message::RecipientIndex,
-    outbound::{ApiResponse, Request, RequestFailure, body::BodyProgress},
+    email::{
+        delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
+        message::RecipientIndex,
+    },
+    net::outbound::{ApiResponse, Request, RequestFailure, body::BodyProgress},
     provider::check::{CHECK_TIMEOUT, CheckFinding, reply_line, without_secrets},
 };
 

@@ -12,9 +12,11 @@ use super::{
     request_context::{List, RequestContext},
 };
 use crate::{
-    delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
-    message::{RecipientIndex, UnknownOutcome},
-    outbound::ApiResponse,
+    email::{
+        delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
+        message::{RecipientIndex, UnknownOutcome},
+    },
+    net::outbound::ApiResponse,
 };
 
 /// The meaning of a response for the message as a whole and for individual recipients.

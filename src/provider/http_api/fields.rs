@@ -3,7 +3,7 @@
 use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
 use serde_json::{Map, Value};
 
-use crate::message::{Email, Mailbox, Message, mime, quoted};
+use crate::email::message::{Email, Mailbox, Message, mime, quoted};
 
 /// Headers for a JSON request and a JSON response.
 pub(in crate::provider) fn json_headers(credentials: Option<(HeaderName, HeaderValue)>) -> HeaderMap {
@@ -144,7 +144,7 @@ fn text_or_number(value: &Value) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::message::EmailAddress;
+    use crate::email::message::EmailAddress;
 
     #[test]
     fn display_names_are_quoted_and_escaped() {

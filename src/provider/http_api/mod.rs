@@ -30,13 +30,17 @@ use super::{
 };
 use crate::{
     config::ApiProvider,
-    credentials::CredentialError,
-    delivery::{Check, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
-    message::{EmailAddress, RecipientIndex, Repair},
-    outbound::{
-        ApiResponse, Client, ClientOptions, Request, RequestFailure, SettingsError, append_path,
-        body::{BodyProgress, RequestBody},
-        parse_url,
+    email::{
+        delivery::{Check, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
+        message::{EmailAddress, RecipientIndex, Repair},
+    },
+    net::{
+        credentials::CredentialError,
+        outbound::{
+            ApiResponse, Client, ClientOptions, Request, RequestFailure, SettingsError, append_path,
+            body::{BodyProgress, RequestBody},
+            parse_url,
+        },
     },
 };
 
@@ -159,8 +163,8 @@ impl From<serde_json::Error> for UnsupportedMessage {
     }
 }
 
-impl From<crate::message::mime::MimeError> for UnsupportedMessage {
-    fn from(error: crate::message::mime::MimeError) -> Self {
+impl From<crate::email::message::mime::MimeError> for UnsupportedMessage {
+    fn from(error: crate::email::message::mime::MimeError) -> Self {
         Self::new("encoding", error.to_string())
     }
 }

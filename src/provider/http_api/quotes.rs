@@ -4,8 +4,8 @@ use serde_json::Value;
 
 use super::{Api, RequestContext};
 use crate::{
-    delivery::{HealthCause, Outcome},
-    outbound::ApiResponse,
+    email::delivery::{HealthCause, Outcome},
+    net::outbound::ApiResponse,
     provider::wording::{Blame, receiver_reply, with_address_parts, without_quotes},
 };
 

@@ -7,8 +7,8 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{ApiEndpoint, HttpApiProvider};
 use crate::{
-    message::EmailAddress,
-    outbound::{ApiResponse, Request, RequestFailure},
+    email::message::EmailAddress,
+    net::outbound::{ApiResponse, Request, RequestFailure},
 };
 
 /// The characters to percent-encode: all except the unreserved ones (RFC 3986, section 2.3). Some servers read a "+" in

@@ -4,8 +4,8 @@ use uuid::Uuid;
 
 use super::fields;
 use crate::{
-    message::{Email, Mailbox, Message, RecipientIndex, UnknownOutcome},
-    sha256,
+    email::message::{Email, Mailbox, Message, RecipientIndex, UnknownOutcome},
+    primitives::sha256,
 };
 
 /// The details of a request that are needed to classify its response.

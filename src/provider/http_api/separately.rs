@@ -3,7 +3,7 @@
 
 use super::HttpApiProvider;
 use crate::{
-    delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
+    email::delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
     provider::SendRequest,
 };
 

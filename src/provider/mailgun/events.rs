@@ -17,7 +17,7 @@ use serde_json::{Number, Value, value::RawValue};
 
 use crate::{
     config::ProviderEvents,
-    delivery::BounceReason,
+    email::delivery::BounceReason,
     provider::{
         events::{
             EventBatch, EventRefusal, EventRequest, EventSource,

@@ -23,9 +23,11 @@ use super::{
 };
 use crate::{
     config::{ApiProvider, MailgunRegion},
-    delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, SenderDomains, StepResult},
-    message::{EmailAddress, Requirement},
-    outbound::{ApiResponse, Request, SettingsError, api_key, authorization_header, body::MultipartForm},
+    email::{
+        delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, SenderDomains, StepResult},
+        message::{EmailAddress, Requirement},
+    },
+    net::outbound::{ApiResponse, Request, SettingsError, api_key, authorization_header, body::MultipartForm},
 };
 
 /// The `url` of the settings has a wrong path.

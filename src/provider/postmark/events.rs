@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use crate::{
     config::ProviderEvents,
-    delivery::{BounceReason, EventCause},
+    email::delivery::{BounceReason, EventCause},
     provider::events::{
         EventBatch, EventRefusal, EventRequest, EventSource,
         authentication::Passwords,

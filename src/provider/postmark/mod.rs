@@ -16,9 +16,11 @@ use super::{
 };
 use crate::{
     config::ApiProvider,
-    delivery::{HealthCause, OutcomeClass},
-    message::{Attachment, EmailAddress, Message, mime},
-    outbound::{
+    email::{
+        delivery::{HealthCause, OutcomeClass},
+        message::{Attachment, EmailAddress, Message, mime},
+    },
+    net::outbound::{
         ApiResponse, Request, SettingsError, api_key,
         body::{JsonAttachments, Piece, RequestBody},
         secret_header,

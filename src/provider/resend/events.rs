@@ -10,8 +10,8 @@ use serde_json::Value;
 use super::HAS_CC_OR_BCC;
 use crate::{
     config::ProviderEvents,
-    delivery::BounceReason,
-    outbound::SettingsError,
+    email::delivery::BounceReason,
+    net::outbound::SettingsError,
     provider::{
         events::{
             EventBatch, EventRefusal, EventRequest, EventSource,

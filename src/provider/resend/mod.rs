@@ -17,9 +17,11 @@ use super::{
 };
 use crate::{
     config::ApiProvider,
-    delivery::{HealthCause, OutcomeClass, SenderDomains},
-    message::{Attachment, EmailAddress, Mailbox},
-    outbound::{ApiResponse, Request, SettingsError, api_key, authorization_header, body::JsonAttachments},
+    email::{
+        delivery::{HealthCause, OutcomeClass, SenderDomains},
+        message::{Attachment, EmailAddress, Mailbox},
+    },
+    net::outbound::{ApiResponse, Request, SettingsError, api_key, authorization_header, body::JsonAttachments},
 };
 
 /// How long Resend remembers an idempotency key (<https://resend.com/docs/dashboard/emails/idempotency-keys>).

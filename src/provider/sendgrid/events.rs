@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 
 use crate::{
     config::ProviderEvents,
-    delivery::{Bounce, BounceReason},
+    email::delivery::{Bounce, BounceReason},
     provider::events::{
         EventBatch, EventRefusal, EventRequest, EventSource,
         authentication::{WRONG_SIGNATURE, verify_signature_age},

@@ -18,9 +18,11 @@ use super::{
 };
 use crate::{
     config::{ApiProvider, SendgridRegion},
-    delivery::{HealthCause, OutcomeClass, StepResult},
-    message::{Attachment, EmailAddress, Mailbox, MediaType, RecipientIndex, mime},
-    outbound::{ApiResponse, Request, SettingsError, api_key, authorization_header, body::JsonAttachments},
+    email::{
+        delivery::{HealthCause, OutcomeClass, StepResult},
+        message::{Attachment, EmailAddress, Mailbox, MediaType, RecipientIndex, mime},
+    },
+    net::outbound::{ApiResponse, Request, SettingsError, api_key, authorization_header, body::JsonAttachments},
 };
 
 pub(super) struct Sendgrid(ApiEndpoint);

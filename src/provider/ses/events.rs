@@ -9,8 +9,8 @@ use serde::Deserialize;
 use super::sns::SnsEndpoint;
 use crate::{
     config::{ApiProvider, ProviderEvents},
-    delivery::{Bounce, BounceReason, EventCause},
-    outbound::SettingsError,
+    email::delivery::{Bounce, BounceReason, EventCause},
+    net::outbound::SettingsError,
     provider::events::{
         EventBatch, EventRefusal, EventRequest, EventSource,
         batch::{CauseSource, RawEvent, RawEventKind, parse_rfc3339, permanent, temporary},

@@ -29,13 +29,17 @@ use super::{
 };
 use crate::{
     config::{ApiProvider, SesAccount},
-    credentials::{
-        AwsKeys, CredentialError,
-        aws_endpoint::{AwsService, environment},
+    email::{
+        delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderName, StepResult},
+        message::{EmailAddress, RecipientIndex, Requirement},
     },
-    delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderName, StepResult},
-    message::{EmailAddress, RecipientIndex, Requirement},
-    outbound::{ApiResponse, Request, SettingsError, body::JsonAttachments, parse_url, proxy::require_https},
+    net::{
+        credentials::{
+            AwsKeys, CredentialError,
+            aws_endpoint::{AwsService, environment},
+        },
+        outbound::{ApiResponse, Request, SettingsError, body::JsonAttachments, parse_url, proxy::require_https},
+    },
 };
 
 /// The AWS error types that mean that our credentials are unknown or not authorized.

@@ -24,14 +24,14 @@ use webpki::EndEntityCert;
 
 use crate::{
     config::{ApiProvider, ProviderEvents},
-    outbound::{ApiResponse, Client, Request, SettingsError},
+    monitoring::telemetry::log,
+    net::outbound::{ApiResponse, Client, Request, SettingsError},
     provider::events::{
         EventRefusal::{self, Unauthenticated, Unavailable},
         EventRequest,
         authentication::{WRONG_SIGNATURE, verify_signature_age},
         batch::parse_rfc3339,
     },
-    telemetry::log,
 };
 
 /// The timeout of a request to SNS. SNS itself waits 15 s for our answer.

@@ -10,8 +10,8 @@ use super::{
     stream::StageTimeouts,
 };
 use crate::{
-    credentials::CredentialError,
-    delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
+    email::delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
+    net::credentials::CredentialError,
     provider::check::{CHECK_TIMEOUT, CheckFinding, reply_line},
 };
 

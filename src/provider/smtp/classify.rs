@@ -11,7 +11,7 @@ use super::{
     reply::{ADDRESS_SUBJECT, Reply},
 };
 use crate::{
-    delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
+    email::delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
     provider::{
         ses::identity::RefusedIdentity,
         wording::{Blame, receiver_reply, with_address_parts, without_quotes},

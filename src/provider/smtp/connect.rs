@@ -17,9 +17,11 @@ use super::{
 };
 use crate::{
     config::{self, SmtpAuth, SmtpTls},
-    credentials::{CredentialCache, oauth::TokenServer},
-    delivery::ProviderName,
-    outbound::{ClientOptions, SettingsError, tls},
+    email::delivery::ProviderName,
+    net::{
+        credentials::{CredentialCache, oauth::TokenServer},
+        outbound::{ClientOptions, SettingsError, tls},
+    },
     provider::{LoginGate, login_gate::LoginAttempt},
 };
 

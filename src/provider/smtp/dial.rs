@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     config,
-    outbound::{
+    net::outbound::{
         SettingsError,
         proxy::{Proxy, ProxyFailure},
         tls,

@@ -14,9 +14,9 @@ use time::OffsetDateTime;
 
 use crate::{
     config,
-    message::{EmailAddress, header_section},
-    outbound::{SettingsError, tls::bad_pem},
-    sha256,
+    email::message::{EmailAddress, header_section},
+    net::outbound::{SettingsError, tls::bad_pem},
+    primitives::sha256,
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

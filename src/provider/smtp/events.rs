@@ -10,9 +10,8 @@ use futures_util::future::BoxFuture;
 use super::verp::{ReturnPath, Verp};
 use crate::{
     config::ProviderEvents,
-    delivery::IncomingEvent,
-    message::MessageId,
-    outbound::SettingsError,
+    email::{delivery::IncomingEvent, message::MessageId},
+    net::outbound::SettingsError,
     provider::{
         events::{
             EventBatch, EventRefusal, EventRequest, EventSource,

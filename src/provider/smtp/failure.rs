@@ -5,7 +5,8 @@ use std::io;
 
 use super::reply::Reply;
 use crate::{
-    credentials::CredentialError, delivery::HealthCause, message::ConversionError, outbound::proxy::ProxyFailure,
+    email::{delivery::HealthCause, message::ConversionError},
+    net::{credentials::CredentialError, outbound::proxy::ProxyFailure},
 };
 
 /// The stages of a session, in order.

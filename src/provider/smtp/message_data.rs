@@ -12,7 +12,7 @@ use super::{
     failure::{LocalRefusal, SmtpFailure},
 };
 use crate::{
-    message::{EmailAddress, Message, RecipientIndex, Repairs, Requirement},
+    email::message::{EmailAddress, Message, RecipientIndex, Repairs, Requirement},
     provider::{SendRequest, http_api::fields, ses::identity::RefusedIdentity, wording::without_quotes},
 };
 
@@ -162,7 +162,7 @@ mod tests {
     use time::OffsetDateTime;
 
     use super::*;
-    use crate::message::{ClientId, Email, Mailbox};
+    use crate::email::message::{ClientId, Email, Mailbox};
 
     fn data_of(content: &[u8]) -> Result<MessageData, LocalRefusal> {
         let mailbox = |address| Mailbox { name: None, address: EmailAddress::parse(address).expect("an address") };

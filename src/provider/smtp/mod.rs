@@ -51,10 +51,12 @@ use super::{
 };
 use crate::{
     config,
-    delivery::{Check, Outcome, ProviderName, ProviderSignal},
-    message::{RecipientIndex, Requirement},
-    outbound::SettingsError,
-    telemetry::log,
+    email::{
+        delivery::{Check, Outcome, ProviderName, ProviderSignal},
+        message::{RecipientIndex, Requirement},
+    },
+    monitoring::telemetry::log,
+    net::outbound::SettingsError,
 };
 
 /// An account at an SMTP server.

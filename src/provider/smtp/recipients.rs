@@ -9,7 +9,7 @@ use super::{
     reply::Reply,
     session::Extensions,
 };
-use crate::{
+use crate::email::{
     delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderSignal},
     message::RecipientIndex,
 };

@@ -8,7 +8,7 @@ mod rules;
 
 use self::rules::{ACCOUNT_MAY_NOT_SEND, KNOWN_NAMES, POSTFIX_PREFIXES, RULES, Rule};
 use super::reply::{Reply, SYSTEM_SUBJECT};
-use crate::{delivery::HealthCause, provider::wording::contains_words};
+use crate::{email::delivery::HealthCause, provider::wording::contains_words};
 
 /// The reason of a refusal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

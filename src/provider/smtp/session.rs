@@ -17,7 +17,7 @@ use super::{
     reply::Reply,
     stream::{ClientStream, StageTimeouts},
 };
-use crate::{config::SmtpAuth, message::Requirement, telemetry};
+use crate::{config::SmtpAuth, email::message::Requirement, monitoring::telemetry};
 
 /// How long to wait for the reply to QUIT.
 pub(super) const QUIT_TIMEOUT: Duration = Duration::from_secs(2);

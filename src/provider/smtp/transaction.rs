@@ -23,7 +23,7 @@ use super::{
     session::ClientSession,
     stream::StageTimeouts,
 };
-use crate::message::RecipientIndex;
+use crate::email::message::RecipientIndex;
 
 /// How many bytes of the content are written at a time, with a separate timeout for each block.
 const BLOCK_BYTES: usize = 64 * 1024;

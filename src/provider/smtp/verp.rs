@@ -11,7 +11,7 @@ use subtle::ConstantTimeEq as _;
 
 use crate::{
     config::ProviderEvents,
-    message::{EmailAddress, Message, MessageId},
+    email::message::{EmailAddress, Message, MessageId},
     provider::events::authentication::hmac_keys,
 };
 

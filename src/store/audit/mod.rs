@@ -9,7 +9,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{Database, StoreError, database::BY_INDEX, error::interval};
-use crate::{
+use crate::email::{
     delivery::named_enum,
     message::{ClientId, EmailAddress, MessageId},
 };

@@ -3,7 +3,7 @@
 use super::{AuditKey, AuditLog};
 use crate::{
     config,
-    message::EmailAddress,
+    email::message::EmailAddress,
     store::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, day::Day},
 };
 

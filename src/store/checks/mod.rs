@@ -12,8 +12,8 @@ use uuid::Uuid;
 use super::{Database, StoreError};
 use crate::{
     config::AccountFingerprint,
-    delivery::{Check, HealthCause, ProviderName, StepResult},
-    provider_health::{DailyUsage, Evidence, Failure, FailureKind, with_cause},
+    email::delivery::{Check, HealthCause, ProviderName, StepResult},
+    provider::health::{DailyUsage, Evidence, Failure, FailureKind, with_cause},
 };
 
 /// The records of checks and test emails.

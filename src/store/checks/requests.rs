@@ -8,10 +8,12 @@ use uuid::Uuid;
 
 use super::CheckStore;
 use crate::{
-    delivery::{
-        CheckStep, NoticeEmail, ProviderName, ProviderRequest, StepResult, TestAddresses, TestEmail, TestEmailKind,
+    email::{
+        delivery::{
+            CheckStep, NoticeEmail, ProviderName, ProviderRequest, StepResult, TestAddresses, TestEmail, TestEmailKind,
+        },
+        message::MessageId,
     },
-    message::MessageId,
     store::{
         StoreError,
         error::{interval, unreadable},

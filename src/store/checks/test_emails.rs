@@ -6,9 +6,11 @@ use uuid::Uuid;
 
 use super::CheckStore;
 use crate::{
-    delivery::{DeliveryEventKind, IncomingEvent, ProviderName, TestAddresses, Verdict, one_line, text_after_code},
-    message::{EmailAddress, MessageId},
-    provider_health::FailureKind,
+    email::{
+        delivery::{DeliveryEventKind, IncomingEvent, ProviderName, TestAddresses, Verdict, one_line, text_after_code},
+        message::{EmailAddress, MessageId},
+    },
+    provider::health::FailureKind,
     store::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, database::Tx},
 };
 

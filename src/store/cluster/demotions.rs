@@ -9,9 +9,8 @@ use uuid::Uuid;
 
 use super::Cluster;
 use crate::{
-    delivery::ProviderName,
-    message::MessageId,
-    provider_health::demotion::{Demotion, DemotionReason, DemotionScope, EmailFacts, Trial},
+    email::{delivery::ProviderName, message::MessageId},
+    provider::health::demotion::{Demotion, DemotionReason, DemotionScope, EmailFacts, Trial},
     store::{StoreError, database::Tx},
 };
 

@@ -4,7 +4,7 @@ use serde_json::Value;
 use time::OffsetDateTime;
 
 use super::{Cluster, demotions::DemotionColumns};
-use crate::{provider_health::Demotion, store::StoreError};
+use crate::{provider::health::Demotion, store::StoreError};
 
 pub(crate) struct EndedDemotion {
     pub provider: String,

@@ -17,10 +17,9 @@ use uuid::Uuid;
 use super::{Database, StoreError, error::interval, outbox::NEWEST_VERSION};
 use crate::{
     config::{Role, Roles},
-    delivery::ProviderName,
-    message::Clock,
-    problem::Problem,
-    provider_health::{DailyUsage, LimitShare},
+    email::{delivery::ProviderName, message::Clock},
+    monitoring::problem::Problem,
+    provider::health::{DailyUsage, LimitShare},
 };
 
 /// A process without a heartbeat for this long counts as stopped.

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use time::OffsetDateTime;
 use tokio::{sync::Notify, time::Instant};
 
-use crate::message::Clock;
+use crate::email::message::Clock;
 use crate::store::LaneId;
 
 /// How many future due times are kept until the dispatcher reads them.

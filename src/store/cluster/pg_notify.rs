@@ -126,7 +126,7 @@ mod tests {
     use futures_util::FutureExt as _;
 
     use super::*;
-    use crate::{message::Clock, store::DueWork};
+    use crate::{email::message::Clock, store::DueWork};
 
     fn sent_and_received(accepted: &[(i32, OffsetDateTime)]) -> (Option<String>, DueWork) {
         let (here, there) = (Notifier::new(Clock::default()), Notifier::new(Clock::default()));

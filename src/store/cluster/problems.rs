@@ -10,7 +10,7 @@ use time::OffsetDateTime;
 use super::{Cluster, HEARTBEAT_TIMEOUT, ReloadFailure, demotions::StoredTime};
 use crate::{
     config::Role,
-    problem::{Problem, ProblemCode, ProblemSubject, Severity},
+    monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity},
     store::{StoreError, error::interval},
 };
 
@@ -142,7 +142,7 @@ mod tests {
     use time::macros::datetime;
 
     use super::*;
-    use crate::message::MessageId;
+    use crate::email::message::MessageId;
 
     fn problem() -> Problem {
         let since = datetime!(2026-12-01 12:00 UTC);

@@ -8,11 +8,11 @@ use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{CHAIN_GRACE_PERIOD, Cluster, demotions::DemotionColumns};
 use crate::{
-    delivery::{HealthCause, ProviderName},
-    provider_health::{
+    email::delivery::{HealthCause, ProviderName},
+    primitives::rfc3339,
+    provider::health::{
         Cooldown, HealthChange, OpenCircuit, ProviderHealth, ProviderMode, ProviderStatus, UnavailableReason,
     },
-    rfc3339,
     store::{
         StoreError,
         error::{interval, unreadable},

@@ -14,9 +14,9 @@ use tracing::{Dispatch, instrument::WithSubscriber as _};
 use super::{Database, LONG_TIMEOUT, Plans, Runner, Servers, close_connection, quoted, transaction, within};
 use crate::{
     config::{self, Pooling},
-    message::Clock,
+    email::message::Clock,
+    monitoring::telemetry::{self, log},
     store::{DatabaseFault, FaultKind, StoreError, error::has_code},
-    telemetry::{self, log},
 };
 
 /// The search for a lock delays the report of a database that hangs, so it gets little time.

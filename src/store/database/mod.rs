@@ -43,8 +43,8 @@ use super::{
 };
 use crate::{
     config::{self, Pooling},
-    message::Clock,
-    telemetry::{self, PoolUsage},
+    email::message::Clock,
+    monitoring::telemetry::{self, PoolUsage},
 };
 
 /// The backoff delays before retrying a statement after a serialization failure or a deadlock.

@@ -28,9 +28,9 @@ use super::{
 };
 use crate::store::error::ConnectError;
 use crate::{
-    backoff::Backoff,
+    monitoring::telemetry::PoolUsage,
+    primitives::backoff::Backoff,
     store::error::{is_lost_connection, needs_another_connection},
-    telemetry::PoolUsage,
 };
 
 /// The results of a statement: its rows, and the number of rows affected.

@@ -16,11 +16,11 @@ use tokio::{sync::watch, task::spawn_blocking, time::sleep};
 use super::endpoint::ServerEndpoint;
 use crate::{
     config::{DatabaseUrl, Target, read_secret},
+    monitoring::telemetry::log,
     store::{
         StoreError,
         error::{CANNOT_CONNECT, ConnectError},
     },
-    telemetry::log,
 };
 
 /// How long to wait for one server before the next one is tried as well.

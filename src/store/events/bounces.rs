@@ -4,8 +4,7 @@ use time::OffsetDateTime;
 
 use super::EventLog;
 use crate::{
-    delivery::BounceReason,
-    message::MessageId,
+    email::{delivery::BounceReason, message::MessageId},
     store::{StoreError, error::unreadable},
 };
 

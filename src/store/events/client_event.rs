@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use super::{EventLog, EventRow};
 use crate::{
-    delivery::{DeliveryEvent, Status, StatusEvent, StatusEventKind},
+    email::delivery::{DeliveryEvent, Status, StatusEvent, StatusEventKind},
     store::{Metadata, StoreError, error::unreadable},
 };
 

@@ -21,7 +21,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{Database, StatisticsStore, StoreError, error::unreadable};
-use crate::{
+use crate::email::{
     delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, ProviderName, RecordedEvent},
     message::{EmailAddress, MessageId, RecipientIndex},
 };

@@ -5,8 +5,7 @@ use std::{collections::HashMap, time::Duration};
 
 use super::EventLog;
 use crate::{
-    delivery::IncomingEvent,
-    message::MessageId,
+    email::{delivery::IncomingEvent, message::MessageId},
     store::{StoreError, database::BY_INDEX},
 };
 

@@ -14,18 +14,21 @@ use uuid::Uuid;
 use super::EventLog;
 use crate::{
     config::{self, ComplaintScope},
-    delivery::{
-        DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, ProviderName, SuppressionReason, Verdict, one_line,
+    email::{
+        delivery::{
+            DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, ProviderName, SuppressionReason, Verdict,
+            one_line,
+        },
+        message::{ClientId, EmailAddress, MessageId, address_key},
     },
-    message::{ClientId, EmailAddress, MessageId, address_key},
-    sha256,
+    monitoring::telemetry::{self, log},
+    primitives::sha256,
     store::{
         ERASED_ADDRESS, Outbox, PartialReports, StoreError,
         checks::test_emails::record_test_events,
         database::{BY_INDEX, Tx, transaction},
         day::{Day, id_range},
     },
-    telemetry::{self, log},
 };
 
 /// The maximum number of events that one transaction stores.

@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::EventLog;
 use crate::{
     config,
-    message::EmailAddress,
+    email::message::EmailAddress,
     store::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, day::Day, error::interval},
 };
 

@@ -7,8 +7,7 @@ use super::{
     client_event::{ClientEvent, ClientEventRow, EventBody},
 };
 use crate::{
-    delivery::StatusEventKind,
-    message::ClientId,
+    email::{delivery::StatusEventKind, message::ClientId},
     store::{StoreError, error::interval},
 };
 

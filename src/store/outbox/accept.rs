@@ -13,7 +13,7 @@ use super::{
     dispatch::AcceptResult,
 };
 use crate::{
-    delivery::ProviderName,
+    email::delivery::ProviderName,
     store::{
         LaneId, NewMessage, StoreError,
         database::{Tx, measured},

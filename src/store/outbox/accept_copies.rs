@@ -16,9 +16,9 @@ use super::{
     copy_links::{self, CopyKind, NewCopy},
 };
 use crate::{
-    message::MessageId,
+    email::message::MessageId,
+    monitoring::telemetry::log,
     store::{AcceptResult, LaneId, NewMessage, StoreError, database::transaction::COPIES_LOCK},
-    telemetry::log,
 };
 
 /// The result of storing a [`NewCopy`].

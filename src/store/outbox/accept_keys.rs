@@ -9,8 +9,10 @@ use super::{
     dispatch::{AcceptResult, IdempotencyKey},
 };
 use crate::{
-    delivery::Status,
-    message::{ClientId, MessageId},
+    email::{
+        delivery::Status,
+        message::{ClientId, MessageId},
+    },
     store::{NewMessage, StoreError, error::unreadable},
 };
 

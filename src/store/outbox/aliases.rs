@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::Outbox;
 use crate::{
-    message::MessageId,
+    email::message::MessageId,
     store::{
         StoreError,
         day::{Day, id_range},

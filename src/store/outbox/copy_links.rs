@@ -8,9 +8,9 @@ use uuid::Uuid;
 
 use super::Outbox;
 use crate::{
-    message::{MessageId, RecipientIndex},
+    email::message::{MessageId, RecipientIndex},
+    monitoring::telemetry::log,
     store::{NewMessage, StoreError, database::Tx, day::Day},
-    telemetry::log,
 };
 
 pub(crate) struct NewCopy {

@@ -4,8 +4,8 @@
 use time::Date;
 
 use crate::{
-    delivery::ProviderName,
-    provider_health::DailyCount,
+    email::delivery::ProviderName,
+    provider::health::DailyCount,
     store::{Outbox, StoreError},
 };
 

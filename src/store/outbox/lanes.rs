@@ -11,7 +11,7 @@ use super::{
     dispatch::{Lane, LaneId},
 };
 use crate::{
-    message::{ClientId, Priority},
+    email::message::{ClientId, Priority},
     store::{NewMessage, StoreError, database::Runner, error::read_priority},
 };
 

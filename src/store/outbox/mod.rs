@@ -1,6 +1,7 @@
 //! The queue of messages: they are accepted, claimed, settled, queried and removed here.
 //!
-//! What happens to a message is decided in `delivery/transition.rs`. Its module docs list the rules that are in SQL.
+//! What happens to a message is decided in `email/delivery/transition.rs`. Its module docs list the rules that are in
+//! SQL.
 
 mod accept;
 mod accept_copies;
@@ -22,7 +23,7 @@ mod write_probe;
 use std::{sync::Arc, time::Duration};
 
 use super::{Database, EventLog, RefusedEmails, StatisticsStore};
-use crate::message::Clock;
+use crate::email::message::Clock;
 use content::Packing;
 use dispatch::{overdue::OverdueLog, unconfirmed::UnconfirmedClaims};
 use lanes::LaneCache;

@@ -8,7 +8,7 @@ use time::Date;
 
 use super::{Outbox, indexes};
 use crate::{
-    message::MessageId,
+    email::message::MessageId,
     store::{Database, StoreError, database::transaction, day::Day, error::has_code},
 };
 

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     config::DEFAULT_CHAIN,
-    message::{ClientId, EmailAddress, MessageId, Priority, UnknownOutcome},
+    email::message::{ClientId, EmailAddress, MessageId, Priority, UnknownOutcome},
     store::{NewMessage, StoreError},
 };
 

@@ -7,8 +7,10 @@ use time::Date;
 
 use super::Outbox;
 use crate::{
-    delivery::Status,
-    message::{ClientId, Priority},
+    email::{
+        delivery::Status,
+        message::{ClientId, Priority},
+    },
     store::{
         StoreError,
         database::{BY_INDEX, Runner, transaction},

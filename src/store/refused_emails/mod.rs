@@ -15,8 +15,8 @@ use uuid::Uuid;
 
 use super::{Database, ErasureMode, Filter, ListQuery, SearchText, StoreError, address_pattern::AddressPattern};
 use crate::{
-    message::{ClientId, EmailAddress},
-    telemetry::log,
+    email::message::{ClientId, EmailAddress},
+    monitoring::telemetry::log,
 };
 pub(crate) use queue::NewRefusal;
 use queue::Queue;

@@ -7,8 +7,8 @@ use time::OffsetDateTime;
 
 use super::summary::{EmailSummary, normalized};
 use crate::{
-    message::{ClientId, MessageId},
-    rfc3339,
+    email::message::{ClientId, MessageId},
+    primitives::rfc3339,
     store::SearchText,
 };
 

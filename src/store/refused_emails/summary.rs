@@ -1,6 +1,6 @@
 //! What is kept of a refused email: enough to recognize it, within a size limit, and nothing of its body.
 
-use crate::message::EmailAddress;
+use crate::email::message::EmailAddress;
 
 /// The size limit of a text. The longest line of an email has this size (RFC 5322, section 2.1.1).
 const MAX_TEXT_BYTES: usize = 998;

@@ -10,9 +10,9 @@ use time::OffsetDateTime;
 
 use super::{Period, StatisticsStore, minute_of, unsigned};
 use crate::{
-    message::{ClientId, Message},
+    email::message::{ClientId, Message},
+    monitoring::telemetry,
     store::{StoreError, day::Day},
-    telemetry,
 };
 
 /// How many clients a process counts separately in a day. A limit is needed because callers choose their own names if

@@ -10,7 +10,7 @@ use super::{
     minute_of,
     traffic::LatestActivity,
 };
-use crate::{
+use crate::email::{
     delivery::{Attempt, DeliveryEventKind, OutcomeClass, ProviderName},
     message::{Message, MessageId},
 };

@@ -7,7 +7,7 @@ use time::OffsetDateTime;
 
 use super::{StatisticsStore, minute_of, unsigned};
 use crate::{
-    delivery::DeliveryEventKind,
+    email::delivery::DeliveryEventKind,
     store::{StoreError, day::Day},
 };
 

@@ -5,10 +5,12 @@ use serde_json::{Value, json};
 use time::OffsetDateTime;
 
 use crate::{
-    delivery::{Attempt, HealthCause, OutcomeClass},
-    message::MessageId,
-    provider_health::FailureKind,
-    rfc3339,
+    email::{
+        delivery::{Attempt, HealthCause, OutcomeClass},
+        message::MessageId,
+    },
+    primitives::rfc3339,
+    provider::health::FailureKind,
     store::checks::MAX_FAILED_ATTEMPTS,
 };
 

@@ -12,7 +12,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{Database, StoreError, address_pattern::AddressPattern, error::interval};
-use crate::{
+use crate::email::{
     delivery::{ProviderName, SuppressedRecipients, SuppressionEntry, SuppressionReason},
     message::{ClientId, EmailAddress, Message, MessageId},
 };

@@ -7,9 +7,9 @@ use time::OffsetDateTime;
 
 use super::{Log, WebhookQueue};
 use crate::{
-    message::ClientId,
+    email::message::ClientId,
+    monitoring::telemetry::WebhookBacklog,
     store::{EventId, StoreError},
-    telemetry::WebhookBacklog,
 };
 
 /// A webhook that has failed, and was not accepted since.

@@ -12,7 +12,7 @@ use std::{iter::zip, sync::Arc, time::Duration};
 use uuid::Uuid;
 
 use super::{ClientEvent, Database, EventLog, StoreError, error::interval, events::client_event::ClientEventRow};
-use crate::{
+use crate::email::{
     delivery::StatusEventKind,
     message::{ClientId, Clock},
 };

@@ -3,7 +3,7 @@
 use std::fs;
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use postrider::{message::MessageId, proto::v1::Status};
+use postrider::{email::message::MessageId, proto::v1::Status};
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 

@@ -1,10 +1,12 @@
 //! Which events and refusals suppress an address, and for whom.
 
 use postrider::{
-    checks::notice_message,
     config::{ComplaintScope, Settings, Suppression},
-    delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, NoticeEmail, ProviderName},
-    message::EmailAddress,
+    email::{
+        delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, NoticeEmail, ProviderName},
+        message::EmailAddress,
+    },
+    operations::checks::notice_message,
     store::EventRecorder,
 };
 use time::OffsetDateTime;

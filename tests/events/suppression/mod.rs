@@ -9,8 +9,8 @@ mod removal;
 mod sending;
 
 use postrider::{
+    app::sandbox::http::{HttpOptions, HttpServer},
     proto::v1::{self as pb, Status, operator_service_client::OperatorServiceClient},
-    sandbox::http::{HttpOptions, HttpServer},
 };
 use tonic::transport::{Channel, Endpoint};
 

@@ -1,9 +1,9 @@
 //! A receiver that claims for a while that good addresses do not exist.
 
 use postrider::{
-    delivery::{Bounce, BounceReason, DeliveryEventKind},
+    app::sandbox::smtp::{SmtpOptions, SmtpServer},
+    email::delivery::{Bounce, BounceReason, DeliveryEventKind},
     proto::v1::{SendEmailRequest, Status},
-    sandbox::smtp::{SmtpOptions, SmtpServer},
 };
 
 use crate::{

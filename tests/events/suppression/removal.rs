@@ -2,7 +2,7 @@
 
 use postrider::{
     config::{ComplaintScope, Suppression},
-    delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
+    email::delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
     store::EventRecorder,
 };
 use time::{Duration, OffsetDateTime};

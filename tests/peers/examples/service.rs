@@ -8,7 +8,7 @@ use std::{
     },
 };
 
-use postrider::{config::KeyHash, sandbox::http::HttpServer};
+use postrider::{app::sandbox::http::HttpServer, config::KeyHash};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use sqlx::PgPool;
 use tokio::{

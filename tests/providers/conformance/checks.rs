@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use postrider::delivery::{Check, HealthCause, ProviderSignal};
+use postrider::email::delivery::{Check, HealthCause, ProviderSignal};
 use tempfile::NamedTempFile;
 use tokio::net::{TcpListener, TcpSocket};
 

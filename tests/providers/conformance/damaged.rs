@@ -9,10 +9,12 @@ use base64::{Engine as _, prelude::BASE64_STANDARD};
 use mail_parser::MessageParser;
 use postrider::{
     config,
-    delivery::{Outcome, OutcomeClass},
-    eml,
-    message::{ClientId, EmailAddress, Message, MessageId},
-    policy::{MimeRequest, Policy},
+    email::{
+        delivery::{Outcome, OutcomeClass},
+        eml,
+        message::{ClientId, EmailAddress, Message, MessageId},
+        policy::{MimeRequest, Policy},
+    },
     provider::{MissingCapability, Provider, missing_for_all_providers},
 };
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};

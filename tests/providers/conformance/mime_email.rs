@@ -3,8 +3,7 @@
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use memchr::memmem;
 use postrider::{
-    delivery::OutcomeClass,
-    message::Requirement,
+    email::{delivery::OutcomeClass, message::Requirement},
     provider::{MissingCapability, missing_for_all_providers},
 };
 use serde_json::Value;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use postrider::message::UnknownOutcome::{self, Hold, Resend};
+use postrider::email::message::UnknownOutcome::{self, Hold, Resend};
 
 use super::{super::Subject, HttpPeer, Way, build, send, uniform};
 use crate::support::{

@@ -1,6 +1,6 @@
 //! Checks of an application that may only send.
 
-use postrider::delivery::Check;
+use postrider::email::delivery::Check;
 use serde_json::json;
 
 use super::{DENIED, SUBJECT, account, issued, jwt, permitted, refusal};

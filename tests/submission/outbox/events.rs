@@ -1,8 +1,8 @@
 //! Bounces and delivery events find their message, although its Message-ID is the client's.
 
 use postrider::{
+    app::sandbox::events::EventEndpoint,
     proto::v1::{DeliveryEventKind, GetStatusResponse, Status},
-    sandbox::events::EventEndpoint,
 };
 
 use super::{System, content, email};

@@ -6,13 +6,13 @@ mod repairs;
 mod sending;
 
 use postrider::{
-    message::Requirement,
-    proto::v1::{GetStatusResponse, Status, operator_service_client::OperatorServiceClient},
-    sandbox::{
+    app::sandbox::{
         http::{HttpOptions, HttpServer},
         inbox::Mail,
         smtp::{SmtpOptions, SmtpServer},
     },
+    email::message::Requirement,
+    proto::v1::{GetStatusResponse, Status, operator_service_client::OperatorServiceClient},
 };
 use tonic::transport::Channel;
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use postrider::{
     config::{KeyHash, Retention},
-    message::Requirement::{EightBitBody, SevenBit},
+    email::message::Requirement::{EightBitBody, SevenBit},
     proto::v1::{EraseMessagesRequest, GetMessageRequest, ListMessagesRequest, ProviderMode, Status},
     store::{ContentPurge, RetentionJob},
 };

@@ -2,7 +2,7 @@
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use postrider::{
-    message::Requirement::{Conversion, EightBitBody, SevenBit},
+    email::message::Requirement::{Conversion, EightBitBody, SevenBit},
     proto::v1::{AddSuppressionRequest, ProviderMode, Status},
 };
 use serde_json::{Value, json};

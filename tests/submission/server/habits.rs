@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use postrider::{
-    proto::v1::Status,
-    sandbox::{
+    app::sandbox::{
         inbox::Mail,
         smtp::{SmtpOptions, SmtpServer},
     },
+    proto::v1::Status,
 };
 
 use super::*;

@@ -17,8 +17,10 @@ use self::{
 };
 use super::{Evidence, contains_any_phrase, is_among, phrases::UNKNOWN_MAILBOX};
 use crate::{
-    delivery::{BounceReason, EventCause},
-    message::EmailAddress,
+    email::{
+        delivery::{BounceReason, EventCause},
+        message::EmailAddress,
+    },
     provider::events::reply_text::{SmtpStatus, beginning},
 };
 

@@ -8,7 +8,7 @@ use super::{
     phrases::{ABSENT_WORDS, DOMAIN_WORDS, FILLERS, GENERAL_WORDS, HOST_CONTEXT_WORDS, NAMES_WITH_A_REASON},
 };
 use crate::{
-    message::EmailAddress,
+    email::message::EmailAddress,
     provider::events::reply_text::{addresses, words},
 };
 

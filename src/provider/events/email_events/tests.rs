@@ -7,7 +7,7 @@ use proptest::{
 
 use super::*;
 use crate::{
-    delivery::{DeliveryEvent, EventCause, ProviderName},
+    email::delivery::{DeliveryEvent, EventCause, ProviderName},
     provider::events::{EventBatch, EventRequest},
 };
 

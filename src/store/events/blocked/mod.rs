@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use super::{EventLog, newest_position::query_with_newest_position};
 use crate::{
-    message::{MessageId, RecipientIndex},
+    email::message::{MessageId, RecipientIndex},
     store::{
         StoreError,
         error::{interval, unreadable},

@@ -11,20 +11,22 @@ use time::OffsetDateTime;
 
 use super::{EventLog, newest_position::query_with_newest_position};
 use crate::{
-    delivery::{DeliveryEventKind, EventCause, is_mailbox_deferral},
-    message::address_key,
-    provider_health::demotion::{
+    email::{
+        delivery::{DeliveryEventKind, EventCause, is_mailbox_deferral},
+        message::address_key,
+    },
+    monitoring::telemetry::log,
+    primitives::{rfc3339, sha256},
+    provider::health::demotion::{
         Decision, DecisionInput, Deferral, DeliveryHistory, Demotion, DemotionSettings, EmailFacts, MAX_EMAILS,
         MAX_EVIDENCE_AGE, MAX_REPORTS, ReportedEvent, SentEmail, decide, mailbox_provider,
     },
-    rfc3339, sha256,
     store::{
         ERASED_ADDRESS, StoreError,
         cluster::demotions::{DemotionColumns, lock_demotions, save_demotions},
         database::{BY_INDEX, Tx},
         error::interval,
     },
-    telemetry::log,
 };
 use state::{read_history, read_state, write_state};
 

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{
-    delivery::EventCause,
-    provider_health::demotion::{
+    email::delivery::EventCause,
+    provider::health::demotion::{
         AddressResult, DecisionState, DeliveryHistory, DemotionScope, DomainRecord, RecentlyEndedDemotion,
         ResultWindow, Share, UnreportedEmails,
     },
@@ -201,7 +201,7 @@ mod tests {
     use time::{OffsetDateTime, macros::datetime};
 
     use super::*;
-    use crate::provider_health::demotion::EmailFacts;
+    use crate::provider::health::demotion::EmailFacts;
 
     fn at(microseconds: u64) -> OffsetDateTime {
         datetime!(2026-12-01 12:00 UTC) + Duration::from_micros(microseconds)

@@ -11,8 +11,7 @@ use std::time::Duration;
 
 use super::EventLog;
 use crate::{
-    delivery::StatusEventKind,
-    message::ClientId,
+    email::{delivery::StatusEventKind, message::ClientId},
     store::{StoreError, database::transaction, error::interval},
 };
 

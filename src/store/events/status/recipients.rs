@@ -6,13 +6,13 @@ use std::collections::HashMap;
 use uuid::Uuid;
 
 use crate::{
-    delivery::{RecipientResult, RecordedVerdict, Status, recipient_results},
+    email::delivery::{RecipientResult, RecordedVerdict, Status, recipient_results},
+    monitoring::telemetry::log,
     store::{
         ClientEvent, EventBody, EventLog, StoreError,
         day::id_range,
         outbox::{VerdictColumns, read_provider},
     },
-    telemetry::log,
 };
 
 /// One attempt in the history of a status event's message.

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use super::EventLog;
 use crate::{
+    monitoring::telemetry::UnreportedMessages,
     store::{StoreError, database::BY_INDEX, error::interval},
-    telemetry::UnreportedMessages,
 };
 
 /// How long a message still counts as unreported after `ReportCheck::timeout` has passed.

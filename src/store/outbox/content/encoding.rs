@@ -7,7 +7,7 @@ use prost::{Message as _, encode_length_delimiter, length_delimiter_len};
 
 use super::{ContentKind, NEWEST_VERSION};
 use crate::{
-    message::{
+    email::message::{
         Attachment, EMAIL_TYPE, Email, EmailAddress, EmailHeader, Mailbox, Message, Origin, Original, Requirement,
     },
     proto::stored,

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, fmt};
 use prost::Message as _;
 
 use super::{packing::add_body, parse};
-use crate::{message::Message, proto::stored};
+use crate::{email::message::Message, proto::stored};
 
 /// The largest body that the SQL function `stored_metadata` returns, once it is decompressed.
 const MAX_BODY_BYTES: usize = 256 * 1024;

@@ -21,12 +21,14 @@ use uuid::Uuid;
 
 use super::Outbox;
 use crate::{
-    content_store::{Location, PartRead, RequestErrorKind},
-    delivery::SuppressedRecipients,
-    message::{ClientId, Message, MessageId, TraceContext, UnknownOutcome},
+    email::{
+        delivery::SuppressedRecipients,
+        message::{ClientId, Message, MessageId, TraceContext, UnknownOutcome},
+    },
     proto::stored,
     store::{
         StoreError,
+        content_store::{Location, PartRead, RequestErrorKind},
         day::{Day, id_range},
         error::{read_priority, unreadable},
         read_suppressed,
@@ -122,7 +124,7 @@ enum Body {
 
 impl Outbox {
     /// Reads messages, with a result for each id: one that cannot be read does not affect the others. A sensitive email
-    /// is returned [without its body](crate::message::Email::without_body).
+    /// is returned [without its body](crate::email::message::Email::without_body).
     pub async fn contents(
         &self,
         ids: &[MessageId],

@@ -21,12 +21,16 @@ use super::{
     encoding::{PlainContent, with_head_length},
 };
 use crate::{
-    blocking,
-    content_store::{ContentStore, Location, RequestError, SealedPart},
-    message::MessageId,
+    email::message::MessageId,
+    monitoring::telemetry::log,
+    primitives::blocking,
     proto::stored,
-    store::{Outbox, StoreError, day::Day, error::unreadable},
-    telemetry::log,
+    store::{
+        Outbox, StoreError,
+        content_store::{ContentStore, Location, RequestError, SealedPart},
+        day::Day,
+        error::unreadable,
+    },
 };
 
 const ZSTD_LEVEL: i32 = 1;

@@ -1,7 +1,7 @@
 use prost::Message as _;
 
 use super::{encoding::into_email, *};
-use crate::message::{
+use crate::email::message::{
     Attachment, EMAIL_TYPE, Email, EmailAddress, EmailHeader, Mailbox, Origin, Original, Requirement,
 };
 

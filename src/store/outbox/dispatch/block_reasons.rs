@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
-use crate::delivery::{BlockReason, DailyDemand, DemotionKey, DemotionWait, ProviderName, named_enum};
-use crate::message::{ClientId, Priority};
+use crate::email::delivery::{BlockReason, DailyDemand, DemotionKey, DemotionWait, ProviderName, named_enum};
+use crate::email::message::{ClientId, Priority};
 use crate::store::{LaneId, Outbox, StoreError};
 
 /// The maximum size of a stored block reason in bytes. A longer one would not fit into the index.

@@ -6,17 +6,17 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::history::{column, recipient_indexes};
-use crate::{
+use crate::email::{
     delivery::{self, Deferral, DeliveryState, EndReason, ProviderName, ReclaimDecision, ReclaimFacts},
     message::{MessageId, UnknownOutcome},
 };
 use crate::{
+    monitoring::telemetry::log,
     store::{
         ClaimRequest, ClaimResult, ClaimedMessage, HistoryKind, LaneClaim, LaneId, LaneResult, Lease, Outbox,
         Remaining, StoreError,
         error::{interval, unreadable},
     },
-    telemetry::log,
 };
 
 /// The maximum number of messages that one statement of [`Outbox::end_overdue`] ends.

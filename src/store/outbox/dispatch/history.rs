@@ -5,9 +5,11 @@ use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use uuid::Uuid;
 
 use crate::{
-    delivery::{Attempt, HealthCause, OutcomeClass, OutcomeScope, ProviderName, Skip, SkipEnd, Verdict},
-    message::RecipientIndex,
-    rfc3339,
+    email::{
+        delivery::{Attempt, HealthCause, OutcomeClass, OutcomeScope, ProviderName, Skip, SkipEnd, Verdict},
+        message::RecipientIndex,
+    },
+    primitives::rfc3339,
     store::{Lease, Settlement, StoreError, error::unreadable},
 };
 

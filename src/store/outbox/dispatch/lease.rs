@@ -9,8 +9,10 @@ use super::{
     refused_text::{TextFallback, retry_if_refused},
 };
 use crate::{
-    delivery::{self, Attempt, Next, ProviderName, Round},
-    message::{MessageId, RecipientIndex},
+    email::{
+        delivery::{self, Attempt, Next, ProviderName, Round},
+        message::{MessageId, RecipientIndex},
+    },
     store::{ContentFault, Lease, LeaseStatus, Outbox, Settlement, StoreError, error::interval},
 };
 

@@ -14,7 +14,7 @@ use std::{fmt, sync::Arc, time::Duration};
 
 use time::OffsetDateTime;
 
-use crate::{
+use crate::email::{
     delivery::{
         self, Attempt, DeliveryState, Next, OutcomeClass, OutcomeScope, ProviderName, RecordedEvent, Round, Skip,
         Status, Verdict, named_enum,

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 
-use crate::telemetry::log;
+use crate::monitoring::telemetry::log;
 
 const LOG_DELAY: Duration = Duration::from_secs(5);
 

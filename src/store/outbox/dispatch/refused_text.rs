@@ -2,9 +2,9 @@
 //! would be sent again each time its lease expires.
 
 use crate::{
-    delivery::{Attempt, Next, Skip},
+    email::delivery::{Attempt, Next, Skip},
+    monitoring::telemetry::log,
     store::{Lease, Settlement, StoreError},
-    telemetry::log,
 };
 
 /// How much of each text is kept when the write is retried.

@@ -10,12 +10,14 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use crate::{
-    delivery::{
-        Attempt, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Status, Verdict,
+    email::{
+        delivery::{
+            Attempt, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Status, Verdict,
+        },
+        message::{MessageId, RecipientIndex},
     },
-    message::{MessageId, RecipientIndex},
+    monitoring::telemetry::log,
     store::{Lease, Outbox, SettleResult, Settlement, StoreError, day::id_range},
-    telemetry::log,
 };
 
 /// What to do if events show only some of the open recipients of a message that is still to be sent.

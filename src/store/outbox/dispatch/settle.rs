@@ -12,8 +12,10 @@ use super::{
     refused_text::{TextFallback, retry_if_refused},
 };
 use crate::{
-    delivery::{BlockReason, Deferral, Next, OutcomeClass, ProviderName, Status},
-    message::RecipientIndex,
+    email::{
+        delivery::{BlockReason, Deferral, Next, OutcomeClass, ProviderName, Status},
+        message::RecipientIndex,
+    },
     store::{Lease, Outbox, SettleResult, Settlement, StoreError, database::Tx, day::id_range},
 };
 

@@ -9,12 +9,12 @@ use time::OffsetDateTime;
 use tokio::time::Instant;
 
 use crate::{
-    message::MessageId,
+    email::message::MessageId,
+    monitoring::telemetry::log,
     store::{
         FaultKind, Lease, Outbox, StoreError,
         error::{interval, is_lost_connection},
     },
-    telemetry::log,
 };
 
 /// The initial backoff before a claim is looked up again, in case its statement is still running. It doubles each time.

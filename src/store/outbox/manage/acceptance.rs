@@ -3,7 +3,7 @@
 use uuid::Uuid;
 
 use crate::{
-    message::{MessageId, Priority},
+    email::message::{MessageId, Priority},
     store::{Outbox, StoreError, day::id_range, error::read_priority, outbox::content::ContentKind},
 };
 

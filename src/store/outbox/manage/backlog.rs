@@ -8,8 +8,10 @@ use tokio::time::{Instant, timeout};
 use uuid::Uuid;
 
 use crate::{
-    delivery::{OutcomeClass, ProviderName, Status},
-    message::MessageId,
+    email::{
+        delivery::{OutcomeClass, ProviderName, Status},
+        message::MessageId,
+    },
     store::{
         Database, LaneId, Outbox, StoreError, day::Day, error::unreadable, outbox::dispatch::history::read_provider,
         statistics::first_of_last_seven_days,

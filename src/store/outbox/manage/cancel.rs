@@ -1,13 +1,15 @@
-//! Cancels messages. A message that is being sent stays with its dispatcher, and [`crate::delivery::next`] decides what
-//! happens after the current attempt.
+//! Cancels messages. A message that is being sent stays with its dispatcher, and [`crate::email::delivery::next`]
+//! decides what happens after the current attempt.
 
 use std::collections::{BTreeSet, HashMap};
 
 use uuid::Uuid;
 
 use crate::{
-    delivery::Status,
-    message::{ClientId, MessageId},
+    email::{
+        delivery::Status,
+        message::{ClientId, MessageId},
+    },
     store::{Outbox, StoreError, day::id_range, error::unreadable},
 };
 

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use uuid::Uuid;
 
 use crate::{
-    message::EmailAddress,
+    email::message::EmailAddress,
     store::{
         Outbox, PageCursor, Phase, StoreError,
         address_pattern::AddressPattern,

@@ -17,8 +17,10 @@ use super::{
     dispatch::history::{self, VerdictColumns, parse_class, parse_scope},
 };
 use crate::{
-    delivery::{ProviderName, Status, Verdict},
-    message::{ClientId, EmailAddress, MessageId, RecipientIndex},
+    email::{
+        delivery::{ProviderName, Status, Verdict},
+        message::{ClientId, EmailAddress, MessageId, RecipientIndex},
+    },
     store::{
         ContentFault, HistoryEntry, HistoryKind, MessageStatus, StoreError,
         cluster::HEARTBEAT_TIMEOUT,

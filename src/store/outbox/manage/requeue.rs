@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::{
     config::DEFAULT_CHAIN,
-    message::{ClientId, MessageId, Priority},
+    email::message::{ClientId, MessageId, Priority},
     store::{
         LaneId, Outbox, StoreError,
         cluster::CHAIN_GRACE_PERIOD,

@@ -4,6 +4,7 @@
 use sqlx::{AssertSqlSafe, Executor, PgConnection, Postgres, Row as _, postgres::PgRow};
 
 use crate::{
+    monitoring::telemetry::log,
     store::{
         Outbox, StoreError,
         database::{LONG_TIMEOUT, Tx, close_connection, transaction, within},
@@ -11,7 +12,6 @@ use crate::{
         error::has_code,
         outbox::partitions::{Partition, PartitionState, TABLES, content_lock_key},
     },
-    telemetry::log,
 };
 
 /// Other sessions queue behind a DDL statement that waits for a lock, so it gives up soon.

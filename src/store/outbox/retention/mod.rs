@@ -17,9 +17,9 @@ use time::OffsetDateTime;
 use super::{Outbox, partitions::Partition};
 use crate::{
     config,
-    message::MessageId,
+    email::message::MessageId,
+    monitoring::telemetry::log,
     store::{StoreError, day::Day},
-    telemetry::log,
 };
 use expire_day::ExpiryResult;
 

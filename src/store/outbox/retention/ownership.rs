@@ -13,9 +13,12 @@ use uuid::Uuid;
 
 use super::RetentionJob;
 use crate::{
-    content_store::{ContentStore, Mark},
-    store::{Outbox, StoreError, error::interval},
-    telemetry::log,
+    monitoring::telemetry::log,
+    store::{
+        Outbox, StoreError,
+        content_store::{ContentStore, Mark},
+        error::interval,
+    },
 };
 
 /// How long a server deletes nothing after it was started or promoted, in addition to one `retention.interval`. If this

@@ -6,7 +6,7 @@
 use std::net::{Ipv4Addr, Ipv6Addr};
 
 use crate::{
-    message::EmailAddress,
+    email::message::EmailAddress,
     provider::events::{bounce_reason::names, reply_text::quoted_reply},
 };
 

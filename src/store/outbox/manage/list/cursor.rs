@@ -3,7 +3,7 @@
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::message::MessageId;
+use crate::email::message::MessageId;
 
 /// The prefix of a token that points into the exact matches.
 const EXACT_PREFIX: &str = "exact-";

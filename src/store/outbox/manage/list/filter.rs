@@ -4,8 +4,10 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use crate::{
-    delivery::{DeliveryEventKind, EventCause, OutcomeClass, ProviderName, Status, named_enum},
-    message::ClientId,
+    email::{
+        delivery::{DeliveryEventKind, EventCause, OutcomeClass, ProviderName, Status, named_enum},
+        message::ClientId,
+    },
     store::{Lane, Outbox, StoreError, address_pattern::AddressPattern, outbox::dispatch::history::NO_PROVIDER},
 };
 

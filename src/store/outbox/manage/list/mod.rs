@@ -38,7 +38,7 @@ use self::{
     window::{Bounds, Lookup, MAX_WINDOW_WORK},
 };
 use crate::{
-    message::MessageId,
+    email::message::MessageId,
     store::{Outbox, StoreError, day::Day},
 };
 

@@ -8,7 +8,7 @@ use super::{
     window::Lookup,
 };
 use crate::{
-    message::{EmailAddress, MessageId},
+    email::message::{EmailAddress, MessageId},
     store::address_pattern::AddressPattern,
 };
 

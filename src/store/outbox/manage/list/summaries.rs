@@ -13,8 +13,10 @@ use super::{
     window::{IdWindow, Lookup, sql_limit},
 };
 use crate::{
-    delivery::{DeliveryEvent, EventCause, OutcomeClass, ProviderName, Status},
-    message::{ClientId, MessageId},
+    email::{
+        delivery::{DeliveryEvent, EventCause, OutcomeClass, ProviderName, Status},
+        message::{ClientId, MessageId},
+    },
     store::{
         Outbox, StoreError,
         address_pattern::AddressPattern,

@@ -1,0 +1,194 @@
+//! Serves the inbox page, the received emails and the fault switches over HTTP.
+
+use std::{net::SocketAddr, sync::Arc};
+
+use axum::{
+    Json, Router,
+    extract::{Path, RawQuery, Request, State},
+    http::{HeaderMap, StatusCode, Uri, header},
+    middleware::{Next, from_fn_with_state, map_response},
+    response::{Html, IntoResponse, Redirect, Response},
+    routing::{any, get, post},
+};
+use serde_json::{Value, json};
+use url::{Url, form_urlencoded};
+
+use super::{
+    FaultSwitch, Inbox, SandboxError,
+    console_proxy::{self, ConsoleProxy},
+    inbox::{Mail, MailContent},
+    inbox_filter::InboxFilter,
+    inbox_page,
+    listener::{AcceptLoop, FaultyListener, serve_http},
+};
+use crate::{config, primitives::rfc3339};
+
+/// The page runs no scripts and loads only its style sheet; its buttons post to this server.
+const CONTENT_SECURITY_POLICY: &str =
+    "default-src 'none'; style-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
+
+/// The running server. Dropping it closes its listener and its connections.
+///
+/// | request | what it does |
+/// | --- | --- |
+/// | `GET /` | shows the page |
+/// | `GET /inbox` | lists the emails as JSON |
+/// | `DELETE /inbox`, or `POST /empty` from the page | removes the emails |
+/// | `GET /inbox/{number}` | returns one email as it was received |
+/// | `POST /faults/{provider}/{fault}` | switches to a fault |
+/// | `/console/…` | is passed to the console |
+///
+/// The requests in the first three rows take the query parameter `recipient`, which limits them to matching emails.
+pub struct InboxServer {
+    address: SocketAddr,
+    _accepting: AcceptLoop,
+}
+
+struct Shared {
+    inbox: Inbox,
+    switches: Vec<Arc<dyn FaultSwitch>>,
+    sign_in_url: Url,
+}
+
+impl InboxServer {
+    /// Starts the server at `address`, or on a free port of 127.0.0.1. `sign_in_url` is the link that signs in to the
+    /// console.
+    pub async fn start(
+        address: Option<SocketAddr>,
+        inbox: Inbox,
+        switches: Vec<Arc<dyn FaultSwitch>>,
+        sign_in_url: Url,
+    ) -> Result<Self, SandboxError> {
+        let listener = FaultyListener::open_at(address)?;
+        let console = any(console_proxy::forward).with_state(ConsoleProxy::new(sign_in_url.clone())?);
+        let router = Router::new()
+            .route("/", get(page))
+            .route("/style.css", get(([(header::CONTENT_TYPE, "text/css; charset=utf-8")], inbox_page::STYLE)))
+            .route("/inbox", get(list_emails).delete(delete_emails))
+            .route("/empty", post(empty_from_page))
+            .route("/inbox/{number}", get(show_email))
+            .route("/faults/{provider}/{fault}", post(switch_fault))
+            .layer(map_response(add_security_headers))
+            // The console sets its own security headers.
+            .route("/console/", console.clone())
+            .route("/console/{*page}", console)
+            .layer(from_fn_with_state(listener.address(), reject_other_sites))
+            .with_state(Arc::new(Shared { inbox, switches, sign_in_url }));
+        Ok(Self { address: listener.address(), _accepting: AcceptLoop::start(&listener, serve_http(router)) })
+    }
+
+    /// The bound address, with the actual port.
+    pub fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// The URL of the page.
+    pub fn url(&self) -> String {
+        format!("http://{}/", self.address)
+    }
+}
+
+async fn list_emails(State(shared): State<Arc<Shared>>, RawQuery(query): RawQuery) -> Response {
+    let filter = InboxFilter::from_query(query.as_deref());
+    if let Some(mistake) = filter.mistake() {
+        return (StatusCode::BAD_REQUEST, mistake).into_response();
+    }
+    let mails = shared.inbox.find(|mail| filter.matches(mail));
+    Json(mails.iter().map(|mail| list_entry(mail)).collect::<Vec<_>>()).into_response()
+}
+
+async fn delete_emails(State(shared): State<Arc<Shared>>, RawQuery(query): RawQuery) -> Response {
+    // A mistake in the filter must not remove the emails of other tests.
+    let mut names = form_urlencoded::parse(query.as_deref().unwrap_or_default().as_bytes()).map(|(name, _)| name);
+    if let Some(name) = names.find(|name| name != "recipient") {
+        return (StatusCode::BAD_REQUEST, format!("{name}: unknown parameter, expected recipient\n")).into_response();
+    }
+    let filter = InboxFilter::from_query(query.as_deref());
+    if let Some(mistake) = filter.mistake() {
+        return (StatusCode::BAD_REQUEST, mistake).into_response();
+    }
+    Json(json!({ "deleted": shared.inbox.remove(|mail| filter.matches(mail)) })).into_response()
+}
+
+async fn empty_from_page(State(shared): State<Arc<Shared>>, RawQuery(query): RawQuery) -> Redirect {
+    let filter = InboxFilter::from_query(query.as_deref());
+    shared.inbox.remove(|mail| filter.matches(mail));
+    Redirect::to("/")
+}
+
+fn list_entry(mail: &Mail) -> Value {
+    json!({
+        "number": mail.number,
+        "id": mail.id(),
+        "provider": *mail.provider,
+        "sender": mail.sender,
+        "recipients": mail.recipients,
+        "message_id": mail.message_id,
+        "subject": mail.subject,
+        "received_at": received_at(mail),
+        "repeats": mail.duplicates,
+        "bytes": mail.content.bytes().map(bytes::Bytes::len),
+    })
+}
+
+async fn show_email(State(shared): State<Arc<Shared>>, Path(number): Path<u64>) -> Response {
+    let Some(mail) = shared.inbox.get(number) else { return StatusCode::NOT_FOUND.into_response() };
+    // Serve MIME as plain text, so that a browser never renders an email's HTML in this server's origin.
+    match &mail.content {
+        MailContent::Mime(bytes) => {
+            ([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], bytes.clone()).into_response()
+        }
+        MailContent::Json(bytes) => ([(header::CONTENT_TYPE, "application/json")], bytes.clone()).into_response(),
+        MailContent::Dropped => StatusCode::GONE.into_response(),
+    }
+}
+
+async fn switch_fault(State(shared): State<Arc<Shared>>, Path((provider, fault)): Path<(String, String)>) -> Response {
+    let Some(switch) = shared.switches.iter().find(|switch| switch.name() == provider) else {
+        return (StatusCode::NOT_FOUND, "no such provider\n").into_response();
+    };
+    match switch.switch_to(&fault) {
+        Ok(()) => Redirect::to("/").into_response(),
+        Err(error) => (StatusCode::BAD_REQUEST, format!("{error}\n")).into_response(),
+    }
+}
+
+async fn page(State(shared): State<Arc<Shared>>, RawQuery(query): RawQuery) -> Html<String> {
+    let filter = InboxFilter::from_query(query.as_deref());
+    Html(inbox_page::render(&shared.inbox, &filter, &shared.switches, &shared.sign_in_url).into_string())
+}
+
+fn received_at(mail: &Mail) -> String {
+    rfc3339::milliseconds(mail.received_at).unwrap_or_default()
+}
+
+/// Rejects requests that another site makes through the user's browser: those with a foreign `Origin` (CSRF), and, if
+/// the server listens on loopback, those whose `Host` is not a loopback name (DNS rebinding). If the server listens on
+/// any other address, `Host` is not checked, because the server cannot know under which names it is reached.
+async fn reject_other_sites(State(listens_on): State<SocketAddr>, request: Request, next: Next) -> Response {
+    let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default().to_owned();
+    if listens_on.ip().to_canonical().is_loopback() && !is_loopback(&host) {
+        return (StatusCode::FORBIDDEN, "Host: expected localhost or a loopback address\n").into_response();
+    }
+    if !is_own_origin(request.headers(), &host) {
+        return (StatusCode::FORBIDDEN, "Origin: expected that of the inbox\n").into_response();
+    }
+    next.run(request).await
+}
+
+async fn add_security_headers(mut response: Response) -> Response {
+    let headers = response.headers_mut();
+    headers.insert(header::X_CONTENT_TYPE_OPTIONS, header::HeaderValue::from_static("nosniff"));
+    headers.insert(header::CONTENT_SECURITY_POLICY, header::HeaderValue::from_static(CONTENT_SECURITY_POLICY));
+    headers.insert(header::CACHE_CONTROL, header::HeaderValue::from_static("no-store"));
+    response
+}
+
+fn is_loopback(host: &str) -> bool {
+    let uri: Option<Uri> = format!("http://{host}/").parse().ok();
+    uri.as_ref().and_then(Uri::host).is_some_and(config::is_loopback)
+}
+
+fn is_own_origin(headers: &HeaderMap, host: &str) -> bool {
+    headers.get(header::ORIGIN).is_none_or(|origin| origin.as_bytes() == format!("http://{host}").as_bytes())
+}

@@ -1,0 +1,221 @@
+//! Admission to one provider: gives the permits for one call, or says why and until when the provider is unavailable.
+//!
+//! A *slot* is the right to make one concurrent call. The provider's slots are divided among the processes.
+//!
+//! If the provider is unavailable, the message goes to the next provider without waiting. At our own concurrency and
+//! rate limits, the message waits until a deadline, because these limits do not mean that the provider is unhealthy,
+//! and operators do not expect them to cause failover. A brief throttle by the provider counts as such a limit.
+
+use std::{collections::HashMap, pin::pin, sync::Arc, time::Duration};
+
+use futures_util::FutureExt as _;
+use parking_lot::Mutex;
+use tokio::{
+    sync::Semaphore,
+    time::{Instant, sleep_until},
+};
+
+use super::{
+    concurrency_limit::{ConcurrencyLimit, ConcurrencyPermit},
+    cooldown::Unavailable,
+    health_tracker::{CallContext, HealthPermit, HealthTracker},
+    prefetch::Prefetch,
+    rate_limit::RateLimit,
+};
+use crate::{
+    config,
+    dispatch::chain::reservations::{Counter, Reservations},
+    email::{
+        delivery::ProviderName,
+        message::{ClientId, Priority},
+    },
+    provider::health::{LimitShare, UnavailableReason},
+};
+
+/// With a rate limit, this process claims only as many messages as it can send in this time. Other processes may send
+/// the rest.
+const CLAIM_AHEAD: Duration = Duration::from_secs(2);
+
+/// The permits for one call. Dropping them unused does not affect the provider's health.
+pub(in crate::dispatch::chain) struct Permits {
+    pub(super) health: HealthPermit,
+    pub(super) concurrency: ConcurrencyPermit,
+}
+
+pub(in crate::dispatch::chain) struct Admission {
+    health: HealthTracker,
+    rate: RateLimit,
+    pub(in crate::dispatch::chain) concurrency: ConcurrencyLimit,
+    /// The limits of the account, for all processes together.
+    account_concurrency: usize,
+    account_rate: Option<u32>,
+    /// Messages that were claimed for the provider and not offered yet.
+    pub(in crate::dispatch::chain) reservations: Reservations,
+    /// Calls that wait for a slot.
+    waiting: Counter,
+    /// Messages that a demotion has diverted to this provider, and that wait for a slot or are in flight.
+    pub(in crate::dispatch::chain) diverted: Counter,
+    lane_queues: Mutex<LaneQueues>,
+    prefetch: Mutex<Prefetch>,
+}
+
+/// One single-permit semaphore for each client and priority. Only the call that holds the permit may wait for a slot.
+type LaneQueues = HashMap<(Option<ClientId>, Priority), Arc<Semaphore>>;
+
+impl Admission {
+    pub(super) fn new(provider: &ProviderName, health: HealthTracker, settings: &config::Provider) -> Self {
+        let concurrency = settings.concurrency.max(1);
+        Self {
+            health,
+            rate: RateLimit::new(settings.rate_per_second),
+            concurrency: ConcurrencyLimit::new(provider.clone(), concurrency),
+            account_concurrency: concurrency,
+            account_rate: settings.rate_per_second,
+            reservations: Reservations::default(),
+            waiting: Counter::default(),
+            diverted: Counter::default(),
+            lane_queues: Mutex::default(),
+            prefetch: Mutex::new(Prefetch::new()),
+        }
+    }
+
+    /// Creates the admission for the same provider with reloaded settings. It shares slots and rate limit with this
+    /// one, so the calls of both together stay within the limits.
+    pub(super) fn successor(&self, health: HealthTracker, settings: &config::Provider) -> Self {
+        let concurrency = settings.concurrency.max(1);
+        self.concurrency.set_configured(concurrency);
+        let next = Self {
+            health,
+            rate: self.rate.successor(settings.rate_per_second),
+            concurrency: self.concurrency.clone(),
+            account_concurrency: concurrency,
+            account_rate: settings.rate_per_second,
+            reservations: self.reservations.clone(),
+            waiting: self.waiting.clone(),
+            diverted: self.diverted.clone(),
+            lane_queues: Mutex::default(),
+            prefetch: Mutex::new(Prefetch::new()),
+        };
+        next.set_share(self.concurrency.share());
+        next
+    }
+
+    /// Applies this process's share of the account limits. If the share has no slot, the process claims nothing more
+    /// for this provider, and sends the messages that it has already claimed one at a time.
+    pub(in crate::dispatch::chain) fn set_share(&self, share: LimitShare) {
+        self.concurrency.set_share(share);
+        if let Some(rate) = self.account_rate {
+            self.rate.set_rate(share.rate(f64::from(rate), self.account_concurrency));
+        }
+    }
+
+    /// How many messages to claim for the provider: twice its concurrency plus the prefetch, but no more than the rate
+    /// allows in [`CLAIM_AHEAD`].
+    pub(in crate::dispatch::chain) fn capacity(&self) -> usize {
+        let wanted = self.concurrency.local_slots() * 2 + self.prefetch();
+        let paced = self.health.throttle().calls_within(CLAIM_AHEAD);
+        match self.rate.calls_within(CLAIM_AHEAD).into_iter().chain(paced).min() {
+            Some(calls) => wanted.min(calls.max(1)),
+            None => wanted,
+        }
+    }
+
+    /// Which of our own limits determines [`Self::capacity`].
+    pub(in crate::dispatch::chain) fn tighter_limit(&self) -> UnavailableReason {
+        let is_rate = self.capacity() < self.concurrency.local_slots() * 2;
+        if is_rate { UnavailableReason::RateLimit } else { UnavailableReason::ConcurrencyLimit }
+    }
+
+    /// How many extra messages to claim because the provider answers fast.
+    pub(in crate::dispatch::chain) fn prefetch(&self) -> usize {
+        let concurrency = self.concurrency.local_slots();
+        self.prefetch.lock().extra_messages(concurrency)
+    }
+
+    /// Allows prefetch: claiming extra messages while the provider answers fast, up to `limit` claimed messages in
+    /// total.
+    pub(in crate::dispatch::chain) fn allow_prefetch(&self, limit: usize) {
+        self.prefetch.lock().limit_to(limit);
+    }
+
+    pub(in crate::dispatch::chain) fn forbid_prefetch(&self) {
+        *self.prefetch.lock() = Prefetch::new();
+    }
+
+    /// Whether this process has any slots. With fewer slots than processes, some have none.
+    pub(in crate::dispatch::chain) fn has_slots(&self) -> bool {
+        self.concurrency.local_slots() > 0
+    }
+
+    /// How many messages the provider has: in flight, waiting for a slot, or claimed and not offered yet.
+    pub(in crate::dispatch::chain) fn load(&self) -> usize {
+        self.concurrency.in_flight() + self.waiting.get() + self.reservations.total()
+    }
+
+    /// Admits a call. Waits until the deadline for our own limits, and for nothing else.
+    ///
+    /// The health permit says that the circuit breaker and the cooldowns allow the call. It is taken last, so that it
+    /// is up to date however long the call waited for the limits. During that wait, each change of the provider's
+    /// health is examined too.
+    pub(in crate::dispatch::chain) async fn admit(
+        &self,
+        call: CallContext<'_>,
+        deadline: Instant,
+    ) -> Result<Permits, Unavailable> {
+        let waiting = self.waiting.add_one();
+        let slot = self.acquire_slot(call);
+        let concurrency = self.wait_for(slot, UnavailableReason::ConcurrencyLimit, call, deadline).await?;
+        drop(waiting);
+        self.wait_for(self.health.throttle().acquire(), UnavailableReason::RateLimit, call, deadline).await?;
+        self.wait_for(self.rate.acquire(), UnavailableReason::RateLimit, call, deadline).await?;
+        // Pass the number of claimed messages of lower priority: if the provider is being probed, they go first as
+        // probes.
+        let health = self.health.start_call(call, self.reservations.below(call.priority))?;
+        self.prefetch.lock().count_call();
+        Ok(Permits { health, concurrency })
+    }
+
+    /// Waits for a slot. Only one call of each lane is in the queue for slots, so lanes take turns: a single message
+    /// does not wait behind all the messages that were claimed from another client's backlog.
+    async fn acquire_slot(&self, call: CallContext<'_>) -> ConcurrencyPermit {
+        if let Some(slot) = self.concurrency.acquire().now_or_never() {
+            return slot;
+        }
+        let queue = self.lane_queue(call);
+        let _first_of_lane = queue.acquire().await;
+        self.concurrency.acquire().await
+    }
+
+    fn lane_queue(&self, call: CallContext<'_>) -> Arc<Semaphore> {
+        let mut queues = self.lane_queues.lock();
+        // Remove the queues in which no call waits: only the map still refers to them.
+        queues.retain(|_, queue| Arc::strong_count(queue) > 1);
+        let lane = (call.client.cloned(), call.priority);
+        queues.entry(lane).or_insert_with(|| Arc::new(Semaphore::new(1))).clone()
+    }
+
+    /// Waits for one of our own limits. Fails at the deadline, or as soon as the provider becomes unavailable.
+    async fn wait_for<T>(
+        &self,
+        limit: impl Future<Output = T>,
+        reason: UnavailableReason,
+        call: CallContext<'_>,
+        deadline: Instant,
+    ) -> Result<T, Unavailable> {
+        let mut changes = self.health.changes();
+        let mut limit = pin!(limit);
+        loop {
+            self.health.admits(call)?;
+            tokio::select! {
+                biased;
+                permit = &mut limit => return Ok(permit),
+                // Cannot fail: `self.health` holds the sender.
+                _ = changes.changed() => {}
+                () = sleep_until(deadline) => return Err(Unavailable::recheck_at(Instant::now(), reason)),
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,372 @@
+//! Tracks the health of one provider: its circuit breaker, cooldowns, demotions and mode (on, draining or off), under
+//! one lock. It also knows whether its daily limit has room. Our own rate and concurrency limits are not part of it.
+//!
+//! Each change is logged, *published* to the `ProviderRegistry` for readers in this process, and *shared* with other
+//! processes through the database.
+
+mod daily_limit;
+mod demotions;
+mod permit;
+mod state;
+
+use std::sync::Arc;
+
+use parking_lot::{Mutex, MutexGuard};
+use tokio::{
+    sync::{Notify, watch},
+    time::Instant,
+};
+
+pub(super) use self::permit::HealthPermit;
+use self::state::TrackerState;
+use super::{cooldown::Unavailable, health_log::log_changes, throttle::Throttle};
+use crate::{
+    config,
+    dispatch::chain::clock_pair::ClockPair,
+    email::{
+        delivery::{HealthCause, ProviderName, ProviderSignal},
+        message::{ClientId, Clock, Message, Priority},
+    },
+    provider::health::{
+        Demotion, HealthChange, ProviderHealth, ProviderMode, UnavailableReason,
+        registry::{ProviderRegistry, ProviderState},
+    },
+};
+
+/// The facts about a message that decide whether a provider admits a call for it.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::dispatch::chain) struct CallContext<'a> {
+    /// The sender domain; `None` ignores the cooldowns of sender domains.
+    pub(in crate::dispatch::chain) domain: Option<&'a str>,
+    /// The client of the message; `None` if only availability is checked.
+    pub(in crate::dispatch::chain) client: Option<&'a ClientId>,
+    pub(in crate::dispatch::chain) priority: Priority,
+    /// How many recipients must fit into the daily limit; 1 if the number is not known.
+    pub(in crate::dispatch::chain) recipients: u64,
+    /// Whether this provider is to be tried again before any other: it deferred the message or may already have
+    /// received it.
+    pub(in crate::dispatch::chain) is_retry: bool,
+}
+
+impl<'a> CallContext<'a> {
+    /// The context of a first call for any message. It ignores the cooldowns of sender domains.
+    pub(in crate::dispatch::chain) const ANY_MESSAGE: Self =
+        Self { domain: None, client: None, priority: Priority::Normal, recipients: 1, is_retry: false };
+
+    /// The context of the first call for this message.
+    pub(in crate::dispatch::chain) fn for_message(message: &'a Message) -> Self {
+        Self {
+            domain: Some(message.email.from.address.domain()),
+            client: Some(&message.client),
+            priority: message.priority,
+            recipients: 1,
+            is_retry: false,
+        }
+    }
+}
+
+/// Tracks the health of one provider. Clones share the state.
+#[derive(Clone)]
+pub(in crate::dispatch::chain) struct HealthTracker {
+    shared: Arc<TrackerInner>,
+}
+
+/// The handles and values that all trackers of a process share.
+#[derive(Clone)]
+pub(in crate::dispatch::chain) struct TrackerContext {
+    pub(in crate::dispatch::chain) registry: ProviderRegistry,
+    /// The clock that tells the database's time.
+    pub(in crate::dispatch::chain) clock: Clock,
+    /// Notified when there are health changes to share.
+    pub(in crate::dispatch::chain) changed: Arc<Notify>,
+    /// A random number from 0 to 1, chosen at startup. It determines the jitter that this process adds to cooldowns.
+    pub(in crate::dispatch::chain) random: f64,
+}
+
+struct TrackerInner {
+    provider: ProviderName,
+    settings: config::Provider,
+    context: TrackerContext,
+    changes: watch::Sender<()>,
+    state: Mutex<TrackerState>,
+    throttle: Throttle,
+}
+
+impl HealthTracker {
+    /// A provider counts as healthy until a call shows otherwise.
+    pub(super) fn new(provider: ProviderName, settings: config::Provider, context: TrackerContext) -> Self {
+        let state = TrackerState::new(&settings, Instant::now());
+        context.registry.set(&provider, ProviderState::default());
+        let throttle = Throttle::new(settings.when_busy);
+        let inner = TrackerInner {
+            provider,
+            settings,
+            context,
+            changes: watch::Sender::new(()),
+            state: Mutex::new(state),
+            throttle,
+        };
+        Self { shared: Arc::new(inner) }
+    }
+
+    /// Sets the mode of a provider that was just added. It applies until `merge` brings the mode from the database.
+    pub(in crate::dispatch::chain) fn set_initial_mode(&self, mode: ProviderMode) {
+        self.shared.change(Instant::now(), |state| state.mode = mode);
+    }
+
+    /// Stops publishing and logging changes, because a reload has removed or replaced the provider.
+    pub(super) fn retire(&self) {
+        self.shared.state.lock().is_retired = true;
+    }
+
+    /// Creates the tracker for the same provider with reloaded settings. It keeps the mode, cooldown and demotions. The
+    /// settings may have repaired an open circuit or a misconfiguration, so these are probed immediately.
+    pub(super) fn successor(&self, settings: config::Provider) -> Self {
+        let now = Instant::now();
+        let TrackerInner { provider, context, state, .. } = &*self.shared;
+        let before = state.lock();
+
+        let mut health = before.health();
+        // End the waits of the circuit, the account and the domains, so that the next call probes them.
+        let circuit = health.circuit.iter_mut().map(|circuit| &mut circuit.until);
+        for until in circuit.chain(&mut health.misconfigured_until).chain(health.domains.values_mut()) {
+            *until = now.min(*until);
+        }
+
+        let next = Self::new(provider.clone(), settings, context.clone());
+        let mut state = next.shared.state.lock();
+        state.version = before.version;
+        state.mode = before.mode;
+        state.logged = before.logged.clone();
+        state.demotions.clone_from(&before.demotions);
+        // A misconfiguration was seen with the old settings. It is logged again if it recurs with these.
+        state.is_misconfiguration_inherited = health.misconfigured_until.is_some();
+        state.unshared = before.unshared.clone();
+        state.unshared.extend(HealthChange::changes_since(&before.health(), &health));
+        state.adopt(health, context.random, now);
+
+        next.shared.write_to_registry(&state);
+        next.shared.publish_if_changed(state, now);
+        context.changed.notify_one();
+        next
+    }
+
+    pub(in crate::dispatch::chain) fn throttle(&self) -> &Throttle {
+        &self.shared.throttle
+    }
+
+    /// Whether a call would be admitted now.
+    pub(in crate::dispatch::chain) fn admits(&self, call: CallContext<'_>) -> Result<(), Unavailable> {
+        self.shared.state.lock().admits(call, Instant::now())?;
+        self.fits_daily_limit(call)
+    }
+
+    /// Whether the provider fails for every message: its circuit is not closed, and no call succeeds.
+    pub(in crate::dispatch::chain) fn is_down(&self) -> bool {
+        self.shared.state.lock().breaker.is_down()
+    }
+
+    /// How many more calls may start while the provider is being probed or is in slow start; `None` at other times.
+    /// Slow start raises the number of concurrent calls step by step after a cooldown.
+    pub(in crate::dispatch::chain) fn calls_left(&self) -> Option<usize> {
+        let state = self.shared.state.lock();
+        let slow_start = state.cooldowns.slow_start_capacity().map(|calls| calls as usize);
+        [state.probe_capacity(), slow_start].into_iter().flatten().min()
+    }
+
+    /// How many more probes may start; `None` if the provider is not being probed.
+    pub(in crate::dispatch::chain) fn probe_capacity(&self) -> Option<usize> {
+        self.shared.state.lock().probe_capacity()
+    }
+
+    /// Admits a call. `less_urgent` is the number of messages of lower priority that are about to be offered.
+    ///
+    /// While the provider is being probed, those messages should take the risk of a failure. So this call is refused
+    /// if they can fill every probe slot.
+    pub(super) fn start_call(&self, call: CallContext<'_>, less_urgent: usize) -> Result<HealthPermit, Unavailable> {
+        let now = Instant::now();
+        let domain = call.domain.unwrap_or_default();
+        let (breaker, cooldowns) = self.shared.change(now, |state| {
+            state.admits(call, now)?;
+            if state.probe_capacity().is_some_and(|capacity| less_urgent >= capacity) {
+                return Err(Unavailable::being_probed(now));
+            }
+            let breaker = state.breaker.start_call(now)?;
+            Ok((breaker, state.cooldowns.start_call(domain)))
+        })?;
+        Ok(HealthPermit {
+            health: self.clone(),
+            domain: domain.to_owned(),
+            breaker: Some(breaker),
+            cooldowns: Some(cooldowns),
+        })
+    }
+
+    /// Signals each change. Calls that wait for a rate or concurrency limit use it to stop waiting if the provider
+    /// becomes unavailable.
+    pub(super) fn changes(&self) -> watch::Receiver<()> {
+        self.shared.changes.subscribe()
+    }
+
+    /// Whether this sender domain is known to be misconfigured, even if it is being probed.
+    pub(in crate::dispatch::chain) fn is_misconfigured_for(&self, domain: &str) -> bool {
+        self.shared.state.lock().cooldowns.is_misconfigured_for(domain)
+    }
+
+    pub(in crate::dispatch::chain) fn is_on(&self) -> bool {
+        self.shared.state.lock().mode == ProviderMode::On
+    }
+
+    pub(in crate::dispatch::chain) fn cause(&self, reason: &UnavailableReason) -> Option<HealthCause> {
+        self.shared.state.lock().causes.get(reason).cloned()
+    }
+
+    /// Records that a message was sent through another provider. Returns whether it is the first such message since
+    /// this provider was last healthy.
+    pub(in crate::dispatch::chain) fn record_failover(&self) -> bool {
+        self.shared.state.lock().last_failover_at.replace(Instant::now()).is_none()
+    }
+
+    /// Whether to check the account: it is misconfigured, no probe is in progress, and checks have not proved
+    /// unreliable.
+    pub(in crate::dispatch::chain) fn wants_account_check(&self) -> bool {
+        self.shared.state.lock().cooldowns.wants_account_check()
+    }
+
+    pub(in crate::dispatch::chain) fn finish_account_check(&self, signal: ProviderSignal, cause: Option<HealthCause>) {
+        let succeeded = match signal {
+            ProviderSignal::Healthy | ProviderSignal::MisconfiguredForSenderDomain => true,
+            ProviderSignal::Misconfigured => false,
+            ProviderSignal::Failing { .. }
+            | ProviderSignal::Deferring
+            | ProviderSignal::Refusing
+            | ProviderSignal::ConnectionLimit { .. }
+            | ProviderSignal::Cooldown { .. }
+            | ProviderSignal::Neutral => return,
+        };
+        let now = Instant::now();
+        self.shared.change(now, |state| {
+            state.cooldowns.finish_account_check(succeeded, now);
+            if !succeeded {
+                state.set_cause(UnavailableReason::Misconfigured, cause);
+            }
+        });
+    }
+
+    /// If the account is known to be misconfigured, replaces the provider error that is recorded as the cause.
+    pub(in crate::dispatch::chain) fn correct_account_cause(&self, cause: Option<HealthCause>) {
+        self.shared.change(Instant::now(), |state| {
+            if state.cooldowns.is_misconfigured() && cause.is_some() {
+                if state.causes.get(&UnavailableReason::Misconfigured) != cause.as_ref() {
+                    state.unshared.causes.insert(UnavailableReason::Misconfigured, cause.clone());
+                    self.shared.context.changed.notify_one();
+                }
+                state.set_cause(UnavailableReason::Misconfigured, cause);
+            }
+        });
+    }
+
+    /// Takes the changes to share with other processes.
+    pub(in crate::dispatch::chain) fn take_unshared(&self) -> HealthChange<Instant> {
+        let mut state = self.shared.state.lock();
+        HealthChange { known_version: Some(state.version), ..std::mem::take(&mut state.unshared) }
+    }
+
+    /// Puts back changes that could not be shared.
+    pub(in crate::dispatch::chain) fn restore_unshared(&self, mut changes: HealthChange<Instant>) {
+        let mut state = self.shared.state.lock();
+        changes.extend(std::mem::take(&mut state.unshared));
+        state.unshared = changes;
+    }
+
+    /// Merges the health that other processes shared and the mode set by an operator, unless they are outdated.
+    /// `version` counts the changes to the shared health, and must be higher than at the last merge. If an operator has
+    /// re-enabled the provider since the last merge, unshared local health changes are dropped.
+    pub(in crate::dispatch::chain) fn merge(
+        &self,
+        mut remote: ProviderHealth<Instant>,
+        demotions: Vec<Demotion>,
+        mode: ProviderMode,
+        version: i64,
+        reenabled_at_version: i64,
+    ) {
+        let now = Instant::now();
+        let mut state = self.shared.state.lock();
+        if version <= state.version {
+            return;
+        }
+
+        if reenabled_at_version > state.version {
+            state.unshared = HealthChange::default();
+            state.cooldowns.reenable();
+            state.unclear_refusals.reset();
+            state.unconfirmed_refusals.clear();
+        }
+
+        // The shared health lacks our unshared changes, so apply them on top of it.
+        remote.apply(&state.unshared);
+        state.is_misconfiguration_inherited = state.is_misconfiguration_inherited_after(&remote);
+        state.version = version;
+        state.mode = mode;
+        state.adopt(remote, self.shared.context.random, now);
+
+        if state.demotions != demotions && !state.is_retired {
+            state.trial_pacing.retain(|scope, _| demotions.iter().any(|demotion| demotion.scope == *scope));
+            state.demotions = demotions;
+            self.shared.write_to_registry(&state);
+        }
+        self.shared.publish_if_changed(state, now);
+    }
+}
+
+impl TrackerInner {
+    /// Applies a local health change to the state, and signals if there are changes to share.
+    fn change<T>(&self, now: Instant, change: impl FnOnce(&mut TrackerState) -> T) -> T {
+        let mut state = self.state.lock();
+        let result = change(&mut state);
+        if state.collect_changes() {
+            self.context.changed.notify_one();
+        }
+        self.publish_if_changed(state, now);
+        result
+    }
+
+    /// Publishes and logs changes. Publishes under the lock, so that the registry gets changes in order.
+    fn publish_if_changed(&self, mut state: MutexGuard<'_, TrackerState>, now: Instant) {
+        let current = state.health_for_log(now);
+        if current == state.logged {
+            return;
+        }
+        let before = std::mem::replace(&mut state.logged, current.clone());
+        if current.is_healthy() {
+            state.last_failover_at = None;
+        }
+        let causes = state.health().causes;
+        let is_retired = state.is_retired;
+        if !is_retired {
+            self.write_to_registry(&state);
+        }
+        drop(state);
+        self.changes.send_replace(());
+        if !is_retired {
+            log_changes(&self.provider, &before, &current, &causes, now);
+        }
+    }
+
+    /// Writes the current health to the registry.
+    fn write_to_registry(&self, state: &TrackerState) {
+        let mut health = state.health();
+        // Publish when this process will call again. Because of jitter, that is a little later than the provider asked
+        // for.
+        if let Some(cooldown) = &mut health.cooldown
+            && let Some(active) = state.cooldowns.active()
+        {
+            cooldown.until = active.until;
+        }
+
+        let clocks = ClockPair::now(&self.context.clock);
+        let health = health.map(|instant| clocks.to_time(instant));
+        let published = ProviderState { health, mode: state.mode, demotions: state.demotions.clone() };
+        self.context.registry.set(&self.provider, published);
+    }
+}

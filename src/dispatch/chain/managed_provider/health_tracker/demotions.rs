@@ -1,0 +1,89 @@
+//! The demotions of one provider as this process knows them, and how often it claims a trial.
+//!
+//! The *scope* of a demotion is the set of emails that it applies to: all emails, or those of a sender or recipient
+//! domain. To *claim* a trial is to reserve it in the database, so that only one process sends it.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::HealthTracker;
+use crate::{
+    email::message::{Email, RecipientIndex},
+    provider::health::{Demotion, DemotionScope, DemotionStrength},
+};
+
+/// The shortest time between two claims of a trial. A process may not know yet that another has claimed it.
+const CLAIM_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Limits how often this process starts a trial for one demotion.
+#[derive(Default)]
+pub(super) struct TrialPacing {
+    /// The number of emails in the demotion's scope since this process last sent a trial.
+    emails_since_trial: u32,
+    claimed_at: Option<Instant>,
+}
+
+impl HealthTracker {
+    /// The strongest demotion that applies to any of the open recipients. Of equally strong ones, the one that covers
+    /// all emails wins.
+    pub(in crate::dispatch::chain) fn demotion_for(&self, email: &Email, open: &[RecipientIndex]) -> Option<Demotion> {
+        let state = self.shared.state.lock();
+        let applicable = state.demotions.iter().filter(|demotion| covers_any(demotion, email, open));
+        applicable.max_by_key(|demotion| (demotion.strength(), demotion.covers_all())).cloned()
+    }
+
+    pub(in crate::dispatch::chain) fn demotion_with_scope(&self, scope: &DemotionScope) -> Option<Demotion> {
+        let state = self.shared.state.lock();
+        let matching = state.demotions.iter().filter(|demotion| demotion.scope == *scope);
+        matching.max_by_key(|demotion| demotion.strength()).cloned()
+    }
+
+    /// The strength of its demotion for all emails, if it has one.
+    pub(in crate::dispatch::chain) fn strength_for_all(&self) -> Option<DemotionStrength> {
+        let state = self.shared.state.lock();
+        state.demotions.iter().filter(|demotion| demotion.covers_all()).map(Demotion::strength).max()
+    }
+
+    /// For how long its circuit has not been closed.
+    pub(in crate::dispatch::chain) fn down_for(&self) -> Duration {
+        self.shared.state.lock().breaker.down_since().map(|since| since.elapsed()).unwrap_or_default()
+    }
+
+    /// Counts an email in the scope of a demotion. Returns how many there were since the last trial.
+    pub(in crate::dispatch::chain) fn count_demoted_email(&self, scope: &DemotionScope) -> u32 {
+        let mut state = self.shared.state.lock();
+        let pacing = state.trial_pacing.entry(scope.clone()).or_default();
+        pacing.emails_since_trial = pacing.emails_since_trial.saturating_add(1);
+        pacing.emails_since_trial
+    }
+
+    pub(in crate::dispatch::chain) fn emails_since_trial(&self, scope: &DemotionScope) -> u32 {
+        self.shared.state.lock().trial_pacing.get(scope).map_or(0, |pacing| pacing.emails_since_trial)
+    }
+
+    /// Returns whether the caller may claim the trial. If so, no other caller may for [`CLAIM_INTERVAL`].
+    pub(in crate::dispatch::chain) fn reserve_trial_claim(&self, scope: &DemotionScope) -> bool {
+        let now = Instant::now();
+        let mut state = self.shared.state.lock();
+        let pacing = state.trial_pacing.entry(scope.clone()).or_default();
+        if pacing.claimed_at.is_some_and(|at| now < at + CLAIM_INTERVAL) {
+            return false;
+        }
+        pacing.claimed_at = Some(now);
+        true
+    }
+
+    /// Records that an email of this process has become the trial.
+    pub(in crate::dispatch::chain) fn record_trial(&self, scope: &DemotionScope) {
+        if let Some(pacing) = self.shared.state.lock().trial_pacing.get_mut(scope) {
+            pacing.emails_since_trial = 0;
+        }
+    }
+}
+
+fn covers_any(demotion: &Demotion, email: &Email, open: &[RecipientIndex]) -> bool {
+    let sender_domain = email.from.address.domain();
+    let mut recipients = open.iter().filter_map(|index| email.recipient(*index));
+    recipients.any(|recipient| demotion.covers(sender_domain, recipient.address.domain()))
+}

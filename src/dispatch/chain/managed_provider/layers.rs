@@ -1,0 +1,190 @@
+//! The tower layers around the adapter of a provider. Before a call enters them, it must get two permits from
+//! `admission.rs`: one from the provider's health tracker, and one slot of its concurrency limit.
+//!
+//! No layer may cancel a call: if a future is dropped while it sends, the outcome is unknown. That is why there is no
+//! timeout layer, and the adapters enforce the deadlines themselves.
+
+use std::{
+    collections::BTreeMap,
+    convert::Infallible,
+    panic::AssertUnwindSafe,
+    sync::Arc,
+    task::{Context, Poll},
+    time::Duration,
+};
+
+use futures_util::{FutureExt, future::BoxFuture};
+use tokio::time::sleep;
+use tower::{Service, ServiceBuilder, util::BoxCloneSyncService};
+use tracing::Instrument;
+
+use super::{admission::Permits, concurrency_limit::ConcurrencyPermit};
+use crate::{
+    email::{
+        delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Skip, Verdict},
+        message::RecipientIndex,
+    },
+    monitoring::telemetry::{self, log},
+    provider::{Provider, SendRequest},
+};
+
+/// The cooldown of a provider if other users of the account hold all the connections that the provider allows. It
+/// is longer than a brief throttle, so messages go to the next provider.
+const NO_SLOT_DELAY: Duration = Duration::from_secs(3);
+
+pub(super) struct Call {
+    pub(super) permits: Permits,
+    pub(super) request: SendRequest,
+    /// The providers that were skipped since the previous attempt. They are recorded in the trace.
+    pub(super) skipped: Vec<Skip>,
+}
+
+/// An adapter with its layers. It has no error: every failure is an outcome.
+pub(super) type ProviderStack = BoxCloneSyncService<Call, Outcome, Infallible>;
+
+type OutcomeFuture = BoxFuture<'static, Result<Outcome, Infallible>>;
+
+pub(super) fn stack(
+    provider: Arc<dyn Provider>,
+) -> impl Service<Call, Response = Outcome, Error = Infallible, Future = OutcomeFuture> + Clone + Send + Sync + 'static
+{
+    let name = provider.name().clone();
+    ServiceBuilder::new()
+        // Outermost, so that the span of the attempt covers all logs of the call.
+        .layer_fn(move |inner| TraceService { provider: name.clone(), inner })
+        // Around the adapter, so that it holds the permits exactly while the adapter is busy.
+        .layer_fn(|inner| CircuitBreakerService { inner })
+        .service_fn(move |request| call_adapter(provider.clone(), request).map(Ok).boxed())
+}
+
+/// Runs each call in the span of its attempt, which continues the trace of the client's request. The span has the
+/// provider, the skipped providers and the outcome, never a recipient.
+#[derive(Clone)]
+struct TraceService<S> {
+    provider: ProviderName,
+    inner: S,
+}
+
+impl<S> Service<Call> for TraceService<S>
+where
+    S: Service<Call, Response = Outcome, Error = Infallible, Future = OutcomeFuture>,
+{
+    type Response = Outcome;
+    type Error = Infallible;
+    type Future = OutcomeFuture;
+
+    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        self.inner.poll_ready(cx)
+    }
+
+    fn call(&mut self, mut call: Call) -> OutcomeFuture {
+        let span = telemetry::attempt_span(&call.request.message, &self.provider);
+        telemetry::record_skips(&span, &call.skipped);
+        call.request.traceparent = telemetry::traceparent(&span, &call.request.message);
+        let outcome = span.in_scope(|| self.inner.call(call));
+        let attempt = span.clone();
+        let traced = async move {
+            let outcome = outcome.await?;
+            telemetry::end_attempt(&attempt, &outcome);
+            Ok(outcome)
+        };
+        Box::pin(traced.instrument(span))
+    }
+}
+
+/// Reports the outcome of a call to the health tracker. If the call is slow, that is reported while it is still
+/// running, and the call continues. A call that is dropped reports nothing.
+#[derive(Clone)]
+struct CircuitBreakerService<S> {
+    inner: S,
+}
+
+impl<S> Service<Call> for CircuitBreakerService<S>
+where
+    S: Service<SendRequest, Response = Outcome, Error = Infallible, Future = OutcomeFuture>,
+{
+    type Response = Outcome;
+    type Error = Infallible;
+    type Future = OutcomeFuture;
+
+    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        self.inner.poll_ready(cx)
+    }
+
+    fn call(&mut self, Call { permits, request, .. }: Call) -> OutcomeFuture {
+        let Permits { mut health, concurrency } = permits;
+        let slow = sleep(health.slow_after());
+        let message = request.message.clone();
+        let mut running = self.inner.call(request);
+        Box::pin(async move {
+            let mut outcome = tokio::select! {
+                biased;
+                outcome = &mut running => outcome?,
+                () = slow => {
+                    health.report_slow();
+                    running.await?
+                }
+            };
+            // Return the slot before reporting the outcome, because the report may admit the next call.
+            outcome.signal = return_slot(concurrency, outcome.signal);
+            let outcome = health.classify_refusal(&message, outcome);
+            let defers_all = health.finish(message.id, &outcome);
+            // If the provider defers every message, this one goes to the next provider immediately.
+            Ok(if defers_all { outcome.with_deferrals_as_outage() } else { outcome })
+        })
+    }
+}
+
+/// Releases the slot of a finished call, and returns the signal to report. That is usually `signal`.
+///
+/// If the provider refused the call for too many connections, the concurrency limit is lowered. If this process then
+/// has no other connection to the provider, the signal becomes a short cooldown.
+fn return_slot(slot: ConcurrencyPermit, signal: ProviderSignal) -> ProviderSignal {
+    if let ProviderSignal::ConnectionLimit { others } = signal
+        && !slot.report_refusal(others)
+    {
+        return ProviderSignal::Cooldown { retry_after: Some(NO_SLOT_DELAY) };
+    }
+    signal
+}
+
+/// Always returns an outcome with one verdict for each recipient.
+async fn call_adapter(provider: Arc<dyn Provider>, request: SendRequest) -> Outcome {
+    let recipients = request.recipients.clone();
+    // This is unwind safe, because the adapter owns the request, which is dropped if it panics.
+    match AssertUnwindSafe(async { provider.send(request).await }).catch_unwind().await {
+        Ok(outcome) => with_every_recipient(outcome, &recipients),
+        Err(_) => {
+            let provider = provider.name().as_str();
+            log::error!(provider, "the adapter panicked; the outcome of the attempt is unknown");
+            Outcome::uniform(&recipients, &outcome_unknown("panic"), ProviderSignal::Failing { retry_after: None })
+        }
+    }
+}
+
+/// Makes sure that there is one verdict for each offered recipient, in order. A missing verdict becomes an unknown
+/// outcome, since the message may have been sent. Duplicates and verdicts for other recipients are dropped.
+fn with_every_recipient(outcome: Outcome, recipients: &[RecipientIndex]) -> Outcome {
+    if outcome.verdicts.iter().map(|(recipient, _)| recipient).eq(recipients) {
+        return outcome;
+    }
+
+    let mut by_recipient = BTreeMap::new();
+    for (recipient, verdict) in outcome.verdicts {
+        by_recipient.entry(recipient).or_insert(verdict);
+    }
+
+    let mut verdicts = Vec::with_capacity(recipients.len());
+    for &recipient in recipients {
+        let verdict = by_recipient.remove(&recipient).unwrap_or_else(|| outcome_unknown("no verdict"));
+        verdicts.push((recipient, verdict));
+    }
+    Outcome { verdicts, ..outcome }
+}
+
+fn outcome_unknown(code: &str) -> Verdict {
+    Verdict::new(OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, code, "")
+}
+
+#[cfg(test)]
+mod tests;

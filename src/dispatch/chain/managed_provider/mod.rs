@@ -1,0 +1,239 @@
+//! A managed provider: an adapter together with its admission, which decides whether a call may start, and the tower
+//! layers around each call. All chains that name the provider share one instance.
+
+pub(super) mod admission;
+mod circuit_breaker;
+mod concurrency_limit;
+pub(super) mod cooldown;
+mod health_log;
+pub(super) mod health_tracker;
+mod layers;
+mod prefetch;
+mod rate_limit;
+mod refusal_log;
+mod slow_start;
+mod throttle;
+mod unclear_refusals;
+
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+};
+
+use parking_lot::Mutex;
+use time::OffsetDateTime;
+use tokio::time::Instant;
+use tower::ServiceExt;
+
+use self::{
+    admission::{Admission, Permits},
+    health_tracker::{CallContext, HealthTracker, TrackerContext},
+    layers::{Call, ProviderStack},
+    refusal_log::ProviderRefusalLog,
+};
+use crate::{
+    config::{self, Reloadable, WhenBusy},
+    email::{
+        delivery::{Attempt, Outcome, ProviderName, Skip},
+        message::Clock,
+    },
+    monitoring::telemetry,
+    provider::{Capabilities, Provider, SendRequest, health::registry::ProviderRegistry},
+};
+
+/// All providers with their admission and layers, by name. Clones share them, so every clone sees a reload.
+///
+/// A provider in several chains has the same circuit, cooldowns and limits in all of them.
+#[derive(Clone)]
+pub struct ManagedProviders {
+    pub(super) providers: Reloadable<BTreeMap<ProviderName, Arc<ManagedProvider>>>,
+    pub(super) context: TrackerContext,
+}
+
+/// A provider as this process uses it.
+pub(crate) struct ProviderInUse {
+    pub adapter: Arc<dyn Provider>,
+    pub settings: Arc<config::Provider>,
+    /// When this process began to use the adapter.
+    pub since: Instant,
+}
+
+impl ManagedProviders {
+    /// Sets up admission and layers for each provider.
+    pub fn new(
+        providers: impl IntoIterator<Item = (Arc<dyn Provider>, config::Provider)>,
+        registry: &ProviderRegistry,
+        clock: &Clock,
+    ) -> Self {
+        let context = TrackerContext {
+            registry: registry.clone(),
+            clock: clock.clone(),
+            changed: Arc::default(),
+            random: rand::random(),
+        };
+        Self::with_context(providers, context)
+    }
+
+    pub(super) fn with_context(
+        providers: impl IntoIterator<Item = (Arc<dyn Provider>, config::Provider)>,
+        context: TrackerContext,
+    ) -> Self {
+        let mut by_name = BTreeMap::new();
+        for (adapter, settings) in providers {
+            let provider = ManagedProvider::new(adapter, settings, context.clone());
+            by_name.insert(provider.name().clone(), Arc::new(provider));
+        }
+        Self { providers: Reloadable::new(by_name), context }
+    }
+
+    /// The current adapters, for calls that send no email and so need no admission. A reload keeps the `Arc` of a
+    /// provider whose settings did not change.
+    pub(crate) fn adapters(&self) -> Vec<Arc<dyn Provider>> {
+        self.providers.get().values().map(|provider| provider.adapter.clone()).collect()
+    }
+
+    /// The current adapters, each with its settings and the time when this process began to use it.
+    pub(crate) fn in_use(&self) -> Vec<ProviderInUse> {
+        let mut in_use = Vec::new();
+        for provider in self.providers.get().values() {
+            in_use.push(ProviderInUse {
+                adapter: provider.adapter.clone(),
+                settings: provider.settings.clone(),
+                since: provider.created_at,
+            });
+        }
+        in_use
+    }
+
+    pub(super) fn get(&self, name: &ProviderName) -> Option<Arc<ManagedProvider>> {
+        self.providers.get().get(name).cloned()
+    }
+
+    /// Finds the provider that uses this adapter; `None` if a reload has replaced the adapter.
+    pub(super) fn with_adapter(&self, adapter: &Arc<dyn Provider>) -> Option<Arc<ManagedProvider>> {
+        self.get(adapter.name()).filter(|provider| Arc::ptr_eq(&provider.adapter, adapter))
+    }
+}
+
+pub(super) struct ManagedProvider {
+    pub(super) adapter: Arc<dyn Provider>,
+    pub(super) admission: Admission,
+    pub(super) health: HealthTracker,
+    pub(super) settings: Arc<config::Provider>,
+    /// The hash of the settings that identify its account.
+    pub(super) account_hash: [u8; 32],
+    created_at: Instant,
+    stack: ProviderStack,
+    clock: Clock,
+    pub(super) call_count: AtomicU64,
+    pub(super) sandbox: Mutex<Option<SandboxStatus>>,
+    refusal_log: ProviderRefusalLog,
+}
+
+impl ManagedProvider {
+    pub(super) fn new(provider: Arc<dyn Provider>, settings: config::Provider, context: TrackerContext) -> Self {
+        let clock = context.clock.clone();
+        let health = HealthTracker::new(provider.name().clone(), settings.clone(), context);
+        let admission = Admission::new(provider.name(), health.clone(), &settings);
+        Self::with_admission(provider, &settings, admission, health, clock)
+    }
+
+    /// Creates the successor of this provider for a reloaded adapter and settings, and retires this one.
+    pub(super) fn replace_with(&self, provider: Arc<dyn Provider>, settings: config::Provider) -> Self {
+        self.retire();
+        let health = self.health.successor(settings.clone());
+        let admission = self.admission.successor(health.clone(), &settings);
+        Self::with_admission(provider, &settings, admission, health, self.clock.clone())
+    }
+
+    /// Retires the provider after a reload. Rounds in progress still use it, but it stops publishing and logging health
+    /// changes under its name.
+    pub(super) fn retire(&self) {
+        self.health.retire();
+        self.adapter.retire();
+    }
+
+    fn with_admission(
+        provider: Arc<dyn Provider>,
+        settings: &config::Provider,
+        admission: Admission,
+        health: HealthTracker,
+        clock: Clock,
+    ) -> Self {
+        Self {
+            admission,
+            health,
+            settings: Arc::new(settings.clone()),
+            account_hash: config::AccountFingerprint::from_provider(settings).identity,
+            created_at: Instant::now(),
+            stack: ProviderStack::new(layers::stack(provider.clone())),
+            clock,
+            call_count: AtomicU64::new(0),
+            sandbox: Mutex::default(),
+            refusal_log: ProviderRefusalLog::new(),
+            adapter: provider,
+        }
+    }
+
+    pub(super) fn name(&self) -> &ProviderName {
+        self.adapter.name()
+    }
+
+    pub(super) fn capabilities(&self) -> &Capabilities {
+        self.adapter.capabilities()
+    }
+
+    /// Whether messages wait or go to the next provider while this one is busy, that is, at its concurrency or rate
+    /// limit. Normally the setting `when_busy` decides. But while the concurrency limit is lowered, because the
+    /// provider has refused connections, messages always go to the next provider. Most messages are sent sooner that
+    /// way.
+    pub(super) fn when_busy(&self) -> WhenBusy {
+        if self.admission.concurrency.is_lowered() { WhenBusy::Next } else { self.settings.when_busy }
+    }
+
+    /// Whether the provider admits a call at the moment, leaving aside misconfigured sender domains.
+    pub(super) fn is_ready(&self) -> bool {
+        self.health.admits(CallContext::ANY_MESSAGE).is_ok()
+    }
+
+    /// Makes one attempt. `skipped` are the providers skipped since the last attempt.
+    pub(super) async fn send(&self, permits: Permits, request: SendRequest, skipped: Vec<Skip>) -> Attempt {
+        let started_at = self.clock.now();
+        let start = Instant::now();
+        self.call_count.fetch_add(1, Ordering::Relaxed);
+        let message = request.message.clone();
+        let call = Call { permits, request, skipped: skipped.clone() };
+        let Ok(outcome): Result<Outcome, _> = self.stack.clone().oneshot(call).await;
+        telemetry::record_attempt(self.name(), &outcome, start.elapsed());
+        self.refusal_log.record(self.name(), &message, &outcome);
+        Attempt {
+            provider: Some(self.name().clone()),
+            started_at,
+            duration: start.elapsed(),
+            recognizes_key_for: self.capabilities().idempotency,
+            outcome,
+            skipped,
+        }
+    }
+
+    /// The database's time.
+    pub(super) fn now(&self) -> OffsetDateTime {
+        self.clock.now()
+    }
+
+    /// Converts an instant of this process to database time.
+    pub(super) fn database_time(&self, instant: Instant) -> OffsetDateTime {
+        self.clock.now() + instant.saturating_duration_since(Instant::now())
+    }
+}
+
+/// The result of the latest check that could tell whether the account is a sandbox. A sandbox is a restricted account
+/// that discards emails, or sends only to approved recipients.
+#[derive(Clone, Copy)]
+pub(super) struct SandboxStatus {
+    pub(super) checked_at: OffsetDateTime,
+    pub(super) is_sandbox: bool,
+}

@@ -1,0 +1,314 @@
+//! Classifies ambiguous refusals, such as "relay access denied", which may be about our account or about the message.
+//! How the provider treats other messages shows which it is.
+
+use std::{
+    collections::{BTreeSet, VecDeque},
+    hash::{DefaultHasher, Hash, Hasher},
+};
+
+use crate::email::{
+    delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderSignal},
+    message::{Email, Message, MessageId},
+};
+
+/// The account counts as misconfigured once this many different emails are refused in a row.
+const MISCONFIGURED_THRESHOLD: usize = 3;
+
+/// The maximum length of each list in [`UnclearRefusals`].
+const MAX_REMEMBERED: usize = 1000;
+
+/// The messages that a provider refused without saying whether the cause is our account or the message.
+#[derive(Debug, Default)]
+pub(super) struct UnclearRefusals {
+    /// The messages that were refused since the provider last accepted one. The cause is not known yet.
+    undecided: VecDeque<MessageId>,
+    /// The refused emails that count toward [`MISCONFIGURED_THRESHOLD`], one for each hash.
+    streak: VecDeque<RefusedEmail>,
+    /// Messages that the provider refused, after which it accepted others. The cause therefore lies in the refused
+    /// messages.
+    message_specific: VecDeque<MessageId>,
+}
+
+/// The decision about an unconfirmed refusal.
+pub(in crate::dispatch::chain) struct Judgment {
+    /// It has the signal `Refusing` unless the refusal is believed.
+    pub(in crate::dispatch::chain) outcome: Outcome,
+    /// Whether the provider has accepted other messages since it first refused this one.
+    pub(in crate::dispatch::chain) is_message_specific: bool,
+}
+
+#[derive(Debug)]
+struct RefusedEmail {
+    similarity_hash: u64,
+    /// Whether it was refused again since our account was last found misconfigured.
+    was_refused_again: bool,
+}
+
+impl UnclearRefusals {
+    /// Classifies an ambiguous refusal, and returns the adjusted outcome. After enough refusals in a row, our account
+    /// counts as misconfigured. If the provider has accepted other messages meanwhile, the refusal is about this
+    /// message only.
+    pub(super) fn classify(&mut self, message: &Message, outcome: Outcome) -> Outcome {
+        self.record_acceptance(&outcome);
+        // `Refusing` is the signal that marks an ambiguous refusal.
+        if outcome.signal != ProviderSignal::Refusing {
+            return outcome;
+        }
+
+        if self.message_specific.contains(&message.id) {
+            return scope_to_message(outcome);
+        }
+        self.add_undecided(message.id);
+
+        // A sandbox (a restricted account at the provider) refuses only the recipients that are not approved, and still
+        // sends to others. So its refusal does not show that the account is misconfigured.
+        let is_about_recipient = outcome.cause == Some(HealthCause::ACCOUNT_IN_SANDBOX);
+        if !is_about_recipient && self.is_about_account(similarity_hash(&message.email, &outcome)) {
+            return Outcome { signal: ProviderSignal::Misconfigured, ..outcome };
+        }
+        outcome
+    }
+
+    /// If the provider has accepted an email, the earlier refusals were about their messages.
+    pub(super) fn record_acceptance(&mut self, outcome: &Outcome) {
+        if outcome.verdicts.iter().any(|(_, verdict)| verdict.class == OutcomeClass::Accepted) {
+            self.streak.clear();
+            self.message_specific.append(&mut self.undecided);
+            let surplus = self.message_specific.len().saturating_sub(MAX_REMEMBERED);
+            self.message_specific.drain(..surplus);
+        }
+    }
+
+    /// Decides about a refusal that blames us in words that may be a receiver's. It is believed if another provider
+    /// took the message, so that no email has to wait, or after enough refusals of different recipients in a row.
+    pub(super) fn judge(&mut self, message: &Message, outcome: Outcome, has_failed_over: bool) -> Judgment {
+        let is_message_specific = self.message_specific.contains(&message.id);
+        // While the provider accepts nothing, the account may be at fault after all. No round is used up then.
+        let counts_as_round = is_message_specific && !self.undecided.contains(&message.id);
+        self.add_undecided(message.id);
+
+        let is_believed = !is_message_specific
+            && (has_failed_over || self.is_about_account(recipients_hash(&message.email, &outcome)));
+        let outcome = if is_believed { outcome } else { Outcome { signal: ProviderSignal::Refusing, ..outcome } };
+        let outcome = if counts_as_round { scope_to_message(outcome) } else { outcome };
+        Judgment { outcome, is_message_specific }
+    }
+
+    fn add_undecided(&mut self, message: MessageId) {
+        if !self.undecided.contains(&message) {
+            self.undecided.push_back(message);
+        }
+        if self.undecided.len() > MAX_REMEMBERED {
+            self.undecided.pop_front();
+        }
+    }
+
+    /// Forgets the current streak of refusals, because an operator has re-enabled the provider.
+    pub(super) fn reset(&mut self) {
+        self.undecided.clear();
+        self.streak.clear();
+    }
+
+    /// Adds a refused email. Returns whether the refusals in a row are about our account.
+    fn is_about_account(&mut self, similarity_hash: u64) -> bool {
+        match self.streak.iter_mut().find(|refused| refused.similarity_hash == similarity_hash) {
+            // An account that is found misconfigured gets a cooldown. After the cooldown, the emails that caused it are
+            // tried first, and may well be refused again. The first repeated refusal of each email does not count, so
+            // that other emails are tried before the next cooldown begins.
+            Some(refused) if !refused.was_refused_again => {
+                refused.was_refused_again = true;
+                return false;
+            }
+            Some(_) => {}
+            None => self.streak.push_back(RefusedEmail { similarity_hash, was_refused_again: false }),
+        }
+
+        if self.streak.len() < MISCONFIGURED_THRESHOLD {
+            return false;
+        }
+        if self.streak.len() > MAX_REMEMBERED {
+            self.streak.pop_front();
+        }
+        for refused in &mut self.streak {
+            refused.was_refused_again = false;
+        }
+        true
+    }
+}
+
+/// A hash that is equal for emails that a provider would probably refuse for the same reason. If the refusal names
+/// recipients, the hash covers only those. Otherwise it covers the sender, the recipients and the subject. The body is
+/// left out, because two emails often differ only by a timestamp in the body.
+///
+/// Refusals that name different recipients count as different emails. A relay that refuses everything names a different
+/// recipient each time, so its refusals still reach the threshold.
+fn similarity_hash(email: &Email, outcome: &Outcome) -> u64 {
+    let mut recipients: Vec<String> = email.recipients().map(|(_, mailbox)| mailbox.address.key()).collect();
+    recipients.sort_unstable();
+    let refusal = outcome.verdicts.iter().find(|(_, verdict)| !verdict.class.counts_as_round());
+    let refusal = refusal.map(|(_, verdict)| verdict.detail.to_lowercase()).unwrap_or_default();
+    let named_recipients: Vec<&String> =
+        recipients.iter().filter(|recipient| refusal.contains(recipient.as_str())).collect();
+    let mut hasher = DefaultHasher::new();
+    if named_recipients.is_empty() {
+        (email.from.address.key(), &recipients, &email.subject).hash(&mut hasher);
+    } else {
+        named_recipients.hash(&mut hasher);
+    }
+    hasher.finish()
+}
+
+/// A hash of the recipients whose refusal blames us. Any number of emails to them count as one.
+fn recipients_hash(email: &Email, outcome: &Outcome) -> u64 {
+    let refused = outcome.verdicts.iter().filter(|(_, verdict)| !verdict.class.counts_as_round());
+    let mailboxes = refused.filter_map(|(index, _)| email.recipient(*index));
+    let recipients: BTreeSet<String> = mailboxes.map(|mailbox| mailbox.address.key()).collect();
+    let mut hasher = DefaultHasher::new();
+    recipients.hash(&mut hasher);
+    hasher.finish()
+}
+
+/// Marks the verdicts that blame us as being about this message at this provider, not about the account.
+fn scope_to_message(mut outcome: Outcome) -> Outcome {
+    for (_, verdict) in &mut outcome.verdicts {
+        if !verdict.class.counts_as_round() {
+            verdict.scope = OutcomeScope::MessageAtProvider;
+        }
+    }
+    outcome
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use tokio::time::advance;
+
+    use super::*;
+    use crate::{
+        dispatch::chain::{
+            Offer,
+            test_support::{MockAnswer, TestChain, answer, mailbox, message, offer_of, summary},
+        },
+        email::{delivery::Verdict, message::RecipientIndex},
+    };
+
+    // Summaries of a round: `a` was skipped as misconfigured, or `a` was tried and refused the email.
+    const LEFT_OUT: &str = "b:ACCEPTED a(misconfigured)";
+    const FAILED_OVER: &str = "a:MISCONFIGURED b:ACCEPTED";
+
+    fn refused() -> MockAnswer {
+        answer(OutcomeClass::Misconfigured, ProviderSignal::Refusing)
+    }
+
+    /// An email with a subject of its own.
+    fn distinct_offer() -> Offer {
+        let mut message = message(1);
+        message.email.subject = message.id.to_string();
+        offer_of(message)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_emails_that_differ_in_what_may_be_refused_count_against_the_account() {
+        let (same, different) = (["a", "a", "a"], ["a", "b", "c"]);
+        // Each row: the recipients, the subjects, the refusal, its cause, and what happens to the next email.
+        let table = [
+            (same, same, "blocked", None, "a:ACCEPTED"),
+            (same, different, "blocked", None, LEFT_OUT),
+            (different, same, "blocked", None, LEFT_OUT),
+            (same, different, "<RCPT>: relay access denied", None, "a:ACCEPTED"),
+            (different, same, "<RCPT>: relay access denied", None, LEFT_OUT),
+            (different, different, "not verified: RCPT", Some(HealthCause::ACCOUNT_IN_SANDBOX), "a:ACCEPTED"),
+        ];
+        for (recipients, subjects, refusal, cause, expected) in table {
+            let test = TestChain::with_names(["a", "b"]);
+            for (recipient, subject) in recipients.into_iter().zip(subjects) {
+                let address = format!("{recipient}@example.net");
+                let detail = refusal.replace("RCPT", &address);
+                let verdict = Verdict::new(OutcomeClass::Misconfigured, OutcomeScope::Account, "", detail.as_str());
+                let outcome = Outcome::uniform(&[RecipientIndex(0)], &verdict, ProviderSignal::Refusing);
+                test.mock("a").will([MockAnswer::Exactly(Outcome { cause: cause.clone(), ..outcome })]);
+                let mut message = message(1);
+                message.email.to = vec![mailbox(&address)];
+                message.email.subject = subject.to_owned();
+                message.email.text = Some(message.id.to_string());
+                assert_eq!(summary(&test.send(offer_of(message)).await), FAILED_OVER);
+            }
+            assert_eq!(summary(&test.send(distinct_offer()).await), expected, "{recipients:?} {subjects:?} {refusal}");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_message_refused_alone_uses_up_its_rounds_and_the_provider_stays_in_service() {
+        let test = TestChain::with_names(["a", "b"]);
+        let bad = distinct_offer();
+        for (index, counts) in [false, true, true, true, true].into_iter().enumerate() {
+            test.mock("a").will([refused()]);
+            test.mock("b").will([refused()]);
+            let round = test.send(bad.clone()).await;
+            assert_eq!(
+                (summary(&round).as_str(), round.counts()),
+                ("a:MISCONFIGURED b:MISCONFIGURED", counts),
+                "{index}"
+            );
+            assert_eq!(round.block_reason, None);
+            assert_eq!(summary(&test.send(distinct_offer()).await), "a:ACCEPTED");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn words_that_may_be_a_receivers_use_up_a_round_only_after_another_email_was_accepted() {
+        let test = TestChain::with_names(["a"]);
+        let verdict = Verdict::new(OutcomeClass::QuotaUsedUp, OutcomeScope::Account, "550", "");
+        let verdict = Verdict { is_unconfirmed: true, ..verdict };
+        let outcome = Outcome::uniform(&[RecipientIndex(0)], &verdict, ProviderSignal::Cooldown { retry_after: None });
+        let bad = distinct_offer();
+        for (follows_acceptance, counts) in [(false, false), (false, false), (true, true), (false, false), (true, true)]
+        {
+            if follows_acceptance {
+                assert_eq!(summary(&test.send(distinct_offer()).await), "a:ACCEPTED");
+            }
+            test.mock("a").will([MockAnswer::Exactly(outcome.clone())]);
+            let round = test.send(bad.clone()).await;
+            assert_eq!((round.block_reason.is_some(), round.counts()), (false, counts));
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn several_messages_refused_in_a_row_show_that_the_account_is_misconfigured() {
+        let test = TestChain::with_names(["a", "b"]);
+        test.mock("a").will(vec![refused(); 5]);
+        let same = distinct_offer();
+        for offer in [same.clone(), same.clone(), same, distinct_offer(), distinct_offer()] {
+            assert_eq!(summary(&test.send(offer).await), FAILED_OVER);
+        }
+        assert_eq!(summary(&test.send(distinct_offer()).await), LEFT_OUT);
+
+        advance(Duration::from_secs(300)).await;
+        test.mock("a").will([refused()]);
+        assert_eq!(summary(&test.send(distinct_offer()).await), FAILED_OVER, "another message is refused too");
+        assert_eq!(summary(&test.send(distinct_offer()).await), LEFT_OUT);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn messages_that_caused_a_cooldown_cause_the_next_one_only_if_no_other_is_accepted() {
+        for others_wait in [true, false] {
+            let test = TestChain::with_names(["a", "b"]);
+            let bad = [distinct_offer(), distinct_offer(), distinct_offer()];
+            for _ in 0..2 {
+                test.mock("a").will(vec![refused(); 3]);
+                for bad in &bad {
+                    assert_eq!(summary(&test.send(bad.clone()).await), FAILED_OVER);
+                }
+                advance(Duration::from_secs(300)).await;
+            }
+            if others_wait {
+                assert_eq!(summary(&test.send(distinct_offer()).await), "a:ACCEPTED");
+            }
+            test.mock("a").will([refused()]);
+            assert_eq!(summary(&test.send(bad[0].clone()).await), FAILED_OVER);
+            let expected = if others_wait { "a:ACCEPTED" } else { LEFT_OUT };
+            assert_eq!(summary(&test.send(distinct_offer()).await), expected);
+        }
+    }
+}

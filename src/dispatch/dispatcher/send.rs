@@ -1,0 +1,383 @@
+//! Sends claimed messages: reads their content, offers each to its chain, and hands the result to the settler, the task
+//! that writes results to the outbox.
+
+use std::{collections::VecDeque, sync::Arc, time::Duration};
+
+use time::OffsetDateTime;
+use tokio::time::Instant;
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use tower::Service;
+use tracing::{Instrument as _, Span};
+
+use super::{
+    attempt_log::{LeasedAttemptLog, RoundProgress, StopReason},
+    capacity::{ContentMemory, ContentMemoryPermit, SendSlot, SendSlots},
+    content_wait::Postponement,
+    leases::{Leases, RenewalGuard},
+    settler::{SendTiming, SettlerHandle},
+    trials::Trials,
+    unreadable_content::UnreadableContent,
+};
+use crate::{
+    config::Reloadable,
+    dispatch::chain::{CapacityReservation, Chain, Chains, MessageTimes, Offer},
+    email::{
+        delivery::{self, Attempt, DeliveryState, Next, RetryPolicy, Round, Status, SuppressedRecipients},
+        message::{Message, MessageId, Priority, RecipientIndex, UnknownOutcome},
+        policy::Policies,
+    },
+    monitoring::telemetry::{self, log},
+    store::{
+        ClaimedMessage, ContentFault, MessageRead, Outbox, Settlement, StatisticsStore, StoreError, SuppressionList,
+    },
+};
+
+pub(super) struct Sender {
+    pub(super) outbox: Outbox,
+    pub(super) suppressions: SuppressionList,
+    pub(super) statistics: StatisticsStore,
+    pub(super) trials: Arc<Trials>,
+    pub(super) unreadable: UnreadableContent,
+    pub(super) chains: Reloadable<Chains>,
+    pub(super) policies: Reloadable<Policies>,
+    pub(super) retry: RetryPolicy,
+    /// The maximum time that a message may wait in total. It is subtracted from `give_up_at` to find when a message
+    /// first became due.
+    pub(super) longest_wait: Duration,
+    pub(super) round_timeout: Duration,
+    pub(super) suppresses_refusals: bool,
+    pub(super) leases: Leases,
+    pub(super) settler: SettlerHandle,
+    pub(super) slots: SendSlots,
+    pub(super) content_memory: ContentMemory,
+    /// The maximum number of messages whose content one SQL statement reads.
+    pub(super) claim_size: usize,
+    pub(super) tasks: TaskTracker,
+    /// Cancelled when no more sends may start.
+    pub(super) stop: CancellationToken,
+    /// Cancelled when the drain limit is reached: the longest time that a shutdown waits for sends in progress.
+    pub(super) abandon: CancellationToken,
+}
+
+/// A claimed message with all resources that it holds until it is sent.
+pub(super) struct SendJob {
+    claimed: ClaimedMessage,
+    /// Keeps the lease renewed from the claim on, even while the message waits.
+    renewal: RenewalGuard,
+    /// Reserves capacity of the provider until the message is offered to it.
+    reservation: Option<CapacityReservation>,
+    slot: SendSlot,
+}
+
+impl Sender {
+    /// Creates the job for a claimed message, and reserves capacity of its first provider.
+    pub(super) fn job(&self, claimed: ClaimedMessage, priority: Priority, slot: SendSlot) -> SendJob {
+        let reservation = self.chains.get().get(&claimed.chain).and_then(|chain| {
+            // The claim names the chain's first provider. If several providers share that position in the chain, the
+            // message's id decides which is first. With `try_first`, the claim instead names the provider that deferred
+            // the message or may have it, and that choice stands.
+            let first_provider = if claimed.try_first { None } else { chain.first_for(claimed.lease.id) };
+            chain.reserve(first_provider.as_ref().unwrap_or(&claimed.provider), priority)
+        });
+        self.reserved_job(claimed, slot, reservation)
+    }
+
+    /// Creates the job for a message whose provider capacity is already reserved.
+    pub(super) fn reserved_job(
+        &self,
+        claimed: ClaimedMessage,
+        slot: SendSlot,
+        reservation: Option<CapacityReservation>,
+    ) -> SendJob {
+        let renewal = self.leases.hold(claimed.lease, claimed.leased_until);
+        SendJob { claimed, renewal, reservation, slot }
+    }
+
+    /// Reads the contents in batches, as memory allows, and sends each message in its own task, so that a slow one does
+    /// not delay the others.
+    pub(super) async fn send_all(self: Arc<Self>, jobs: Vec<SendJob>) {
+        let mut jobs = VecDeque::from(jobs);
+        while let Some(first) = jobs.pop_front() {
+            let memory = tokio::select! {
+                memory = self.content_memory.take(&first.claimed.chain, first.claimed.size_bytes) => memory,
+                () = self.stop.cancelled() => None,
+            };
+            let Some(memory) = memory else {
+                jobs.push_front(first);
+                return self.release(jobs).await;
+            };
+            let mut batch = vec![(first, memory)];
+            while batch.len() < self.claim_size
+                && let Some(next) = jobs.front()
+                && let Some(memory) = self.content_memory.try_take(&next.claimed.chain, next.claimed.size_bytes)
+            {
+                batch.extend(jobs.pop_front().map(|job| (job, memory)));
+            }
+            self.send_batch(batch).await;
+        }
+    }
+
+    async fn send_batch(self: &Arc<Self>, batch: Vec<(SendJob, ContentMemoryPermit)>) {
+        let ids: Vec<MessageId> = batch.iter().map(|(job, _)| job.claimed.lease.id).collect();
+        let contents = match self.outbox.contents_to_send(&ids).await {
+            Ok(contents) => contents,
+            Err(error) => {
+                log::warn!(
+                    %error, messages = ids.len(),
+                    "the content of messages could not be read; they are released"
+                );
+                return self.release(batch.into_iter().map(|(job, _)| job)).await;
+            }
+        };
+        for ((job, memory), content) in batch.into_iter().zip(contents) {
+            let sender = self.clone();
+            self.tasks.spawn(async move {
+                sender.read_and_send(job, content).await;
+                drop(memory);
+            });
+        }
+    }
+
+    async fn read_and_send(&self, job: SendJob, content: MessageRead) {
+        match self.stop.run_until_cancelled(content).await {
+            Some(Ok((message, suppressed))) => self.send(job, Arc::new(message), suppressed).await,
+            Some(Err(error)) => self.handle_read_error(&job.claimed, &error).await,
+            None => self.release([job]).await,
+        }
+    }
+
+    async fn release(&self, jobs: impl IntoIterator<Item = SendJob>) {
+        for job in jobs {
+            self.settler.release(job.claimed.lease, job.claimed.lane).await;
+        }
+    }
+
+    /// Sends one message, in a span that lasts until its result is written.
+    pub(super) async fn send(&self, job: SendJob, message: Arc<Message>, suppressed: Option<SuppressedRecipients>) {
+        let span = telemetry::round_span(&message, &job.claimed.chain);
+        // Boxed, since the future is large and a task is moved several times before it runs.
+        Box::pin(self.offer(job, message, suppressed)).instrument(span).await;
+    }
+
+    /// Offers a message to its chain, without its rejected recipients, and hands the result to the settler.
+    async fn offer(&self, job: SendJob, message: Arc<Message>, suppressed: Option<SuppressedRecipients>) {
+        let SendJob { claimed, renewal, reservation, mut slot } = job;
+        // Only a copy that must avoid a provider (`not_through`) counts against the limit on send slots for copies.
+        if message.not_through.is_none() {
+            slot.release_copy_permit();
+        }
+
+        let recipients = self.check_recipients(&claimed, &message, suppressed).await;
+        // A reload may have removed the chain since the claim.
+        let chain = self.chains.get().get(&claimed.chain).cloned();
+        let (Some(chain), Some(recipients)) = (&chain, recipients) else {
+            return self.settler.release(claimed.lease, claimed.lane).await;
+        };
+
+        if !self.ensure_not_reported(chain, &claimed).await {
+            return;
+        }
+        let Some(window) = resend_window(chain, &claimed, self.outbox.clock().now()) else {
+            return self.fail(&claimed, Status::FailedOutcomeUnknown, recipients.open).await;
+        };
+        if !self.ensure_same_account(chain, &claimed, &recipients.open).await {
+            return;
+        }
+        if recipients.rejection.is_some() && must_not_duplicate(&claimed) {
+            return self.hold_for_operator(&claimed, recipients).await;
+        }
+
+        let timing = self.timing(&claimed, &message);
+        let attempt_log = Arc::new(self.attempt_log(chain, &claimed, &renewal, recipients.rejection.clone()));
+        let offer = Offer {
+            message: message.clone(),
+            open: recipients.allowed.clone(),
+            accepted_before: claimed.state.accepted_before,
+            try_first: claimed.try_first.then(|| claimed.provider.clone()),
+            try_last: claimed.state.try_last(&self.retry).cloned(),
+            only_first: must_not_duplicate(&claimed),
+            times: MessageTimes {
+                due_since: timing.since,
+                expire_at: claimed.state.expire_at,
+                wait_ends_at: claimed.wait_ends_at,
+            },
+            demotion_policy: self.trials.policy(),
+            deadline: Instant::now() + self.round_timeout.min(window),
+            attempt_log: attempt_log.clone(),
+        };
+
+        // The reservation can go: from here on, the chain counts the message against the provider's capacity.
+        drop(reservation);
+        let Some(round) = self.run_round(chain, offer, &attempt_log.progress).await else {
+            // Release the message as if it had never been claimed. If the lease really is lost, this has no effect.
+            return self.settler.release(claimed.lease, claimed.lane).await;
+        };
+        // Suppress before settling. Otherwise the caller could see the refusal and send to the address again before it
+        // is on the list.
+        self.suppress_refused(&message, &round).await;
+
+        // Canceled messages are not claimed, so a cancel request can only have arrived during the send.
+        let state = DeliveryState { cancel_requested: renewal.lease().cancel_requested(), ..claimed.state };
+        let now = self.outbox.clock().now();
+        let next = delivery::next(&state, &recipients.allowed, &round, &self.retry, now, rand::random());
+        let next = self.avoid_reported_failure(claimed.lease.id, &round, next).await;
+        let mut settlement = Settlement::new(claimed.lease, state.rounds + 1, round, next);
+        recipients.add_rejection(&mut settlement);
+        settlement.attempts = settlement.attempts.into_iter().skip(attempt_log.progress.recorded_count()).collect();
+        self.settler.settle(settlement, claimed.lane, Some(timing)).await;
+    }
+
+    /// Returns whether the round may go on. If not, the message has been failed or released.
+    async fn ensure_same_account(&self, chain: &Chain, claimed: &ClaimedMessage, open: &[RecipientIndex]) -> bool {
+        match self.is_account_replaced(chain, claimed).await {
+            Ok(false) => return true,
+            Ok(true) => {
+                log::warn!(
+                    message_id = %claimed.lease.id, provider = claimed.provider.as_str(),
+                    "the account that may have the message was replaced; the message fails"
+                );
+                self.fail(claimed, Status::FailedOutcomeUnknown, open.to_vec()).await;
+            }
+            Err(error) => {
+                log::warn!(
+                    message_id = %claimed.lease.id, %error,
+                    "the account of the last attempt could not be read; the message is released"
+                );
+                self.settler.release(claimed.lease, claimed.lane).await;
+            }
+        }
+        false
+    }
+
+    /// Whether a retry could send a forbidden duplicate because the provider's settings name a different account than
+    /// at the last attempt. The provider may have the message, but the other account does not know its idempotency key.
+    /// Always false for a message that may be duplicated.
+    async fn is_account_replaced(&self, chain: &Chain, claimed: &ClaimedMessage) -> Result<bool, StoreError> {
+        if !must_not_duplicate(claimed) {
+            return Ok(false);
+        }
+        let recorded = self.outbox.recorded_account(claimed.lease.id).await?;
+        Ok(recorded.is_some_and(|recorded| chain.account_hash(&claimed.provider) != Some(recorded.as_slice())))
+    }
+
+    /// Runs a round; `None` if it was stopped before a provider was called, and the message is to be released.
+    async fn run_round(&self, chain: &Chain, offer: Offer, progress: &RoundProgress) -> Option<Round> {
+        if offer.open.is_empty() {
+            return Some(Round::default());
+        }
+        let mut service = chain.clone();
+        let round = tokio::select! {
+            round = service.call(offer) => round.unwrap_or_else(|never| match never {}),
+            () = self.interrupted(progress) => progress.interrupted_round(chain, self.outbox.clock().now()),
+        };
+
+        let was_interrupted = matches!(
+            progress.stopped(),
+            Some(StopReason::LeaseLost | StopReason::Draining | StopReason::StartNotRecorded)
+        );
+        if was_interrupted && round.attempts.is_empty() { None } else { Some(round) }
+    }
+
+    fn timing(&self, claimed: &ClaimedMessage, message: &Message) -> SendTiming {
+        // The time is measured from when the message was to be sent. That is later than its acceptance if it was
+        // scheduled, or if an operator retried it.
+        let longest_wait = self.longest_wait.try_into().unwrap_or(time::Duration::MAX);
+        let since = claimed.state.give_up_at.saturating_sub(longest_wait).max(message.accepted_at);
+        SendTiming { priority: message.priority, since, span: Span::current() }
+    }
+
+    /// Completes when a send should be interrupted: on shutdown if no provider was called yet, otherwise at the drain
+    /// limit.
+    async fn interrupted(&self, progress: &RoundProgress) {
+        self.stop.cancelled().await;
+        if progress.has_started() {
+            self.abandon.cancelled().await;
+        }
+    }
+
+    fn attempt_log(
+        &self,
+        chain: &Chain,
+        claimed: &ClaimedMessage,
+        renewal: &RenewalGuard,
+        rejection: Option<Attempt>,
+    ) -> LeasedAttemptLog {
+        LeasedAttemptLog {
+            outbox: self.outbox.clone(),
+            statistics: self.statistics.clone(),
+            trials: self.trials.clone(),
+            leases: self.leases.clone(),
+            lease: renewal.lease().clone(),
+            chain: chain.clone(),
+            round: claimed.state.rounds + 1,
+            expire_at: claimed.state.expire_at,
+            // Normally the claim has already recorded the start of the first attempt. It has not done so with
+            // `UnknownOutcome::Hold` (the caller accepts no duplicate), or for a reclaimed message. Then even the first
+            // attempt must be recorded before it starts.
+            recorded_provider: claimed.is_start_recorded.then(|| claimed.provider.clone()),
+            rejection,
+            slots: self.slots.clone(),
+            stop: self.stop.clone(),
+            progress: RoundProgress::default(),
+        }
+    }
+
+    /// Handles a message whose content cannot be read. If a later read or another process may succeed, the message is
+    /// postponed without using up a round. If the content is damaged, the message fails.
+    async fn handle_read_error(&self, claimed: &ClaimedMessage, error: &StoreError) {
+        let message_id = claimed.lease.id;
+        let delay = self.retry.base_delay;
+        let postponement = match error {
+            StoreError::NewerVersion { .. } => {
+                log::warn!(%message_id, %error, "the message needs a newer version of Postrider; it is postponed");
+                Postponement { fault: ContentFault::Other, delay }
+            }
+            StoreError::ContentMissing(_) => {
+                telemetry::count_content_failure("postponed");
+                log::warn!(%message_id, %error, "the content of a message was not found; it is postponed");
+                let has_store = self.outbox.content_store().is_some();
+                let fault = if has_store { ContentFault::Missing } else { ContentFault::Other };
+                Postponement { fault, delay }
+            }
+            // Only at debug level: the store logs its own failures, without a line for each message.
+            StoreError::ContentStoreUnavailable(failure) => {
+                telemetry::count_content_failure("postponed");
+                log::debug!(%message_id, %error, "the content of a message was not read; it is postponed");
+                Postponement::after_read(failure.failing_for, delay)
+            }
+            _ => {
+                log::error!(%message_id, %error, "the content of a message cannot be read; the message fails");
+                let open = claimed.open.clone().unwrap_or_default();
+                return self.fail(claimed, Status::FailedNotRetryable, open).await;
+            }
+        };
+        if matches!(error, StoreError::ContentMissing(_) | StoreError::ContentStoreUnavailable(_)) {
+            self.unreadable.record(message_id, postponement, error.to_string(), self.outbox.clock().now());
+        }
+        self.settler.postpone(claimed.lease, claimed.lane, postponement).await;
+    }
+
+    /// Fails a message without a round, since it would otherwise be claimed again and again.
+    async fn fail(&self, claimed: &ClaimedMessage, status: Status, open: Vec<RecipientIndex>) {
+        let next = Next::Failed { status, open };
+        let settlement = Settlement::new(claimed.lease, claimed.state.rounds + 1, Round::default(), next);
+        self.settler.settle(settlement, claimed.lane, None).await;
+    }
+}
+
+/// Whether a provider may have the message and the caller asked not to risk a duplicate.
+fn must_not_duplicate(claimed: &ClaimedMessage) -> bool {
+    claimed.state.unknown_since.is_some() && claimed.state.unknown_outcome == UnknownOutcome::Hold
+}
+
+/// How long the provider that may have the message will still recognize its idempotency key; `None` if it will not.
+/// Unlimited if no provider may have the message, or the caller accepts duplicates.
+fn resend_window(chain: &Chain, claimed: &ClaimedMessage, now: OffsetDateTime) -> Option<Duration> {
+    let since = match claimed.state.unknown_since {
+        Some(since) if must_not_duplicate(claimed) => since,
+        _ => return Some(Duration::MAX),
+    };
+    let window = chain.idempotency_window(&claimed.provider)?;
+    let remaining = Duration::try_from(since + window - now).ok()?;
+    if remaining.is_zero() { None } else { Some(remaining) }
+}

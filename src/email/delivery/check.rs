@@ -1,0 +1,135 @@
+//! The result of checking a provider without an email, and the addresses of a test email.
+
+use std::time::Duration;
+
+use super::{HealthCause, ProviderSignal};
+use crate::email::message::{EmailAddress, MessageId};
+
+/// The result of checking a provider.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Check {
+    /// The steps in their order, at least one. Only the last one can have failed.
+    pub steps: Vec<CheckStep>,
+    /// What the check says about our account. [`ProviderSignal::Healthy`] means that our credentials are accepted, or
+    /// that none are needed. [`ProviderSignal::Misconfigured`] means that the account is not set up. With any other
+    /// signal, only sending a message can tell.
+    pub signal: ProviderSignal,
+    /// Why a step failed, in text that is safe to log.
+    pub cause: Option<HealthCause>,
+    /// How long to wait before the next check. It is set if our credentials lack the permission for a check.
+    pub backoff: Option<Duration>,
+    /// What the provider's answer says about the account's sender domains.
+    pub domains: SenderDomains,
+}
+
+/// The state of an account's sender domains. The default says nothing against any domain.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SenderDomains {
+    /// The domains that may not send, each with the provider's word for its state.
+    pub unusable: Vec<(String, String)>,
+    /// Whether the account has other domains, which may send or which the answer does not list.
+    pub has_others: bool,
+}
+
+impl SenderDomains {
+    /// Adds a domain in the form that addresses have. A name that is not a domain is ignored, since it would be logged.
+    pub(crate) fn add_unusable(&mut self, name: &str, state: &str) {
+        if let Ok(address) = EmailAddress::parse(&format!("a@{name}")) {
+            self.unusable.push((address.domain().to_owned(), state.to_owned()));
+        }
+    }
+}
+
+impl Check {
+    /// The step that failed.
+    pub fn failure(&self) -> Option<&CheckStep> {
+        self.steps.iter().find(|step| step.result == StepResult::Failed)
+    }
+
+    /// The overall result: a check has passed only if every step has.
+    pub fn result(&self) -> StepResult {
+        if self.failure().is_some() {
+            StepResult::Failed
+        } else if self.steps.iter().any(|step| step.result == StepResult::Inconclusive) {
+            StepResult::Inconclusive
+        } else {
+            StepResult::Passed
+        }
+    }
+}
+
+/// One step of a check, or of sending a test email.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CheckStep {
+    /// What was tried, in a word or two: `connection`, `TLS`, `greeting`, `token`, `login`, `email`.
+    pub name: String,
+    pub result: StepResult,
+    /// One line for operators, with the provider's reply and its text. It may name the account or an address, so it is
+    /// not logged. It holds no secret.
+    pub detail: String,
+}
+
+impl CheckStep {
+    /// The step that sends the email of a full test. An answer without it comes from a version that has no full test.
+    pub(crate) const FULL_EMAIL: &'static str = "full email";
+    /// The step that tells whether the provider has reported the delivery of a test email.
+    pub(crate) const DELIVERY: &'static str = "delivery";
+    /// A step of a full test that names something to look for in the inbox.
+    pub(crate) const INBOX: &'static str = "inbox";
+
+    pub fn new(name: &str, result: StepResult, detail: impl Into<String>) -> Self {
+        Self { name: name.to_owned(), result, detail: detail.into() }
+    }
+}
+
+/// The sender and the recipient of a test email, as an operator wrote them. They are not parsed yet.
+#[derive(Clone)]
+pub struct TestAddresses {
+    pub from: String,
+    pub to: String,
+}
+
+/// A test email to send.
+#[derive(Clone)]
+pub(crate) struct TestEmail {
+    pub addresses: TestAddresses,
+    pub kind: TestEmailKind,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TestEmailKind {
+    /// One line of text.
+    Plain,
+    /// Every field that the provider can carry. The email gets this ID, by which its delivery is looked up.
+    Full(MessageId),
+}
+
+/// The email of a notice about problems.
+#[derive(Clone)]
+pub struct NoticeEmail {
+    pub from: String,
+    pub to: Vec<String>,
+    pub subject: String,
+    /// The body, as plain text.
+    pub text: String,
+}
+
+/// A request that one process makes to another process, which is able to send through the provider.
+pub(crate) enum ProviderRequest {
+    /// Check the provider, and send a test email if one is given.
+    Test(Option<TestEmail>),
+    /// Send this notice through the provider.
+    Notice(NoticeEmail),
+}
+
+named_enum! {
+    /// How a step of a check ended.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum StepResult {
+        Passed = "PASSED",
+        /// It did not work, and an email would not be sent either.
+        Failed = "FAILED",
+        /// Only sending an email can tell: for example, the provider has no endpoint for a check, or throttles it.
+        Inconclusive = "INCONCLUSIVE",
+    }
+}

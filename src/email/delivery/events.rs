@@ -1,0 +1,187 @@
+//! Delivery events: a provider's reports about an email that it has accepted, such as deliveries, bounces and
+//! complaints.
+
+use std::fmt;
+
+use time::OffsetDateTime;
+
+use super::ProviderName;
+use crate::email::message::{EmailAddress, MessageId, RecipientIndex, address_key};
+
+named_enum! {
+    /// What became of an email.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+    pub enum DeliveryEventKind {
+        /// The recipient's mail server accepted it.
+        Delivered = "DELIVERED",
+        /// The provider could not deliver it yet, and keeps trying.
+        Delayed = "DELAYED",
+        /// The provider has given up.
+        Bounced = "BOUNCED",
+        /// The recipient marked it as spam.
+        Complained = "COMPLAINED",
+        /// The recipient unsubscribed.
+        Unsubscribed = "UNSUBSCRIBED",
+    }
+}
+
+impl DeliveryEventKind {
+    /// Whether the email has arrived. A recipient who complains or unsubscribes must have received it too.
+    pub(crate) fn shows_delivery(self) -> bool {
+        matches!(self, Self::Delivered | Self::Complained | Self::Unsubscribed)
+    }
+}
+
+named_enum! {
+    /// Why an email bounced.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+    pub enum BounceReason {
+        /// The mailbox or its domain does not exist.
+        NoSuchAddress = "NO_SUCH_ADDRESS",
+        MailboxFull = "MAILBOX_FULL",
+        /// The receiving server refuses the sender or its IP address.
+        Blocked = "BLOCKED",
+        /// The receiving server refuses the content or its size.
+        Content = "CONTENT",
+        /// Any other reason, or none was given.
+        Other = "OTHER",
+    }
+}
+
+named_enum! {
+    /// The fault at the provider that made an email bounce or be delayed. Another provider may be able to deliver it.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+    pub enum EventCause {
+        /// The receiving server blocks or defers the provider's IP address.
+        Ip = "IP",
+        /// The email fails SPF, DKIM or DMARC.
+        Authentication = "AUTHENTICATION",
+        /// The provider does not send for this account or sender.
+        Account = "ACCOUNT",
+    }
+}
+
+named_enum! {
+    /// Why an address is on the suppression list.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+    pub enum SuppressionReason {
+        /// It does not exist.
+        Bounce = "BOUNCE",
+        /// Its owner marked an email as spam.
+        Complaint = "COMPLAINT",
+        /// Its owner unsubscribed. Only operators add such entries, for example by an import.
+        Unsubscribe = "UNSUBSCRIBE",
+        /// An operator added it for another reason.
+        Manual = "MANUAL",
+    }
+}
+
+/// The details of a bounce.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Bounce {
+    /// Whether a later email to this recipient is expected to bounce too.
+    pub permanent: bool,
+    pub reason: BounceReason,
+}
+
+/// A provider's report about one recipient, in the same form for all providers.
+#[derive(Clone, PartialEq, Eq)]
+pub struct DeliveryEvent {
+    pub kind: DeliveryEventKind,
+    /// Set if, and only if, the email bounced.
+    pub bounce: Option<Bounce>,
+    /// Set for a bounce or a delay that is clearly the fault of the provider.
+    pub cause: Option<EventCause>,
+    /// When it happened, by the provider's clock.
+    pub at: OffsetDateTime,
+    /// The recipient that the event is about; `None` if the provider does not identify one for certain.
+    pub recipient: Option<EmailAddress>,
+    pub provider: ProviderName,
+    /// The SMTP status ("550 5.1.1"), or else the provider's own code; may be empty.
+    pub code: String,
+    /// The text of the receiving server or of the provider. It may contain addresses.
+    pub detail: String,
+}
+
+impl fmt::Debug for DeliveryEvent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut event = f.debug_struct("DeliveryEvent");
+        event.field("kind", &self.kind).field("bounce", &self.bounce).field("cause", &self.cause);
+        event.field("at", &self.at).finish_non_exhaustive()
+    }
+}
+
+/// A delivery event as it arrives, before its message has been looked up.
+#[derive(Clone, PartialEq, Eq)]
+pub struct IncomingEvent {
+    pub event: DeliveryEvent,
+    /// A key that is the same for every duplicate of this event, such as the provider's event ID. It need not be unique
+    /// across providers, messages, kinds or recipients. Only a hash of it is stored.
+    pub deduplication_key: String,
+    /// Our ID of the message, if the provider returns it.
+    pub message_id: Option<MessageId>,
+    /// The provider's ID of the message, exactly as in [`Outcome`](super::Outcome).
+    pub provider_message_id: Option<String>,
+}
+
+impl IncomingEvent {
+    /// Whether the event says that the provider has suspended the whole account, or drops its emails for a quota. Such
+    /// an event names no email.
+    pub(crate) fn suspends_account(&self) -> bool {
+        let names_email =
+            self.message_id.is_some() || self.provider_message_id.is_some() || self.event.recipient.is_some();
+        self.event.cause == Some(EventCause::Account) && !names_email
+    }
+}
+
+impl fmt::Debug for IncomingEvent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut incoming = f.debug_struct("IncomingEvent");
+        incoming.field("event", &self.event).field("message_id", &self.message_id).finish_non_exhaustive()
+    }
+}
+
+/// A delivery event in the history of a message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RecordedEvent {
+    pub event: DeliveryEvent,
+    /// Which recipient of the message it is about, if that is known.
+    pub recipient_index: Option<RecipientIndex>,
+    /// When it was stored, by the database's clock.
+    pub received_at: OffsetDateTime,
+}
+
+impl DeliveryEvent {
+    /// The index of the event's recipient among the recipients of the message. An event that names no recipient matches
+    /// only if the message has exactly one.
+    pub(crate) fn find_recipient(&self, recipients: &[String]) -> Option<usize> {
+        let Some(address) = &self.recipient else {
+            return if recipients.len() == 1 { Some(0) } else { None };
+        };
+        if let Some(index) = recipients.iter().position(|recipient| recipient == address.as_str()) {
+            return Some(index);
+        }
+
+        // Some providers report addresses in lower case.
+        let key = address.key();
+        recipients.iter().position(|recipient| address_key(recipient) == key)
+    }
+}
+
+/// The latest event of a recipient, regardless of the order in which the events arrived.
+///
+/// Providers' timestamps are too coarse to sort by alone, so events are sorted by stage first: a delay, then a delivery
+/// or a bounce, then a complaint or an unsubscribe. Within a stage the later event wins, and on a tie a bounce or a
+/// complaint wins. The view `outbox` sorts in the same way.
+pub(crate) fn latest_event(events: &[RecordedEvent], recipient: RecipientIndex) -> Option<&DeliveryEvent> {
+    use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unsubscribed};
+    let recipient_events = events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
+    recipient_events.map(|recorded| &recorded.event).max_by_key(|event| {
+        let stage = match event.kind {
+            Delayed => 0,
+            Delivered | Bounced => 1,
+            Complained | Unsubscribed => 2,
+        };
+        (stage, event.at, matches!(event.kind, Bounced | Complained))
+    })
+}

@@ -1,0 +1,332 @@
+//! The outcome of one attempt: a verdict for each recipient, and separately what it says about the provider's health.
+//!
+//! Each provider's adapter (the code that speaks its protocol) decides which answer belongs to which outcome class.
+
+use std::{fmt, sync::Arc, time::Duration};
+
+use super::HealthCause;
+use crate::email::message::RecipientIndex;
+
+/// The name of a configured provider.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub struct ProviderName(Arc<str>);
+
+impl ProviderName {
+    /// A provider's name as in the settings.
+    pub fn new(name: &str) -> Self {
+        Self(name.into())
+    }
+
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    /// The name as a shared string, without a copy.
+    pub(crate) fn shared(&self) -> Arc<str> {
+        self.0.clone()
+    }
+}
+
+impl fmt::Display for ProviderName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+named_enum! {
+    /// What an attempt means for a recipient, which decides what happens next.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+    pub enum OutcomeClass {
+        /// Accepted by the provider: the recipient is finished.
+        Accepted = "ACCEPTED",
+        /// The recipient is permanently rejected and finished; no other provider is tried.
+        RecipientRejected = "RECIPIENT_REJECTED",
+        /// Every provider would reject the message: all open recipients are finished.
+        MessageRejected = "MESSAGE_REJECTED",
+        /// This provider cannot send this message: the next one that can is tried immediately.
+        Declined = "UNFIT_HERE",
+        /// Deferred (greylisting): the same provider is retried after the backoff, for a limited number of rounds.
+        Deferred = "DEFERRED",
+        /// The provider is down and the message was certainly not sent: the next provider is tried immediately.
+        Unavailable = "UNAVAILABLE",
+        /// The provider's capacity is used up: the next provider is tried immediately.
+        Throttled = "THROTTLED",
+        /// The account's quota is used up: the next provider is tried immediately.
+        QuotaUsedUp = "QUOTA_USED_UP",
+        /// The credentials, the account or the sender domain are not set up: the next provider is tried immediately,
+        /// and the round does not count towards the message's maximum number of rounds.
+        Misconfigured = "MISCONFIGURED",
+        /// It is unknown whether the message was sent: another provider could send a duplicate.
+        OutcomeUnknown = "OUTCOME_UNKNOWN",
+    }
+}
+
+impl OutcomeClass {
+    /// Whether the recipient is finished.
+    pub fn is_final(self) -> bool {
+        matches!(self, OutcomeClass::Accepted | OutcomeClass::RecipientRejected | OutcomeClass::MessageRejected)
+    }
+
+    /// Whether the next provider of the chain is tried immediately, in the same round.
+    pub fn fails_over(self) -> bool {
+        matches!(
+            self,
+            OutcomeClass::Declined
+                | OutcomeClass::Unavailable
+                | OutcomeClass::Throttled
+                | OutcomeClass::QuotaUsedUp
+                | OutcomeClass::Misconfigured
+        )
+    }
+
+    /// Whether an attempt with this outcome makes its round count towards the maximum number of rounds. Problems with
+    /// our account or the provider's capacity do not.
+    pub fn counts_as_round(self) -> bool {
+        !matches!(self, OutcomeClass::Throttled | OutcomeClass::QuotaUsedUp | OutcomeClass::Misconfigured)
+    }
+}
+
+named_enum! {
+    /// What an outcome applies to.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+    pub enum OutcomeScope {
+        /// One recipient, with every provider.
+        Recipient = "RECIPIENT",
+        /// One recipient, with this provider.
+        RecipientAtProvider = "RECIPIENT_AT_PROVIDER",
+        /// The message, with every provider.
+        Message = "MESSAGE",
+        /// The message, with this provider.
+        MessageAtProvider = "MESSAGE_AT_PROVIDER",
+        /// The provider as a whole.
+        Provider = "PROVIDER",
+        /// Our account with the provider.
+        Account = "ACCOUNT",
+        /// One sender domain with the provider.
+        SenderDomain = "SENDER_DOMAIN",
+        /// The connection, which was lost before the answer arrived.
+        Connection = "WIRE",
+    }
+}
+
+/// The outcome for one recipient.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Verdict {
+    pub class: OutcomeClass,
+    pub scope: OutcomeScope,
+    /// The provider's code: `503`, `550 5.1.1`. If the provider did not answer, Postrider sets its own code: `connect`,
+    /// `timeout`.
+    pub code: String,
+    /// Whether the provider rejected the message's content, where the code does not say so.
+    pub about_content: bool,
+    /// Whether it blames our account, quota or sender domain in words that the provider may have from a receiver.
+    pub is_unconfirmed: bool,
+    /// The provider's text, cut to [`Verdict::DETAIL_LIMIT`]. It may hold addresses: it is stored in the history and
+    /// returned by `GetStatus`, but never logged.
+    pub detail: String,
+}
+
+/// Replaces the control characters in a provider's text with spaces, and cuts the text to `limit` characters.
+pub(crate) fn one_line(text: &str, limit: usize) -> String {
+    text.chars().map(|c| if c.is_control() { ' ' } else { c }).take(limit).collect()
+}
+
+/// Prepares a server's text to be shown after its code. Removes a leading `smtp;` (RFC 3464, section 2.3.6), and the
+/// code if the text repeats it.
+pub(crate) fn text_after_code<'a>(code: &str, detail: &'a str) -> &'a str {
+    let mut text = match detail.split_once(';') {
+        Some((r#type, reply)) if r#type.trim().eq_ignore_ascii_case("smtp") => reply.trim_start(),
+        _ => detail,
+    };
+    for part in code.split(' ').filter(|part| part.starts_with(|first: char| first.is_ascii_digit())) {
+        if let Some(rest) = text.strip_prefix(part)
+            && (rest.is_empty() || rest.starts_with([' ', '-']))
+        {
+            text = rest.trim_start_matches([' ', '-']);
+        }
+    }
+    text
+}
+
+impl Verdict {
+    /// How much of a provider's text is kept, in characters.
+    pub(crate) const DETAIL_LIMIT: usize = 500;
+
+    /// Creates a verdict. The detail is cut to the limit, and control characters become spaces.
+    pub fn new(class: OutcomeClass, scope: OutcomeScope, code: impl Into<String>, detail: &str) -> Self {
+        let detail = one_line(detail, Self::DETAIL_LIMIT);
+        Self { class, scope, code: code.into(), about_content: false, is_unconfirmed: false, detail }
+    }
+
+    /// Whether an attempt with this verdict counts as a round. An error that blames our account normally does not
+    /// count. It does count with the scope `MessageAtProvider`: the provider accepts other messages, so the cause must
+    /// be this message.
+    pub fn counts_as_round(&self) -> bool {
+        self.class.counts_as_round() || self.scope == OutcomeScope::MessageAtProvider
+    }
+
+    /// Marks the verdict as a rejection of the content.
+    pub(crate) fn about_content(self) -> Self {
+        Self { about_content: true, ..self }
+    }
+
+    /// Whether this provider rejected the recipient but not the message: another provider may accept it.
+    pub(crate) fn refuses_recipient_here(&self) -> bool {
+        self.class == OutcomeClass::Declined && self.scope == OutcomeScope::RecipientAtProvider
+    }
+
+    /// Whether this recipient was refused only because another recipient was. The provider accepts a message for all
+    /// recipients or for none, so it can be tried again without the offending recipient.
+    pub(crate) fn refused_with_another(&self) -> bool {
+        self.class == OutcomeClass::Declined && self.scope == OutcomeScope::Recipient
+    }
+
+    /// Whether the message was rejected for its content (spam, or 5.7.1 after the content was sent). Another provider
+    /// may accept it, but offering it to many of them makes us look like a spammer.
+    pub(crate) fn is_about_content(&self) -> bool {
+        // The rejection of a recipient cannot be about the content, because it comes before the content is sent.
+        if self.class != OutcomeClass::Declined || self.scope == OutcomeScope::RecipientAtProvider {
+            return false;
+        }
+        self.about_content || self.code.split(' ').any(|part| part == "5.7.1")
+    }
+}
+
+impl fmt::Debug for Verdict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Verdict")
+            .field("class", &self.class)
+            .field("scope", &self.scope)
+            .field("code", &self.code)
+            .finish_non_exhaustive()
+    }
+}
+
+/// What an attempt says about the provider's health. This is independent of the outcome for the message. In the
+/// variants, "it" is the provider.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ProviderSignal {
+    /// It answered normally.
+    Healthy,
+    /// It failed, which counts against the circuit breaker. If it named a time (Retry-After), it gets no traffic before
+    /// then.
+    Failing {
+        /// How long it asked us to wait.
+        retry_after: Option<Duration>,
+    },
+    /// It deferred the message, for a reason that has nothing to do with the message. Several such answers in a row
+    /// mean that it is unhealthy.
+    Deferring,
+    /// It refused the message because of our account or because of the message: the reply does not say which. Several
+    /// such answers in a row mean that our account is not set up.
+    Refusing,
+    /// Its connection limit is reached: it is healthy, but gets fewer messages concurrently.
+    ConnectionLimit {
+        /// How many other connections this process has to it.
+        others: usize,
+    },
+    /// It is healthy but needs a cooldown (throttling, quota). It gets no traffic for `retry_after`, or else for the
+    /// default cooldown that its settings give for the outcome class.
+    Cooldown {
+        /// How long it asked us to wait.
+        retry_after: Option<Duration>,
+    },
+    /// Our account is not set up: the provider gets no traffic.
+    Misconfigured,
+    /// One sender domain is not set up: the provider gets no traffic for that domain.
+    MisconfiguredForSenderDomain,
+    /// The attempt says nothing about its health: we ended it before the provider could answer.
+    Neutral,
+}
+
+/// The outcome of one attempt.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Outcome {
+    /// One verdict for each recipient that was offered.
+    pub verdicts: Vec<(RecipientIndex, Verdict)>,
+    /// The provider's own id of the message, if it returned one.
+    pub provider_message_id: Option<String>,
+    /// What the attempt says about the provider's health.
+    pub signal: ProviderSignal,
+    /// Why the provider is unhealthy. If absent, the code of the [`Outcome::overall_verdict`] is used.
+    pub cause: Option<HealthCause>,
+}
+
+impl Outcome {
+    /// The same verdict for every recipient.
+    pub fn uniform(recipients: &[RecipientIndex], verdict: &Verdict, signal: ProviderSignal) -> Self {
+        Self {
+            verdicts: recipients.iter().map(|&recipient| (recipient, verdict.clone())).collect(),
+            provider_message_id: None,
+            signal,
+            cause: None,
+        }
+    }
+
+    /// Whether it would start a cooldown because of words that the provider may have from a receiver.
+    pub(crate) fn is_unconfirmed_refusal(&self) -> bool {
+        use ProviderSignal::{Cooldown, Misconfigured, MisconfiguredForSenderDomain};
+        matches!(self.signal, Cooldown { .. } | Misconfigured | MisconfiguredForSenderDomain)
+            && self.verdicts.iter().any(|(_, verdict)| verdict.is_unconfirmed)
+    }
+
+    /// Adds the reason why the provider is unhealthy.
+    pub(crate) fn with_cause(self, cause: impl Into<Option<HealthCause>>) -> Self {
+        Self { cause: cause.into(), ..self }
+    }
+
+    /// Why the provider is unhealthy, for logs and operators: the adapter's cause, or else the provider's code.
+    pub fn health_cause(&self) -> Option<HealthCause> {
+        match &self.cause {
+            Some(cause) => Some(cause.clone()),
+            None => HealthCause::from_code(&self.overall_verdict()?.code),
+        }
+    }
+
+    /// Turns deferrals into unavailability, for a provider that defers every message: waiting for it would not help.
+    pub(crate) fn with_deferrals_as_outage(mut self) -> Self {
+        for (_, verdict) in &mut self.verdicts {
+            if verdict.class == OutcomeClass::Deferred {
+                verdict.class = OutcomeClass::Unavailable;
+                verdict.scope = OutcomeScope::Provider;
+            }
+        }
+        self
+    }
+
+    /// The verdict shown for the whole attempt. The order of preference is an unknown outcome, a verdict that leaves a
+    /// recipient open, an acceptance, a rejection. `None` only for an attempt without recipients, which no adapter
+    /// makes.
+    pub fn overall_verdict(&self) -> Option<&Verdict> {
+        self.verdicts.iter().map(|(_, verdict)| verdict).min_by_key(|verdict| display_rank(verdict.class))
+    }
+}
+
+/// The class with the lowest rank is shown for an attempt.
+fn display_rank(class: OutcomeClass) -> u8 {
+    match class {
+        OutcomeClass::OutcomeUnknown => 0,
+        class if !class.is_final() => 1,
+        OutcomeClass::Accepted => 2,
+        _ => 3,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_is_shown_without_its_type_and_its_code() {
+        for (code, detail, expected) in [
+            ("550 5.1.1", "smtp;550 5.1.1 user unknown", "user unknown"),
+            ("550 5.1.1", "SMTP; 550-5.1.1 user unknown", "user unknown"),
+            ("550 5.1.1", "5.1.1 user unknown; sorry", "user unknown; sorry"),
+            ("550 5.1.1", "5.1.10 null MX", "5.1.10 null MX"),
+            ("General", "General failure", "General failure"),
+            ("", "550 no", "550 no"),
+        ] {
+            assert_eq!(text_after_code(code, detail), expected, "{detail}");
+        }
+    }
+}

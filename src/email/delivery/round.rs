@@ -1,0 +1,207 @@
+//! The record of one round: one pass of a message through its chain.
+
+use std::time::Duration;
+
+use time::OffsetDateTime;
+
+use super::{HealthCause, Outcome, OutcomeClass, ProviderName, Verdict};
+use crate::email::message::{ClientId, Priority, RecipientIndex};
+
+/// One try to send a message through one provider, with its outcome.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Attempt {
+    /// The provider that was tried; `None` if none was called, because the recipients are suppressed.
+    pub provider: Option<ProviderName>,
+    /// When it started, by the database's clock.
+    pub started_at: OffsetDateTime,
+    pub duration: Duration,
+    /// How long the provider recognizes the message by its idempotency key; `None` if it supports no key.
+    pub recognizes_key_for: Option<Duration>,
+    pub outcome: Outcome,
+    /// The providers skipped since the previous attempt of the round.
+    pub skipped: Vec<Skip>,
+}
+
+impl Attempt {
+    /// Whether the attempt was made at that provider.
+    pub(crate) fn used_provider(&self, provider: &ProviderName) -> bool {
+        self.provider.as_ref() == Some(provider)
+    }
+
+    /// Whether a recipient's outcome has that class.
+    pub fn has_class(&self, class: OutcomeClass) -> bool {
+        self.outcome.verdicts.iter().any(|(_, verdict)| verdict.class == class)
+    }
+
+    /// Whether the provider declined the message because of its content. After that, only one more provider is tried.
+    pub(crate) fn declines_content(&self) -> bool {
+        self.outcome.verdicts.iter().any(|(_, verdict)| verdict.is_about_content())
+    }
+}
+
+/// The start time of the first attempt whose outcome is unknown, if there is one.
+pub(crate) fn unknown_since(attempts: &[Attempt]) -> Option<OffsetDateTime> {
+    attempts.iter().find(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown)).map(|attempt| attempt.started_at)
+}
+
+/// A provider that was considered but not tried.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Skip {
+    pub provider: ProviderName,
+    /// Why it was skipped, such as "circuit is open". The text has no addresses or content.
+    pub reason: String,
+    /// When it can be tried again.
+    pub until: SkipEnd,
+    /// The underlying cause, if known.
+    pub cause: Option<HealthCause>,
+}
+
+/// When a skipped provider can be tried again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SkipEnd {
+    At(OffsetDateTime),
+    /// It is demoted, and the message waits for a better provider until this time.
+    AfterWait(OffsetDateTime),
+    /// The time is unknown: an operator turned the provider off, or it is busy.
+    Unknown,
+    /// The message does not wait for the provider: it is incapable of sending the message, or a demotion has put
+    /// another provider first.
+    Never,
+}
+
+impl SkipEnd {
+    pub fn time(self) -> Option<OffsetDateTime> {
+        match self {
+            SkipEnd::At(time) | SkipEnd::AfterWait(time) => Some(time),
+            SkipEnd::Unknown | SkipEnd::Never => None,
+        }
+    }
+}
+
+/// When the wait for a better provider ends, if these skips show one.
+pub(crate) fn wait_end(skipped: &[Skip]) -> Option<OffsetDateTime> {
+    let waits = skipped.iter().filter(|skip| matches!(skip.until, SkipEnd::AfterWait(_)));
+    waits.filter_map(|skip| skip.until.time()).min()
+}
+
+/// One pass of a message through its chain, with one attempt for each provider tried.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Round {
+    /// The attempts, in order.
+    pub attempts: Vec<Attempt>,
+    /// All skipped providers, in order. Those skipped before an attempt are also listed in that attempt.
+    pub skipped: Vec<Skip>,
+    /// The earliest time at which a provider that is able to send the message becomes available; `None` if unknown.
+    pub ready_at: Option<OffsetDateTime>,
+    /// What blocks the message, if no provider that can send it is available.
+    pub block_reason: Option<BlockReason>,
+}
+
+impl Round {
+    /// Whether the round counts towards the message's maximum number of rounds. It does not if the message is only
+    /// waiting for an unavailable provider, even if another one was tried and declined it. Nor does it during the wait
+    /// for a better provider: the message must not fail before the demoted one has had its turn.
+    pub fn counts(&self) -> bool {
+        let mut verdicts = self.attempts.iter().flat_map(|attempt| &attempt.outcome.verdicts);
+        let is_waiting = self.block_reason.is_some() || self.wait_end().is_some();
+        !is_waiting && verdicts.any(|(_, verdict)| verdict.counts_as_round())
+    }
+
+    /// When a demoted provider may get the message, if the round has left it waiting for a better one.
+    pub(crate) fn wait_end(&self) -> Option<OffsetDateTime> {
+        wait_end(&self.skipped)
+    }
+
+    /// Whether any attempt left a recipient with an outcome of that class.
+    pub fn has_class(&self, class: OutcomeClass) -> bool {
+        self.attempts.iter().any(|attempt| attempt.has_class(class))
+    }
+
+    /// The recipients in `open` that got no final outcome in this round.
+    pub(crate) fn still_open(&self, open: &[RecipientIndex]) -> Vec<RecipientIndex> {
+        open.iter()
+            .copied()
+            .filter(|&recipient| !self.last_class(recipient).is_some_and(OutcomeClass::is_final))
+            .collect()
+    }
+
+    /// The providers skipped since the last attempt, or since the start if there was none.
+    pub(crate) fn skipped_since_last_attempt(&self) -> &[Skip] {
+        let before: usize = self.attempts.iter().map(|attempt| attempt.skipped.len()).sum();
+        self.skipped.get(before..).unwrap_or_default()
+    }
+
+    /// The class of a recipient's last outcome.
+    pub(crate) fn last_class(&self, recipient: RecipientIndex) -> Option<OutcomeClass> {
+        self.last_verdict(recipient).map(|verdict| verdict.class)
+    }
+
+    /// Whether the last provider tried refused that recipient but not the message.
+    pub(super) fn refused_recipient(&self, recipient: RecipientIndex) -> bool {
+        self.last_verdict(recipient).is_some_and(Verdict::refuses_recipient_here)
+    }
+
+    fn last_verdict(&self, recipient: RecipientIndex) -> Option<&Verdict> {
+        let mut newest_first = self.attempts.iter().rev().flat_map(|attempt| &attempt.outcome.verdicts);
+        let (_, verdict) = newest_first.find(|(index, _)| *index == recipient)?;
+        Some(verdict)
+    }
+}
+
+/// Why a message is blocked: no provider that could send it is available. Messages that are blocked for the same reason
+/// wait together.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct BlockReason {
+    pub chain: String,
+    /// The only provider that may be tried, because it may already have the messages.
+    pub bound_to: Option<ProviderName>,
+    /// The providers that cannot send the messages, sorted by name.
+    pub incapable: Vec<ProviderName>,
+    /// The sender domain, if the block depends on it. That is so if a provider could otherwise send the messages, but
+    /// is not set up for that domain, or is excluded because its account is a sandbox.
+    pub sender_domain: Option<String>,
+    /// Set if demotions keep the messages from a provider.
+    pub demotion_wait: Option<Box<DemotionWait>>,
+    /// What each message needs of a daily limit, if a provider has room for other messages but not for these.
+    pub daily_demand: Option<DailyDemand>,
+}
+
+/// The facts about a message that decide whether it fits into a provider's daily limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct DailyDemand {
+    pub recipients: u64,
+    pub is_bulk: bool,
+}
+
+/// What the messages that wait because of the same demotions have in common.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct DemotionWait {
+    /// For each provider that is demoted for them, its strongest demotion.
+    pub demotions: Vec<DemotionKey>,
+    /// Whether a blocked or slow provider would get them if no better one were worth waiting for.
+    pub is_for_better_provider: bool,
+    /// Whether one of them may be delayed or lost as a trial.
+    pub tolerates_trial: bool,
+    /// With `client`, their lane. Each lane waits separately, so that no message waits behind the mailing of another.
+    pub priority: Priority,
+    pub client: ClientId,
+}
+
+/// Identifies a demotion by its provider and the domains of its scope.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct DemotionKey {
+    pub provider: ProviderName,
+    pub sender_domain: Option<String>,
+    pub recipient_domain: Option<String>,
+}
+
+impl BlockReason {
+    /// Whether it blocks all messages of the chain: none of its providers is available.
+    pub(crate) fn blocks_whole_chain(&self) -> bool {
+        self.bound_to.is_none()
+            && self.incapable.is_empty()
+            && self.sender_domain.is_none()
+            && self.demotion_wait.is_none()
+            && self.daily_demand.is_none()
+    }
+}

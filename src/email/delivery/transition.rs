@@ -1,0 +1,436 @@
+//! Decides what happens to a message: [`next`] after a round, [`reclaim`] when a claim finds that its lease has
+//! expired, its time is over, or it was canceled. Both are pure functions: the time and the random number are
+//! arguments.
+//!
+//! Some rules are in SQL under `store/outbox/` instead. They depend on what other processes write, so the statement
+//! that locks the row decides them:
+//!
+//! - `dispatch/settle_late.sql` and `dispatch/settle.sql`: a recipient that a late outcome shows as accepted is
+//!   finished, and a message without open recipients is marked as sent.
+//! - `dispatch/reported.sql`: a delivery event for a recipient with an unknown outcome is such a late outcome.
+//! - `needless_copies.sql`: a copy is not sent to a recipient who has received the first email meanwhile.
+//! - `manage/cancel.sql`: the status of a canceled message that nobody is sending, as in `DeliveryState::end_status`.
+//!
+//! `dispatch/claim.sql` and `dispatch/reclaim.sql` select the messages for [`reclaim`]. A new reason to end a message
+//! needs a condition there too.
+
+use std::time::Duration;
+
+use time::OffsetDateTime;
+
+use super::{
+    Attempt, BlockReason, Deferral, OutcomeClass, ProviderName, ProviderSignal, RetryPolicy, Round, SkipEnd, Status,
+};
+use crate::email::message::{RecipientIndex, UnknownOutcome};
+
+/// A blocked message is retried after this time, even if no process has noticed that it is unblocked.
+const BLOCKED_RECHECK_DELAY: Duration = Duration::from_secs(60 * 60);
+
+/// The longest retry delay for a message whose chain has no available provider. Nothing is claimed for such a chain, so
+/// the short delay causes no retries. It only keeps the message due, so that it is claimed as soon as any provider
+/// becomes available.
+const MAX_CHAIN_DELAY: Duration = Duration::from_secs(1);
+
+/// The delivery state of a message when the round began.
+#[derive(Clone, Debug, PartialEq)]
+pub struct DeliveryState {
+    /// The number of earlier rounds that count towards the maximum. An operator's retry resets it.
+    pub rounds: u32,
+    /// Whether a recipient was accepted in an earlier round.
+    pub accepted_before: bool,
+    /// When the first attempt with an unknown outcome began, if there was one.
+    pub unknown_since: Option<OffsetDateTime>,
+    /// The provider of the last attempt before this round, if its outcome was unknown.
+    pub unknown_provider: Option<ProviderName>,
+    /// Which provider deferred it last, and for how many rounds.
+    pub deferral: Option<Deferral>,
+    /// Whether it was never tried (its status was NOT_YET_SENT before the claim).
+    pub untried: bool,
+    pub cancel_requested: bool,
+    pub expire_at: Option<OffsetDateTime>,
+    /// When its maximum waiting time is over.
+    pub give_up_at: OffsetDateTime,
+    /// What to do when it is unknown whether the message was sent.
+    pub unknown_outcome: UnknownOutcome,
+}
+
+/// What happens to a message after a round.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Next {
+    /// Finished: SUCCESS_SENT, EXPIRED or CANCELED.
+    Finished(Status),
+    /// An operator must act: one of the FAILED statuses.
+    Failed {
+        /// Which of the FAILED statuses the message gets.
+        status: Status,
+        /// The recipients that are not finished.
+        open: Vec<RecipientIndex>,
+    },
+    /// Another round follows.
+    Retry {
+        /// NOT_YET_SENT if it was never tried, otherwise REQUIRED_RESEND.
+        status: Status,
+        /// When the message is due: at the next try, at `give_up_at` or at `expire_at`, whichever comes first.
+        due_at: OffsetDateTime,
+        /// The recipients left to try.
+        open: Vec<RecipientIndex>,
+        /// The provider to try first: the one that deferred the message, or one whose outcome is unknown and that has
+        /// not been retried yet.
+        try_first: Option<ProviderName>,
+        /// Which provider deferred it last, and for how many rounds; `None` if that has not changed.
+        deferral: Option<Deferral>,
+        /// The block reason, if it affects only some messages of the chain. The message is tried as soon as it is
+        /// unblocked, and at `due_at` at the latest.
+        block_reason: Option<BlockReason>,
+    },
+}
+
+impl Next {
+    /// Ends a round early and makes the message due immediately, starting with the provider that was to be tried next.
+    pub(crate) fn resume(open: &[RecipientIndex], provider: &ProviderName, now: OffsetDateTime) -> Self {
+        Next::Retry {
+            status: Status::RequiredResend,
+            due_at: now,
+            open: open.to_vec(),
+            try_first: Some(provider.clone()),
+            deferral: None,
+            block_reason: None,
+        }
+    }
+}
+
+/// The inputs of [`reclaim`] besides the delivery state.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ReclaimFacts {
+    /// The start of the interrupted attempt, if any: one whose lease expired before its outcome was stored.
+    pub interrupted_at: Option<OffsetDateTime>,
+    /// Whether the provider of that attempt recognizes the message by its idempotency key.
+    pub recognizes_key: bool,
+    /// Whether the maximum waiting time may begin again. That happens once at most, and only if none of the message's
+    /// rounds has counted.
+    pub may_wait_again: bool,
+    pub max_rounds: u32,
+}
+
+/// What happens to a reclaimed message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct ReclaimDecision {
+    /// The number of rounds that count towards the maximum, including an interrupted round.
+    pub rounds: u32,
+    /// When the first attempt with an unknown outcome began. An interrupted attempt has an unknown outcome too.
+    pub unknown_since: Option<OffsetDateTime>,
+    /// Whether its maximum waiting time begins again.
+    pub waits_again: bool,
+    /// Why it ends, and with which status; `None` if it gets another round.
+    pub end: Option<(EndReason, Status)>,
+}
+
+/// Why a message ends although it has open recipients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum EndReason {
+    Canceled,
+    /// Its `expire_at` has passed.
+    Expired,
+    /// Its maximum waiting time is over.
+    GaveUp,
+    /// Its rounds are used up, or another one could send a duplicate that the caller does not accept.
+    NoRoundLeft,
+}
+
+/// Whether the message was sent to any recipient.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Sent {
+    No,
+    /// It was sent to at least one recipient.
+    Partly,
+    /// The outcome is unknown for at least one recipient.
+    Unknown,
+}
+
+impl Sent {
+    fn new(has_accepted: bool, has_unknown_outcome: bool) -> Self {
+        if has_unknown_outcome {
+            Sent::Unknown
+        } else if has_accepted {
+            Sent::Partly
+        } else {
+            Sent::No
+        }
+    }
+}
+
+/// Decides what happens to a message after a round for the recipients in `open`.
+///
+/// `random`, from 0 to 1, determines the jitter of the backoff.
+pub fn next(
+    state: &DeliveryState,
+    open: &[RecipientIndex],
+    round: &Round,
+    policy: &RetryPolicy,
+    now: OffsetDateTime,
+    random: f64,
+) -> Next {
+    let open = round.still_open(open);
+    let has_accepted = state.accepted_before || round.has_class(OutcomeClass::Accepted);
+    if open.is_empty() {
+        let status = if has_accepted { Status::SuccessSent } else { Status::FailedNotRetryable };
+        return end(status, open);
+    }
+
+    let has_unknown_outcome = state.unknown_since.is_some() || round.has_class(OutcomeClass::OutcomeUnknown);
+    let sent = Sent::new(has_accepted, has_unknown_outcome);
+    if let Some(reason) = state.canceled_or_expired(now) {
+        return end(state.end_status(reason, sent), open);
+    }
+    if no_provider_is_left(round, &open) {
+        return end(status_without_provider(round, &open, sent), open);
+    }
+
+    let rounds = state.rounds + u32::from(round.counts());
+    let backoff_steps = if round.counts() { rounds } else { uncounted_backoff_steps(state, round) };
+    let due_at = next_try_at(round, backoff_steps, policy, now, random);
+    let due_at = round.wait_end().map_or(due_at, |wait_end| due_at.min(wait_end));
+    let must_not_duplicate = state.must_not_duplicate(sent);
+    let risks_duplicate = must_not_duplicate && !key_is_valid_at(state, round, due_at);
+    let was_last_round = round.counts() && rounds >= policy.max_rounds;
+    if risks_duplicate || was_last_round {
+        return end(state.end_status(EndReason::NoRoundLeft, sent), open);
+    }
+    // A message is not given up here if none of its rounds has counted, as during an outage. It becomes due once more,
+    // even after its maximum waiting time, because the next claim may still get it sent.
+    if rounds > 0 && state.give_up_at <= now {
+        return end(state.end_status(EndReason::GaveUp, sent), open);
+    }
+
+    let deferral = if sent == Sent::Unknown { None } else { deferral_after(state, round, &open) };
+    let try_first = if must_not_duplicate {
+        provider_bound_to(round, &open)
+    } else if deferral.as_ref().is_some_and(|deferral| deferral.is_exhausted(policy.max_deferral_retries)) {
+        None
+    } else {
+        provider_to_try_first(state, round, &open)
+    };
+    Next::Retry {
+        status: if state.untried && round.attempts.is_empty() { Status::NotYetSent } else { Status::RequiredResend },
+        due_at: due_at.min(state.give_up_at).min(state.expire_at.unwrap_or(due_at)),
+        try_first,
+        open,
+        deferral,
+        block_reason: round.block_reason.clone().filter(|block_reason| !block_reason.blocks_whole_chain()),
+    }
+}
+
+/// The updated deferral, if a provider deferred an open recipient in this round.
+fn deferral_after(state: &DeliveryState, round: &Round, open: &[RecipientIndex]) -> Option<Deferral> {
+    let attempt = last_attempt(round, open, |_, class| class == OutcomeClass::Deferred)?;
+    let provider = attempt.provider.as_ref()?;
+    Some(Deferral::after(state.deferral.as_ref(), provider))
+}
+
+/// Decides what happens to a message whose round was interrupted or did not begin.
+///
+/// An interrupted attempt has an unknown outcome and counts as a round, so that a message that crashes its process is
+/// not tried forever.
+pub(crate) fn reclaim(state: &DeliveryState, facts: ReclaimFacts, now: OffsetDateTime) -> ReclaimDecision {
+    let is_interrupted = facts.interrupted_at.is_some();
+    let rounds = state.rounds + u32::from(is_interrupted);
+    let unknown_since = state.unknown_since.or(facts.interrupted_at);
+    let sent = Sent::new(state.accepted_before, unknown_since.is_some());
+
+    let is_overdue = state.give_up_at <= now;
+    let waits_again = is_overdue && rounds == 0 && facts.may_wait_again;
+    let was_last_round = (state.must_not_duplicate(sent) && !facts.recognizes_key) || rounds >= facts.max_rounds;
+    let reason = match state.canceled_or_expired(now) {
+        None if is_overdue && !waits_again => Some(EndReason::GaveUp),
+        None if is_interrupted && was_last_round => Some(EndReason::NoRoundLeft),
+        reason => reason,
+    };
+    ReclaimDecision {
+        rounds,
+        unknown_since,
+        waits_again,
+        end: reason.map(|reason| (reason, state.end_status(reason, sent))),
+    }
+}
+
+fn end(status: Status, open: Vec<RecipientIndex>) -> Next {
+    if status.is_finished() { Next::Finished(status) } else { Next::Failed { status, open } }
+}
+
+/// The status of a message that no provider can send to the open recipients.
+fn status_without_provider(round: &Round, open: &[RecipientIndex], sent: Sent) -> Status {
+    match sent {
+        Sent::Unknown => Status::FailedOutcomeUnknown,
+        // Recipients refused by every provider count as rejected: the others have the message.
+        Sent::Partly if open.iter().all(|&recipient| round.refused_recipient(recipient)) => Status::SuccessSent,
+        Sent::No | Sent::Partly => Status::FailedNotRetryable,
+    }
+}
+
+/// The round number to use for the backoff when this round does not count. It is normally 1. If a provider refuses a
+/// retried message without saying whether our account or the message is at fault, the retries may go on for days. The
+/// message then gets the longer delay of a fifth round.
+fn uncounted_backoff_steps(state: &DeliveryState, round: &Round) -> u32 {
+    let is_refused = round.attempts.iter().any(|attempt| attempt.outcome.signal == ProviderSignal::Refusing);
+    if is_refused && !state.untried { 5 } else { 1 }
+}
+
+/// When the next try is due. After a round that counts, the message normally waits for the backoff.
+///
+/// In two cases it is instead due as soon as a provider is available: the round does not count, or every provider that
+/// was tried sent a Retry-After at least as long as the backoff.
+fn next_try_at(
+    round: &Round,
+    backoff_steps: u32,
+    policy: &RetryPolicy,
+    now: OffsetDateTime,
+    random: f64,
+) -> OffsetDateTime {
+    if round.counts() {
+        let delay = policy.delay_after(backoff_steps, random);
+        let all_cool_down_longer = round.attempts.iter().all(|attempt| has_retry_after_of_at_least(attempt, delay));
+        return if all_cool_down_longer { now + delay.min(MAX_CHAIN_DELAY) } else { now + delay };
+    }
+
+    match &round.block_reason {
+        Some(block_reason) if block_reason.blocks_whole_chain() => {
+            let latest = now + MAX_CHAIN_DELAY;
+            round.ready_at.map_or(latest, |ready_at| ready_at.clamp(now, latest))
+        }
+        Some(_) => now + BLOCKED_RECHECK_DELAY,
+        None => round.ready_at.unwrap_or_else(|| now + policy.delay_after(backoff_steps, random)).max(now),
+    }
+}
+
+fn has_retry_after_of_at_least(attempt: &Attempt, delay: Duration) -> bool {
+    matches!(attempt.outcome.signal, ProviderSignal::Failing { retry_after: Some(retry_after) } if retry_after >= delay)
+}
+
+impl DeliveryState {
+    /// The state of a message that was never tried.
+    pub fn new(expire_at: Option<OffsetDateTime>, give_up_at: OffsetDateTime, unknown_outcome: UnknownOutcome) -> Self {
+        Self {
+            rounds: 0,
+            accepted_before: false,
+            unknown_since: None,
+            unknown_provider: None,
+            deferral: None,
+            untried: true,
+            cancel_requested: false,
+            expire_at,
+            give_up_at,
+            unknown_outcome,
+        }
+    }
+
+    /// The provider to try after all others. This is the provider of the last attempt if its outcome was unknown, or
+    /// else a provider that has deferred the message as often as allowed. `try_first` takes precedence: after its first
+    /// unknown outcome, a provider gets one retry before the others (see `provider_to_try_first`).
+    pub fn try_last(&self, policy: &RetryPolicy) -> Option<&ProviderName> {
+        if let Some(provider) = &self.unknown_provider {
+            return Some(provider);
+        }
+        // A deferral does not move a message to another provider if one may already have sent it.
+        if self.unknown_since.is_some() {
+            return None;
+        }
+        let deferral = self.deferral.as_ref()?;
+        deferral.is_exhausted(policy.max_deferral_retries).then_some(&deferral.by)
+    }
+
+    /// Whether a provider may have the message and the caller asked not to risk a duplicate.
+    fn must_not_duplicate(&self, sent: Sent) -> bool {
+        sent == Sent::Unknown && self.unknown_outcome == UnknownOutcome::Hold
+    }
+
+    fn canceled_or_expired(&self, now: OffsetDateTime) -> Option<EndReason> {
+        if self.cancel_requested {
+            Some(EndReason::Canceled)
+        } else if self.expire_at.is_some_and(|at| at <= now) {
+            Some(EndReason::Expired)
+        } else {
+            None
+        }
+    }
+
+    /// The status of a message that ends with open recipients. It is not reported as unsent if it may have been sent.
+    fn end_status(&self, reason: EndReason, sent: Sent) -> Status {
+        match (reason, sent) {
+            (EndReason::Canceled, Sent::No) => Status::Canceled,
+            (EndReason::Canceled, Sent::Partly) => Status::SuccessSent,
+            (EndReason::Expired, Sent::No) => Status::Expired,
+            (EndReason::Canceled | EndReason::Expired, Sent::Unknown) => Status::FailedOutcomeUnknown,
+            _ if self.must_not_duplicate(sent) => Status::FailedOutcomeUnknown,
+            _ => Status::FailedRetriesExhausted,
+        }
+    }
+}
+
+/// Whether no provider of the chain can ever send the message to the open recipients. That is so if every provider was
+/// permanently skipped or declined the message. It is also so if two providers have rejected the content, since no
+/// third one is tried.
+fn no_provider_is_left(round: &Round, open: &[RecipientIndex]) -> bool {
+    let content_rejections = round.attempts.iter().filter(|attempt| attempt.declines_content()).count();
+    if content_rejections > 1
+        && open.iter().all(|&recipient| round.last_class(recipient) == Some(OutcomeClass::Declined))
+    {
+        return true;
+    }
+
+    let all_skips_are_permanent = round.skipped.iter().all(|skip| skip.until == SkipEnd::Never);
+    let all_declined = last_attempt(round, open, |_, class| class != OutcomeClass::Declined).is_none();
+    let considered_any = !round.skipped.is_empty() || !round.attempts.is_empty();
+    considered_any && all_skips_are_permanent && all_declined
+}
+
+/// Whether the provider that may have the message will still recognize its idempotency key at the next try.
+fn key_is_valid_at(state: &DeliveryState, round: &Round, due_at: OffsetDateTime) -> bool {
+    let unknown = round.attempts.iter().rev().find(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown));
+    // If the outcome became unknown in an earlier round, this round has tried only the provider that may have the
+    // message. So the last attempt was made at that provider.
+    let Some(attempt) = unknown.or(round.attempts.last()) else {
+        // This round made no attempt, because the provider that may have the message was not available. The dispatcher
+        // checks the key's validity before it calls that provider again.
+        return true;
+    };
+    let since = state.unknown_since.unwrap_or(attempt.started_at);
+    attempt.recognizes_key_for.is_some_and(|window| due_at < since + window)
+}
+
+/// The last attempt that left an open recipient with a matching outcome.
+fn last_attempt<'a>(
+    round: &'a Round,
+    open: &[RecipientIndex],
+    matches: impl Fn(&Attempt, OutcomeClass) -> bool,
+) -> Option<&'a Attempt> {
+    round.attempts.iter().rev().find(|attempt| {
+        let mut verdicts = attempt.outcome.verdicts.iter();
+        verdicts.any(|(recipient, verdict)| open.contains(recipient) && matches(attempt, verdict.class))
+    })
+}
+
+/// With [`UnknownOutcome::Hold`] (the caller accepts no duplicate): the provider that may have the message, which is
+/// the only one that may be tried.
+fn provider_bound_to(round: &Round, open: &[RecipientIndex]) -> Option<ProviderName> {
+    let attempt =
+        last_attempt(round, open, |_, class| matches!(class, OutcomeClass::Deferred | OutcomeClass::OutcomeUnknown));
+    attempt.or(round.attempts.last())?.provider.clone()
+}
+
+/// With [`UnknownOutcome::Resend`] (the caller accepts a duplicate): the provider that deferred the message or may have
+/// it.
+///
+/// A provider that may have the message is retried first only once. If the outcome is unknown again, that provider may
+/// never work for this message. Its circuit can stay closed all the same, because other messages succeed or there is
+/// little traffic. So after the backoff, the next provider is tried first, and this one last.
+fn provider_to_try_first(state: &DeliveryState, round: &Round, open: &[RecipientIndex]) -> Option<ProviderName> {
+    let attempt = last_attempt(round, open, |attempt, class| match class {
+        OutcomeClass::Deferred => true,
+        OutcomeClass::OutcomeUnknown => state.unknown_provider != attempt.provider,
+        _ => false,
+    })?;
+    attempt.provider.clone()
+}
+
+#[cfg(test)]
+mod tests;

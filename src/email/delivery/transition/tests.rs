@@ -1,0 +1,417 @@
+use time::macros::datetime;
+
+use super::{OutcomeClass::*, *};
+use crate::email::delivery::{Attempt, Growth, Outcome, OutcomeScope, ProviderSignal, Skip, Verdict};
+
+const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
+const MINUTE: Duration = Duration::from_secs(60);
+
+fn policy() -> RetryPolicy {
+    RetryPolicy {
+        max_rounds: 3,
+        base_delay: MINUTE,
+        growth: Growth::Linear,
+        ceiling: 60 * MINUTE,
+        jitter: 0.0,
+        max_deferral_retries: 2,
+    }
+}
+
+fn state() -> DeliveryState {
+    DeliveryState::new(None, NOW + 72 * 60 * MINUTE, UnknownOutcome::Resend)
+}
+
+fn attempt(provider: &str, classes: &[OutcomeClass]) -> Attempt {
+    let verdicts = (0u16..)
+        .zip(classes)
+        .map(|(index, &class)| (RecipientIndex(index), Verdict::new(class, OutcomeScope::Provider, "", "")))
+        .collect();
+    Attempt {
+        provider: Some(ProviderName::new(provider)),
+        started_at: NOW - MINUTE,
+        duration: Duration::from_secs(1),
+        recognizes_key_for: None,
+        outcome: Outcome { verdicts, provider_message_id: None, signal: ProviderSignal::Neutral, cause: None },
+        skipped: Vec::new(),
+    }
+}
+
+fn round(attempts: &[(&str, OutcomeClass)]) -> Round {
+    round_of(attempts.iter().map(|(provider, class)| attempt(provider, &[*class])).collect())
+}
+
+fn round_of(attempts: Vec<Attempt>) -> Round {
+    Round { attempts, ..Round::default() }
+}
+
+fn skip(provider: &str, until: SkipEnd) -> Skip {
+    Skip { provider: ProviderName::new(provider), reason: "circuit is open".into(), until, cause: None }
+}
+
+/// The open recipients are those of the first attempt, or one if there is no attempt.
+fn next_after(state: &DeliveryState, round: &Round) -> Next {
+    let recipients = round.attempts.first().map_or(1, |attempt| attempt.outcome.verdicts.len());
+    let open: Vec<_> = (0..).map(RecipientIndex).take(recipients).collect();
+    next(state, &open, round, &policy(), NOW, 0.5)
+}
+
+/// A short form of the result, for the tables below. `in` is the time until the message is due, `open` the number of
+/// open recipients, `spent` whether the round counts towards the maximum, and `first` the provider to try first.
+fn summary(state: &DeliveryState, round: &Round) -> String {
+    match next_after(state, round) {
+        Next::Finished(status) => format!("{status}"),
+        Next::Failed { status, open } => format!("{status} open={}", open.len()),
+        Next::Retry { status, due_at, open, try_first, .. } => format!(
+            "{status} in={}s open={} spent={} first={}",
+            (due_at - NOW).whole_seconds(),
+            open.len(),
+            round.counts(),
+            try_first.as_ref().map_or("-", ProviderName::as_str)
+        ),
+    }
+}
+
+#[test]
+fn each_class_decides_what_happens_next() {
+    let table = [
+        (Accepted, "SUCCESS_SENT"),
+        (RecipientRejected, "FAILED_NOT_RETRYABLE open=0"),
+        (MessageRejected, "FAILED_NOT_RETRYABLE open=0"),
+        (Declined, "FAILED_NOT_RETRYABLE open=1"),
+        (Deferred, "REQUIRED_RESEND in=60s open=1 spent=true first=a"),
+        (Unavailable, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
+        (Throttled, "REQUIRED_RESEND in=60s open=1 spent=false first=-"),
+        (QuotaUsedUp, "REQUIRED_RESEND in=60s open=1 spent=false first=-"),
+        (Misconfigured, "REQUIRED_RESEND in=60s open=1 spent=false first=-"),
+        (OutcomeUnknown, "REQUIRED_RESEND in=60s open=1 spent=true first=a"),
+    ];
+    for (class, expected) in table {
+        assert_eq!(summary(&state(), &round(&[("a", class)])), expected, "{class:?}");
+    }
+}
+
+#[test]
+fn a_message_refused_again_for_an_unclear_reason_waits_longer() {
+    let mut refused = attempt("a", &[Misconfigured]);
+    refused.outcome.signal = ProviderSignal::Refusing;
+    let round = round_of(vec![refused]);
+    assert_eq!(summary(&state(), &round), "REQUIRED_RESEND in=60s open=1 spent=false first=-");
+    let tried = DeliveryState { untried: false, ..state() };
+    assert_eq!(summary(&tried, &round), "REQUIRED_RESEND in=300s open=1 spent=false first=-");
+}
+
+#[test]
+fn a_recipient_that_every_provider_refuses_is_rejected_where_others_have_the_message() {
+    for (scope, expected) in [
+        (OutcomeScope::RecipientAtProvider, "SUCCESS_SENT"),
+        // This provider cannot send the message: another provider, or a change of the settings, may still send it to
+        // that recipient.
+        (OutcomeScope::MessageAtProvider, "FAILED_NOT_RETRYABLE open=1"),
+    ] {
+        let mut partly = attempt("a", &[Accepted, Declined]);
+        partly.outcome.verdicts[1].1.scope = scope;
+        let round = round_of(vec![partly]);
+        assert_eq!(summary(&state(), &round), expected, "{scope:?}");
+    }
+}
+
+#[test]
+fn after_a_failover_the_last_attempt_decides() {
+    let table = [
+        (Unavailable, Accepted, "SUCCESS_SENT"),
+        (Unavailable, RecipientRejected, "FAILED_NOT_RETRYABLE open=0"),
+        (Unavailable, Unavailable, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
+        (Misconfigured, Unavailable, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
+        (Misconfigured, Throttled, "REQUIRED_RESEND in=60s open=1 spent=false first=-"),
+        (Declined, Declined, "FAILED_NOT_RETRYABLE open=1"),
+        (Declined, Unavailable, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
+        (Unavailable, Deferred, "REQUIRED_RESEND in=60s open=1 spent=true first=b"),
+    ];
+    for (first, second, expected) in table {
+        let round = round(&[("a", first), ("b", second)]);
+        assert_eq!(summary(&state(), &round), expected, "{first:?} then {second:?}");
+    }
+}
+
+#[test]
+fn each_recipient_has_its_own_outcome() {
+    let three = round_of(vec![attempt("b", &[Accepted, RecipientRejected, Deferred])]);
+    let Next::Retry { open, try_first, .. } = next_after(&state(), &three) else { panic!("not tried again") };
+    assert_eq!(open, [RecipientIndex(2)]);
+    assert_eq!(try_first, Some(ProviderName::new("b")));
+
+    let partly_sent = DeliveryState { accepted_before: true, rounds: 1, ..state() };
+    let rejected = round(&[("b", RecipientRejected)]);
+    assert_eq!(next_after(&partly_sent, &rejected), Next::Finished(Status::SuccessSent));
+}
+
+#[test]
+fn the_delay_grows_linearly_and_the_rounds_are_limited() {
+    let failed = round(&[("a", Unavailable)]);
+    let table = [
+        (0, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
+        (1, "REQUIRED_RESEND in=120s open=1 spent=true first=-"),
+        (2, "FAILED_RETRIES_EXHAUSTED open=1"),
+    ];
+    for (rounds, expected) in table {
+        let state = DeliveryState { rounds, untried: false, ..state() };
+        assert_eq!(summary(&state, &failed), expected, "{rounds} rounds before");
+    }
+}
+
+#[test]
+fn the_delay_grows_up_to_the_ceiling_and_varies_in_both_directions() {
+    let linear = policy();
+    let exponential = RetryPolicy { growth: Growth::Exponential, ..policy() };
+    let jittery = RetryPolicy { jitter: 0.1, ..policy() };
+    let table = [
+        (&linear, 1, 0.5, 60),
+        (&linear, 4, 0.5, 240),
+        (&linear, 1000, 0.5, 3600),
+        (&exponential, 1, 0.5, 60),
+        (&exponential, 4, 0.5, 480),
+        (&exponential, 4000, 0.5, 3600),
+        (&jittery, 1, 0.0, 54),
+        (&jittery, 1, 1.0, 66),
+    ];
+    for (policy, rounds, random, seconds) in table {
+        let delay = policy.delay_after(rounds, random);
+        assert_eq!(delay.as_secs_f64().round() as u64, seconds, "{policy:?} after {rounds} rounds, random {random}");
+    }
+}
+
+#[test]
+fn waiting_does_not_count_as_a_round_and_ends_when_a_provider_is_available() {
+    let waiting = Round {
+        skipped: vec![skip("a", SkipEnd::At(NOW + 5 * MINUTE)), skip("b", SkipEnd::Never)],
+        ready_at: Some(NOW + 5 * MINUTE),
+        ..Round::default()
+    };
+    assert_eq!(summary(&state(), &waiting), "NOT_YET_SENT in=300s open=1 spent=false first=-");
+
+    let tried = DeliveryState { rounds: 2, untried: false, ..state() };
+    assert_eq!(summary(&tried, &waiting), "REQUIRED_RESEND in=300s open=1 spent=false first=-");
+
+    let too_long = DeliveryState { give_up_at: NOW, ..tried };
+    assert_eq!(summary(&too_long, &waiting), "FAILED_RETRIES_EXHAUSTED open=1");
+    // The next claim may still get it sent.
+    let never_tried = DeliveryState { give_up_at: NOW, ..state() };
+    assert_eq!(summary(&never_tried, &waiting), "NOT_YET_SENT in=0s open=1 spent=false first=-");
+}
+
+#[test]
+fn a_message_that_waits_for_its_whole_chain_is_due_after_a_second_at_most() {
+    let chain = BlockReason {
+        chain: "default".into(),
+        bound_to: None,
+        incapable: Vec::new(),
+        sender_domain: None,
+        demotion_wait: None,
+        daily_demand: None,
+    };
+    let of_domain = BlockReason { sender_domain: Some("shop.example".into()), ..chain.clone() };
+    let a_day = Some(NOW + 24 * 60 * MINUTE);
+    for (class, ready_at, block_reason, expected, is_kept) in [
+        (Throttled, a_day, &chain, "in=1s open=1 spent=false", false),
+        (Throttled, Some(NOW), &chain, "in=0s open=1 spent=false", false),
+        (Unavailable, a_day, &chain, "in=1s open=1 spent=false", false),
+        (Misconfigured, a_day, &of_domain, "in=3600s open=1 spent=false", true),
+    ] {
+        let round = Round { ready_at, block_reason: Some(block_reason.clone()), ..round(&[("a", class)]) };
+        assert_eq!(summary(&state(), &round), format!("REQUIRED_RESEND {expected} first=-"), "{round:?}");
+        let Next::Retry { block_reason, .. } = next_after(&state(), &round) else { panic!("not tried again") };
+        assert_eq!(block_reason.is_some(), is_kept);
+    }
+}
+
+#[test]
+fn a_round_that_counts_has_its_delay_unless_all_providers_tried_ask_for_a_longer_one() {
+    let failed = |provider, cooldown_secs: Option<u64>| {
+        let mut attempt = attempt(provider, &[Unavailable]);
+        attempt.outcome.signal = ProviderSignal::Failing { retry_after: cooldown_secs.map(Duration::from_secs) };
+        attempt
+    };
+    for (first, second, seconds) in [(Some(3600), Some(60), 1), (Some(3600), Some(59), 60), (Some(3600), None, 60)] {
+        let round = round_of(vec![failed("a", first), failed("b", second)]);
+        let expected = format!("REQUIRED_RESEND in={seconds}s open=1 spent=true first=-");
+        assert_eq!(summary(&state(), &round), expected, "{first:?}, {second:?}");
+    }
+}
+
+#[test]
+fn a_message_that_no_provider_can_send_fails() {
+    let nobody = Round { skipped: vec![skip("a", SkipEnd::Never), skip("b", SkipEnd::Never)], ..Round::default() };
+    assert_eq!(summary(&state(), &nobody), "FAILED_NOT_RETRYABLE open=1");
+
+    // After an unknown outcome the message must not be reported as unsent.
+    let maybe_sent = DeliveryState { unknown_since: Some(NOW - MINUTE), untried: false, ..state() };
+    assert_eq!(summary(&maybe_sent, &nobody), "FAILED_OUTCOME_UNKNOWN open=1");
+
+    // A provider that was only not tried in this round may still send it.
+    for until in [SkipEnd::At(NOW), SkipEnd::Unknown] {
+        let mut cut_off = round(&[("a", Declined)]);
+        cut_off.skipped.push(skip("b", until));
+        assert_eq!(summary(&state(), &cut_off), "REQUIRED_RESEND in=60s open=1 spent=true first=-");
+    }
+}
+
+#[test]
+fn with_hold_an_unknown_outcome_fails_unless_the_provider_recognizes_the_key() {
+    let hold = DeliveryState { unknown_outcome: UnknownOutcome::Hold, ..state() };
+    let mut unknown = round(&[("a", OutcomeUnknown)]);
+    assert_eq!(summary(&hold, &unknown), "FAILED_OUTCOME_UNKNOWN open=1");
+
+    unknown.attempts[0].recognizes_key_for = Some(24 * 60 * MINUTE);
+    assert_eq!(summary(&hold, &unknown), "REQUIRED_RESEND in=60s open=1 spent=true first=a");
+
+    let long_ago = DeliveryState { unknown_since: Some(NOW - 25 * 60 * MINUTE), ..hold.clone() };
+    assert_eq!(summary(&long_ago, &unknown), "FAILED_OUTCOME_UNKNOWN open=1");
+
+    // The provider did not accept the retry, but it still knows whether it accepted the earlier attempt.
+    let before = DeliveryState { unknown_since: Some(NOW - MINUTE), untried: false, rounds: 1, ..hold.clone() };
+    let mut down = round(&[("a", Unavailable)]);
+    assert_eq!(summary(&before, &down), "FAILED_OUTCOME_UNKNOWN open=1", "it has no idempotency keys");
+    down.attempts[0].recognizes_key_for = Some(24 * 60 * MINUTE);
+    assert_eq!(summary(&before, &down), "REQUIRED_RESEND in=120s open=1 spent=true first=a");
+
+    let last_round = DeliveryState { rounds: 2, ..hold };
+    assert_eq!(summary(&last_round, &unknown), "FAILED_OUTCOME_UNKNOWN open=1");
+}
+
+#[test]
+fn with_resend_a_provider_that_may_have_the_message_is_tried_first_once_and_then_last() {
+    let unknown = round(&[("a", OutcomeUnknown)]);
+    let asked_again = |by: &str| DeliveryState {
+        rounds: 1,
+        untried: false,
+        unknown_since: Some(NOW - MINUTE),
+        unknown_provider: Some(ProviderName::new(by)),
+        ..state()
+    };
+    let table = [
+        (state(), &unknown, "REQUIRED_RESEND in=60s open=1 spent=true first=a"),
+        (asked_again("a"), &unknown, "REQUIRED_RESEND in=120s open=1 spent=true first=-"),
+        // The first unknown outcome of the next provider.
+        (asked_again("b"), &unknown, "REQUIRED_RESEND in=120s open=1 spent=true first=a"),
+        (asked_again("a"), &round(&[("a", Deferred)]), "REQUIRED_RESEND in=120s open=1 spent=true first=a"),
+        (
+            asked_again("a"),
+            &round(&[("b", Unavailable), ("a", OutcomeUnknown)]),
+            "REQUIRED_RESEND in=120s open=1 spent=true first=-",
+        ),
+    ];
+    for (state, round, expected) in table {
+        assert_eq!(summary(&state, round), expected, "{state:?}");
+    }
+
+    // With `UnknownOutcome::Hold`, the caller accepts no duplicate. So no other provider may be tried, however often
+    // the outcome stays unknown.
+    let mut keyed = unknown.clone();
+    keyed.attempts[0].recognizes_key_for = Some(24 * 60 * MINUTE);
+    let hold = DeliveryState { unknown_outcome: UnknownOutcome::Hold, ..asked_again("a") };
+    assert_eq!(summary(&hold, &keyed), "REQUIRED_RESEND in=120s open=1 spent=true first=a");
+}
+
+#[test]
+fn a_provider_that_keeps_deferring_is_tried_last() {
+    let deferring = |by: &str, rounds| DeliveryState {
+        rounds: 1,
+        untried: false,
+        deferral: Some(Deferral { by: ProviderName::new(by), rounds }),
+        ..state()
+    };
+    let summary_of = |state: &DeliveryState, round: &Round| {
+        let Next::Retry { try_first, deferral, .. } = next_after(state, round) else { panic!("not tried again") };
+        let deferral = deferral.map(|deferral| format!("{}×{}", deferral.by, deferral.rounds));
+        format!("{} {}", try_first.map_or("-".into(), |first| first.to_string()), deferral.unwrap_or("-".into()))
+    };
+    let defers = round(&[("a", Deferred)]);
+    let maybe_sent = |state| DeliveryState { unknown_since: Some(NOW - MINUTE), ..state };
+    let hold = |state| DeliveryState { unknown_outcome: UnknownOutcome::Hold, ..state };
+    for (state, round, expected, last) in [
+        (state(), &defers, "a a×1", None),
+        (deferring("a", 1), &defers, "a a×2", None),
+        (deferring("a", 2), &defers, "- a×3", None),
+        (deferring("a", 3), &defers, "- a×4", Some("a")),
+        (deferring("a", 3), &round(&[("b", Unavailable), ("a", Deferred)]), "- a×4", Some("a")),
+        // Each provider has its own count.
+        (deferring("a", 3), &round(&[("b", Deferred)]), "b b×1", Some("a")),
+        (deferring("a", 3), &round(&[("b", Unavailable)]), "- -", Some("a")),
+        // A provider that defers a message has not accepted it. No duplicate is possible, so `Hold` does not keep the
+        // message at that provider.
+        (hold(deferring("a", 3)), &defers, "- a×4", Some("a")),
+        // A message that some provider may have is not moved to another one because of a deferral.
+        (maybe_sent(deferring("a", 3)), &defers, "a -", None),
+    ] {
+        assert_eq!(summary_of(&state, round), expected, "{state:?}");
+        assert_eq!(state.try_last(&policy()).map(ProviderName::as_str), last, "{state:?}");
+    }
+}
+
+#[test]
+fn only_open_recipients_count_for_a_deferral() {
+    let before = Deferral { by: ProviderName::new("a"), rounds: 2 };
+    let state = DeliveryState { rounds: 1, untried: false, deferral: Some(before), ..state() };
+    let mixed = round_of(vec![attempt("a", &[Deferred, Unavailable]), attempt("b", &[Deferred])]);
+    let accepted_elsewhere = round_of(vec![attempt("a", &[Accepted, Deferred])]);
+    for (round, open, first, by, rounds) in [(mixed, 2, Some("b"), "b", 1), (accepted_elsewhere, 1, None, "a", 3)] {
+        let Next::Retry { open: left, try_first, deferral, .. } = next_after(&state, &round) else {
+            panic!("not tried again")
+        };
+        assert_eq!((left.len(), try_first.as_ref().map(ProviderName::as_str)), (open, first));
+        assert_eq!(deferral, Some(Deferral { by: ProviderName::new(by), rounds }));
+    }
+}
+
+#[test]
+fn an_expired_or_canceled_message_that_may_have_been_sent_is_not_reported_as_unsent() {
+    let failed = round(&[("a", Unavailable)]);
+    let unknown = round(&[("a", OutcomeUnknown)]);
+    let accepted = round(&[("a", Accepted)]);
+    let expired = DeliveryState { expire_at: Some(NOW), ..state() };
+    let canceled = DeliveryState { cancel_requested: true, ..state() };
+    let table = [
+        (&expired, &failed, "EXPIRED"),
+        (&expired, &unknown, "FAILED_OUTCOME_UNKNOWN open=1"),
+        (&expired, &accepted, "SUCCESS_SENT"),
+        (&canceled, &failed, "CANCELED"),
+        (&canceled, &unknown, "FAILED_OUTCOME_UNKNOWN open=1"),
+        (&canceled, &accepted, "SUCCESS_SENT"),
+    ];
+    for (state, round, expected) in table {
+        assert_eq!(summary(state, round), expected);
+    }
+
+    let partly = round_of(vec![attempt("a", &[Accepted, Deferred])]);
+    assert_eq!(summary(&expired, &partly), "FAILED_RETRIES_EXHAUSTED open=1");
+    assert_eq!(summary(&canceled, &partly), "SUCCESS_SENT");
+}
+
+#[test]
+fn the_next_try_is_never_later_than_the_expiry_or_the_longest_wait() {
+    let failed = round(&[("a", Unavailable)]);
+    let expiring = DeliveryState { expire_at: Some(NOW + Duration::from_secs(20)), ..state() };
+    assert_eq!(summary(&expiring, &failed), "REQUIRED_RESEND in=20s open=1 spent=true first=-");
+    let ending = DeliveryState { give_up_at: NOW + Duration::from_secs(30), ..state() };
+    assert_eq!(summary(&ending, &failed), "REQUIRED_RESEND in=30s open=1 spent=true first=-");
+}
+
+#[test]
+fn a_message_whose_content_two_providers_reject_goes_to_no_other() {
+    let declined = |provider: &str| {
+        let mut attempt = attempt(provider, &[Declined]);
+        attempt.outcome.verdicts[0].1.code = "550 5.7.1".into();
+        attempt
+    };
+    let failed = || attempt("b", &[Unavailable]);
+    let in_cooldown = || vec![skip("d", SkipEnd::At(NOW + MINUTE))];
+    let table = [
+        (vec![declined("a"), failed(), declined("c")], Vec::new(), "FAILED_NOT_RETRYABLE open=1"),
+        (vec![declined("a"), declined("c")], in_cooldown(), "FAILED_NOT_RETRYABLE open=1"),
+        (vec![declined("a"), failed()], Vec::new(), "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
+    ];
+    for (attempts, skipped, expected) in table {
+        let round = Round { attempts, skipped, ..Round::default() };
+        assert_eq!(summary(&state(), &round), expected, "{round:?}");
+    }
+}

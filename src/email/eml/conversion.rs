@@ -1,0 +1,193 @@
+//! Converts a MIME email to fields, for a provider that cannot send its original, and for previews.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use mail_parser::{DateTime, MimeHeaders as _};
+
+use super::{
+    addresses::entries,
+    content::{self, DecodedContent},
+    fields::{Field, HeaderSection, NonHeaderLine},
+    headers::Decoder,
+    mime_email::{MAX_SUBJECT_BYTES, REPAIR_HEADER, reply_to, subject},
+    on_one_line,
+    structure::{Part, Reader, SMIME},
+};
+use crate::email::{
+    message::{
+        ConversionError, Converted, Email, EmailHeader, HeaderKind, MAX_TOKEN_BYTES, Origin, Original, Repair, Repairs,
+        unfold,
+    },
+    policy::{self, MAX_HEADER_BYTES, MAX_HEADERS, MAX_SUBJECT_CHARS},
+};
+
+/// A header with more bytes than this is left out without being decoded. It would exceed the limits of `SendEmail` even
+/// after decoding.
+const MAX_ENCODED_BYTES: usize = 40 * 1024;
+
+/// Returns the converted form of a MIME email, with [`Origin::Converted`]. The mailboxes and their order stay the same.
+/// The conversion does not depend on the settings, so an email that could be converted when it was accepted can also be
+/// converted later.
+///
+/// Fails if the email is signed or encrypted. An email that was not submitted as MIME is returned unchanged.
+pub(crate) fn convert(email: &Email) -> Result<Email, ConversionError> {
+    let Some(original) = email.original() else { return Ok(email.clone()) };
+    let mut converted = read(email, original, signed_or_encrypted_error)?;
+    if converted.text.is_none() && converted.html.is_none() {
+        // Emails from scanners contain only attachments, but most providers require a text.
+        converted.text = Some("\n".to_owned());
+    }
+    Ok(converted)
+}
+
+/// Converts as much of a MIME email as possible to fields, for display. It also reads an email that `convert`
+/// refuses: signatures and encrypted parts become attachments.
+pub(crate) fn preview(email: &Email) -> Email {
+    let Some(original) = email.original() else { return email.clone() };
+    convert(email).or_else(|_| read(email, original, |_| None)).unwrap_or_else(|_| email.clone())
+}
+
+/// Converts the original, or fails with the first error that `part_error` returns for a part. A panic of a decoder is
+/// an error too.
+fn read(
+    email: &Email,
+    original: &Original,
+    part_error: fn(&Part) -> Option<ConversionError>,
+) -> Result<Email, ConversionError> {
+    let result = catch_unwind(AssertUnwindSafe(|| {
+        let decoder = Decoder::new(&original.mime);
+        let parts = Reader::new(&decoder).read(&original.mime).map_err(|_| ConversionError::Unreadable)?;
+        if let Some(error) = parts.iter().find_map(part_error) {
+            return Err(error);
+        }
+        as_fields(email, original, &parts, &decoder).ok_or(ConversionError::Unreadable)
+    }));
+    result.unwrap_or(Err(ConversionError::Unreadable))
+}
+
+fn as_fields(email: &Email, original: &Original, parts: &[Part], decoder: &Decoder<'_>) -> Option<Email> {
+    let section = HeaderSection::read(&original.mime, NonHeaderLine::BeginsBody)?;
+    let mut repairs = Repairs::new();
+    let DecodedContent { text, html, attachments } = content::read(parts, &mut repairs)?;
+    let headers = headers(&section, decoder, &mut repairs);
+    // The subject and the mailboxes were already read at intake. Find out which repairs were made to them then.
+    let is_subject_cut = section.first("Subject").is_some_and(|value| value.len() > MAX_SUBJECT_BYTES)
+        || subject(&section, decoder).chars().count() > MAX_SUBJECT_CHARS;
+    let mailboxes = email.recipients().map(|(_, mailbox)| mailbox).chain(&email.reply_to).chain([&email.from]);
+    let names = mailboxes.filter_map(|mailbox| mailbox.name.as_ref());
+    let texts = names.chain([&email.subject]).chain(headers.iter().map(|header| &header.value));
+    let has_replacement = texts.flat_map(|text| text.chars()).any(|c| c == char::REPLACEMENT_CHARACTER);
+    let has_invalid_reply_to = section.all("Reply-To").flat_map(entries).any(|entry| entry.address().is_none());
+
+    let candidates = [
+        (Repair::Charset, has_replacement),
+        (Repair::SubjectCut, is_subject_cut),
+        (Repair::ReplyTo, has_invalid_reply_to || reply_to(&section, decoder).nth(email.reply_to.len()).is_some()),
+        (Repair::RepeatedHeader, ["Subject", "Content-Type"].iter().any(|name| section.all(name).count() > 1)),
+        (Repair::Report, parts.iter().any(|part| part.headers.essence == "multipart/report")),
+    ];
+    for (repair, was_made) in candidates {
+        if was_made {
+            repairs.insert(repair);
+        }
+    }
+    Some(Email {
+        text,
+        html,
+        attachments,
+        headers,
+        origin: origin(&section, original, decoder, repairs),
+        ..email.clone()
+    })
+}
+
+/// Returns an error if the part is signed or encrypted, because an email with such a part cannot be converted.
+fn signed_or_encrypted_error(part: &Part) -> Option<ConversionError> {
+    match part.headers.essence.as_str() {
+        "multipart/signed" => Some(ConversionError::Signed),
+        "multipart/encrypted" => Some(ConversionError::Encrypted),
+        essence if SMIME.contains(&essence) => {
+            let parsed = part.parsed();
+            let kind = parsed.content_type().and_then(|declared| declared.attribute("smime-type"));
+            let is_signed = kind.is_some_and(|kind| kind.eq_ignore_ascii_case("signed-data"));
+            Some(if is_signed { ConversionError::Signed } else { ConversionError::Encrypted })
+        }
+        _ => None,
+    }
+}
+
+/// Decodes the custom headers, and returns those that `SendEmail` would accept. Records a repair if any is left out.
+fn headers(section: &HeaderSection<'_>, decoder: &Decoder<'_>, repairs: &mut Repairs) -> Vec<EmailHeader> {
+    let custom = section.fields.iter().filter(|field| policy::is_custom_header(field.name) && !field.is(REPAIR_HEADER));
+    let custom: Vec<&Field<'_>> = custom.filter(|field| !field.value.trim_ascii().is_empty()).collect();
+    let headers = within_limits(custom.iter().filter_map(|field| header(field, decoder)).collect());
+    if headers.len() < custom.len() {
+        repairs.insert(Repair::HeaderLeftOut);
+    }
+    headers
+}
+
+fn header(field: &Field<'_>, decoder: &Decoder<'_>) -> Option<EmailHeader> {
+    if field.value.len() > MAX_ENCODED_BYTES {
+        return None;
+    }
+    let raw = decoder.utf8(field.value);
+    let is_text = HeaderKind::for_name(field.name) == HeaderKind::Text || raw.contains("=?");
+    let value = if is_text { on_one_line(&decoder.text(field.value)) } else { unfold(raw.trim()) };
+    policy::accepted_header(field.name, &value)
+}
+
+/// Leaves out headers until the rest fit the limits of `SendEmail` on number and size. Extension headers (`X-…`) are
+/// left out first. The remaining headers keep their order.
+fn within_limits(headers: Vec<EmailHeader>) -> Vec<EmailHeader> {
+    let mut headers: Vec<(usize, EmailHeader)> = headers.into_iter().enumerate().collect();
+    headers.sort_by_key(|(_, header)| header.name.starts_with("X-") || header.name.starts_with("x-"));
+    let mut remaining_bytes = MAX_HEADER_BYTES;
+    headers.retain(|(_, EmailHeader { name, value })| {
+        let size = name.len() + value.len();
+        let fits = size <= remaining_bytes;
+        if fits {
+            remaining_bytes -= size;
+        }
+        fits
+    });
+    headers.truncate(MAX_HEADERS);
+    headers.sort_by_key(|(index, _)| *index);
+    headers.into_iter().map(|(_, header)| header).collect()
+}
+
+fn origin(section: &HeaderSection<'_>, original: &Original, decoder: &Decoder<'_>, repairs: Repairs) -> Origin {
+    let message_id = printable_value(section, "Message-ID", decoder).and_then(|value| normalize_message_id(&value));
+    let date = printable_value(section, "Date", decoder).filter(|date| is_valid_date(date));
+    Origin::Converted(Box::new(Converted { message_id, date, mail_from: original.mail_from.clone(), repairs }))
+}
+
+/// The decoded value of a header, if it is short and in printable ASCII.
+fn printable_value(section: &HeaderSection<'_>, name: &str, decoder: &Decoder<'_>) -> Option<String> {
+    // The raw value may be four times as long as the limit, because encoded words shrink when they are decoded. The
+    // exact limit is checked after decoding.
+    let raw = section.first(name).filter(|raw| raw.len() <= 4 * MAX_TOKEN_BYTES)?;
+    let value = decoder.text(raw);
+    let is_printable = value.bytes().all(|byte| matches!(byte, b' '..=b'~'));
+    (value.len() <= MAX_TOKEN_BYTES && is_printable).then_some(value)
+}
+
+/// The ID in a Message-ID header, in angle brackets. An ID without brackets is accepted if it has an `@`.
+fn normalize_message_id(value: &str) -> Option<String> {
+    let id = match value.strip_prefix('<').and_then(|rest| rest.split_once('>')) {
+        Some((id, _)) => id,
+        None if value.contains('@') => value,
+        None => return None,
+    };
+    if id.is_empty() || id.contains([' ', '<', '>']) {
+        return None;
+    }
+    Some(format!("<{id}>"))
+}
+
+fn is_valid_date(date: &str) -> bool {
+    DateTime::parse_rfc822(date).is_some_and(|date| date.is_valid())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,440 @@
+//! Rewrites the headers of an .eml file in UTF-8, and decodes those of a MIME email.
+//!
+//! Mail programs split long text into encoded words (RFC 2047) and long file names into sections (RFC 2231), sometimes
+//! in the middle of a character. The crate `mail_parser` ("the parser") decodes each piece alone, so the pieces are
+//! joined first.
+
+use std::{borrow::Cow, cell::OnceCell, collections::BTreeMap, fmt::Write, iter};
+
+use base64::{Engine, prelude::BASE64_STANDARD};
+use mail_parser::{
+    HeaderName,
+    decoders::{base64::base64_decode, quoted_printable::quoted_printable_decode},
+};
+use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+
+use super::{PRESERVED_HEADERS, charset};
+use crate::email::message::header_section;
+
+const ADDRESS_HEADERS: [&str; 5] = ["From", "To", "Cc", "Bcc", "Reply-To"];
+const PARAMETER_HEADERS: [&str; 2] = ["Content-Type", "Content-Disposition"];
+const TEXT_HEADERS: [&str; 2] = ["Subject", "Content-Transfer-Encoding"];
+const URL_HEADERS: [&str; 2] = ["Content-ID", "Content-Location"];
+
+/// How many lines are searched for further headers after a line that has only spaces or tabs.
+const MAX_LOOKAHEAD_LINES: usize = 200;
+
+/// How many of an email's declared charsets are tried for a header that declares none.
+const MAX_CHARSETS: usize = 8;
+
+/// A function that decodes bytes in the charset that a header declares. Its error is the name of that charset.
+type DecodeFn = fn(&[u8], &str) -> Result<String, String>;
+
+/// Decodes the headers of a MIME email. It never fails: bytes that cannot be decoded exactly go through
+/// [`charset::decode_lossy`].
+pub(super) struct Decoder<'a> {
+    email: &'a [u8],
+    charsets: OnceCell<Vec<String>>,
+}
+
+impl<'a> Decoder<'a> {
+    pub(super) fn new(email: &'a [u8]) -> Self {
+        Self { email, charsets: OnceCell::new() }
+    }
+
+    /// Decodes header bytes that declare no charset. It tries UTF-8, then the charsets that the email declares
+    /// elsewhere, because some programs write headers in the charset of the body.
+    pub(super) fn utf8<'t>(&self, bytes: &'t [u8]) -> Cow<'t, str> {
+        // An ESC byte may begin ISO-2022-JP, which is valid UTF-8 too.
+        if let Some(text) = str::from_utf8(bytes).ok().filter(|text| !text.contains('\x1b')) {
+            return Cow::Borrowed(text);
+        }
+        let named = self.charsets.get_or_init(|| charset::declared_in(self.email).take(MAX_CHARSETS).collect());
+        let mut charsets = iter::once(None).chain(named.iter().map(|name| Some(name.as_str())));
+        let text = charsets.find_map(|charset| charset::decode(bytes, charset).ok());
+        Cow::Owned(text.unwrap_or_else(|| charset::decode_lossy(bytes, None)))
+    }
+
+    /// Unfolds a value and decodes its encoded words.
+    pub(super) fn text(&self, value: &[u8]) -> String {
+        self.joined(value, " ")
+    }
+
+    /// Like `text`, for an id or a URL, whose lines are joined without a space.
+    pub(super) fn url(&self, value: &[u8]) -> String {
+        self.joined(value, "")
+    }
+
+    /// Rewrites a value with parameters, such as a Content-Type, so that `mail_parser` reads it correctly.
+    pub(super) fn parameters(&self, value: &[u8]) -> String {
+        join_sections(&prepare_for_parser(&self.utf8(&with_escaped_words(value))), read_lossy).unwrap_or_default()
+    }
+
+    fn joined(&self, value: &[u8], separator: &str) -> String {
+        let unfolded =
+            self.utf8(&with_escaped_words(value)).trim().lines().map(str::trim).collect::<Vec<_>>().join(separator);
+        join_words(&unfolded, str::to_owned, read_lossy).unwrap_or(unfolded)
+    }
+}
+
+/// Returns the header name at the start of the line, or `None` if the line does not begin a header.
+pub(super) fn name(line: &[u8]) -> Option<&str> {
+    let name = line.split(|byte| *byte == b':').next().filter(|name| name.len() < line.len())?;
+    str::from_utf8(name).ok().map(str::trim_end).filter(|name| !name.is_empty() && !name.contains([' ', '\t']))
+}
+
+/// Whether the header section continues after a line of only blanks (RFC 5322, section 4.2). It does if all lines up to
+/// the next empty line are headers, and at least one of them is a registered header or an extension (`X-…`). But if
+/// they repeat a From or Subject that is already in `before`, they are a quoted email in the body.
+pub(super) fn header_section_continues<'a>(before: &[u8], lines: impl Iterator<Item = &'a [u8]>) -> bool {
+    let block: Vec<&[u8]> = lines
+        .take(MAX_LOOKAHEAD_LINES)
+        .skip_while(|line| is_continuation(line) && line.trim_ascii().is_empty())
+        .take_while(|line| !line.trim_ascii().is_empty())
+        .filter(|line| !is_continuation(line))
+        .collect();
+    if !block.iter().all(|line| name(line).is_some()) || !block.iter().any(|line| is_registered_or_extension(line)) {
+        return false;
+    }
+
+    let has_duplicate = ["From", "Subject"].into_iter().any(|wanted| {
+        let is_in_before = before.split(|byte| *byte == b'\n').any(|line| is_header(line, wanted));
+        is_in_before && block.iter().any(|line| is_header(line, wanted))
+    });
+    !has_duplicate
+}
+
+fn is_continuation(line: &[u8]) -> bool {
+    line.starts_with(b" ") || line.starts_with(b"\t")
+}
+
+fn is_header(line: &[u8], wanted: &str) -> bool {
+    name(line).is_some_and(|name| name.eq_ignore_ascii_case(wanted))
+}
+
+/// Whether a line begins a registered header or an extension (`X-…`), which is rare in ordinary text.
+fn is_registered_or_extension(line: &[u8]) -> bool {
+    match name(line).and_then(HeaderName::parse) {
+        Some(HeaderName::Other(name)) => name.to_ascii_lowercase().starts_with("x-"),
+        name => name.is_some(),
+    }
+}
+
+/// Rewrites the headers of one part of an email in UTF-8. Headers that Postrider does not read stay unchanged. The
+/// error names the header that cannot be decoded.
+pub(super) fn in_utf8(headers: &[u8], email: &[u8]) -> Result<Vec<u8>, String> {
+    let mut rewritten = Vec::with_capacity(headers.len());
+    for field in header_section::fields(headers) {
+        let value_start = field.iter().position(|byte| *byte == b':').map_or(0, |colon| colon + 1);
+        let (name, value) = field.split_at(value_start);
+        let value = rewrite(String::from_utf8_lossy(name).trim_end_matches(':').trim(), value, email)?;
+        rewritten.extend([name, &value].concat());
+    }
+    Ok(rewritten)
+}
+
+fn rewrite(name: &str, value: &[u8], email: &[u8]) -> Result<Vec<u8>, String> {
+    let is_one_of = |names: &[&str]| names.iter().any(|known| known.eq_ignore_ascii_case(name));
+    let rewrite: fn(&str) -> Result<String, String> = match name {
+        _ if is_one_of(&ADDRESS_HEADERS) => |value| join_words(value, encode_for_address, read),
+        _ if is_one_of(&PARAMETER_HEADERS) => |value| join_sections(&prepare_for_parser(value), read),
+        // `PRESERVED_HEADERS` are the further headers that are kept from an .eml file, such as References.
+        _ if is_one_of(&TEXT_HEADERS) || is_one_of(&PRESERVED_HEADERS) => as_one_encoded_word,
+        // The lines of a long URL are joined without a space.
+        _ if is_one_of(&URL_HEADERS) => |value| {
+            let url: String = value.lines().map(str::trim).collect();
+            Ok(format!(" {}\r\n", join_words(&url, str::to_owned, read)?))
+        },
+        _ => return Ok(value.to_vec()),
+    };
+    // Besides UTF-8, programs write headers in the charset of the body, and file names in windows-1252.
+    let file_name_charset = is_one_of(&PARAMETER_HEADERS).then(|| "windows-1252".to_owned());
+    let mut charsets = iter::once(None).chain(charset::declared_in(email).chain(file_name_charset).map(Some));
+    let value = with_escaped_words(value);
+    let value = charsets
+        .find_map(|charset| charset::decode(&value, charset.as_deref()).ok())
+        .ok_or_else(|| format!("the header {name} names no charset and is not UTF-8"))?;
+    let value = rewrite(&value)
+        .map_err(|charset| format!("the header {name} cannot be read as {charset:?}, the charset that it names"))?;
+    Ok(value.into_bytes())
+}
+
+/// Escapes the raw bytes that some programs write into Q-encoded words. They are in the charset of the word, and would
+/// be decoded twice otherwise.
+fn with_escaped_words(value: &[u8]) -> Cow<'_, [u8]> {
+    if value.is_ascii() {
+        return Cow::Borrowed(value);
+    }
+    let (mut escaped, mut rest) = (Vec::with_capacity(value.len()), value);
+    while let Some(word) = find_ignore_case(rest, b"=?")
+        && let Some(start) = find_ignore_case(&rest[word..], b"?Q?").map(|mark| word + mark + "?Q?".len())
+        && let Some(length) = find_ignore_case(&rest[start..], b"?=")
+    {
+        escaped.extend_from_slice(&rest[..start]);
+        for &byte in &rest[start..start + length] {
+            if byte.is_ascii() {
+                escaped.push(byte);
+            } else {
+                escaped.extend(format!("={byte:02X}").bytes());
+            }
+        }
+        rest = &rest[start + length..];
+    }
+    escaped.extend_from_slice(rest);
+    Cow::Owned(escaped)
+}
+
+/// The position of `needle` in `text`. Case is ignored.
+fn find_ignore_case(text: &[u8], needle: &[u8]) -> Option<usize> {
+    text.windows(needle.len()).position(|window| window.eq_ignore_ascii_case(needle))
+}
+
+/// The decoded bytes of an encoded word, and their charset.
+struct EncodedWord<'a> {
+    charset: &'a str,
+    bytes: Vec<u8>,
+}
+
+/// Re-encodes a value with encoded words as one encoded word, since the parser would put spaces around each encoded
+/// word.
+fn as_one_encoded_word(value: &str) -> Result<String, String> {
+    let unfolded = value.lines().map(str::trim).collect::<Vec<_>>().join(" ");
+    let text = join_words(&unfolded, str::to_owned, read)?;
+    Ok(if text == unfolded { value.to_owned() } else { format!(" {}\r\n", to_encoded_word(&text)) })
+}
+
+/// Prepares decoded text for an address header. It is encoded again only if it has a special character, because the
+/// parser would not decode an encoded word that has no space before it.
+fn encode_for_address(text: &str) -> String {
+    if text.contains(|c: char| c.is_control() || "\"(),:;<>@[\\]=?".contains(c)) {
+        to_encoded_word(text)
+    } else {
+        text.to_owned()
+    }
+}
+
+fn to_encoded_word(text: &str) -> String {
+    format!("=?utf-8?B?{}?=", BASE64_STANDARD.encode(text))
+}
+
+/// Decodes each run of adjacent encoded words, passes its text to `write`, and replaces the run by the result. The
+/// error is the charset that cannot be decoded.
+fn join_words(text: &str, write: impl Fn(&str) -> String, read_whole: DecodeFn) -> Result<String, String> {
+    let (mut joined, mut rest) = (String::with_capacity(text.len()), text);
+    while let Some((before, first, after)) = next_word(rest) {
+        let mut words = vec![first];
+        rest = after;
+        while let Some((_, word, after)) = next_word(rest).filter(|(between, ..)| between.trim().is_empty()) {
+            words.push(word);
+            rest = after;
+        }
+        let mut text = String::new();
+        for run in words.chunk_by(|word, next| word.charset.eq_ignore_ascii_case(next.charset)) {
+            text += &decode_words(run, read_whole)?;
+        }
+        joined.push_str(before);
+        joined.push_str(&write(&text));
+    }
+    joined.push_str(rest);
+    Ok(joined)
+}
+
+/// Decodes adjacent words of one charset. If a word cannot be decoded alone, it was split inside a character, and
+/// `read_whole` decodes the bytes of all words together.
+fn decode_words(words: &[EncodedWord<'_>], read_whole: DecodeFn) -> Result<String, String> {
+    let word_by_word: Result<String, String> = words.iter().map(|word| read(&word.bytes, word.charset)).collect();
+    word_by_word.or_else(|_| {
+        let bytes: Vec<u8> = words.iter().flat_map(|word| &word.bytes).copied().collect();
+        read_whole(&bytes, words[0].charset)
+    })
+}
+
+/// The first encoded word (`=?charset*language?encoding?text?=`), with the text before and after it.
+fn next_word(text: &str) -> Option<(&str, EncodedWord<'_>, &str)> {
+    text.match_indices("=?").find_map(|(start, mark)| {
+        let (charset, rest) = text[start + mark.len()..].split_once('?')?;
+        let (encoding, rest) = rest.split_once('?')?;
+        let decode: fn(&str) -> Option<Vec<u8>> = match encoding {
+            "b" | "B" => |encoded| base64_decode(encoded.as_bytes()),
+            "q" | "Q" => |encoded| quoted_printable_decode(encoded.replace(['_', ' '], "=20").as_bytes()),
+            _ => return None,
+        };
+        // The encoded text should contain no "?", but a few are tolerated. Without a limit, many unterminated words
+        // would take quadratic time.
+        let (end, _) = rest.match_indices('?').take(16).find(|(at, _)| rest[*at..].starts_with("?="))?;
+        let (encoded, after) = (&rest[..end], &rest[end + "?=".len()..]);
+        let charset = charset.split('*').next().filter(|charset| !charset.contains(char::is_whitespace))?;
+        Some((&text[..start], EncodedWord { charset, bytes: decode(encoded)? }, after))
+    })
+}
+
+/// Unregistered names of text types that some programs use, each with the registered media type.
+pub(super) const TEXT_TYPES: [(&str, &str); 4] =
+    [("text", "text/plain"), ("plain", "text/plain"), ("plain/text", "text/plain"), ("html", "text/html")];
+
+/// Prepares a header with parameters for the parser: replaces unregistered text types by the registered ones, and
+/// escapes the backslashes of paths.
+///
+/// A `multipart/related` with a `start` parameter becomes `multipart/mixed`. With `start`, the body may be in a later
+/// part, but the parser looks for the body of a `multipart/related` only in the first part.
+fn prepare_for_parser(value: &str) -> String {
+    let essence = value.split(';').next().unwrap_or_default().trim();
+    let has_start = split_parameters(value).any(|part| part.trim().to_ascii_lowercase().starts_with("start="));
+    let related = has_start.then_some(("multipart/related", "multipart/mixed"));
+    let known = TEXT_TYPES.into_iter().chain(related).find(|(name, _)| essence.eq_ignore_ascii_case(name));
+    let value = known.map_or_else(|| value.to_owned(), |(_, known)| value.replacen(essence, known, 1));
+
+    let mut escaped = String::with_capacity(value.len());
+    let mut characters = value.chars().peekable();
+    while let Some(character) = characters.next() {
+        escaped.push(character);
+        if character == '\\' {
+            escaped.push(characters.next_if(|next| matches!(next, '"' | '\\')).unwrap_or('\\'));
+        }
+    }
+    escaped
+}
+
+/// One numbered piece of a long parameter value (RFC 2231). `is_encoded` means percent-encoded.
+struct Section {
+    text: String,
+    is_encoded: bool,
+}
+
+/// Joins the sections of each parameter, decodes its encoded words and charset, and writes it in UTF-8. A plain
+/// parameter of the same name is a fallback for older programs and is left out. The error is the charset that cannot be
+/// decoded.
+fn join_sections(value: &str, read: DecodeFn) -> Result<String, String> {
+    let content = value.trim_end();
+    let (mut plain, mut extended) = (Vec::new(), BTreeMap::<String, BTreeMap<u32, Section>>::new());
+    for part in split_parameters(content) {
+        match section(part) {
+            Some((name, number, section)) => drop(extended.entry(name).or_default().insert(number, section)),
+            None => plain.push(part),
+        }
+    }
+    plain.retain(|part| {
+        let name = part.split_once('=').map(|(name, _)| name.trim().to_ascii_lowercase());
+        name.is_none_or(|name| !extended.contains_key(&name))
+    });
+
+    // A plain parameter with encoded words is decoded, and then treated as a parameter with one section.
+    let mut joined = Vec::new();
+    for part in plain {
+        let decoded = join_words(part, str::to_owned, read)?;
+        match section(&decoded.replacen('=', "*0=", 1)).filter(|_| decoded != part) {
+            Some((name, number, section)) => drop(extended.entry(name).or_default().insert(number, section)),
+            None => joined.push(part),
+        }
+    }
+    let mut joined = joined.join(";");
+    for (name, sections) in extended {
+        let text = utf8_percent_encode(&decode_sections(sections, read)?, NON_ALPHANUMERIC).to_string();
+        write!(joined, "; {name}*=utf-8''{text}").expect("writing to a string cannot fail");
+    }
+    Ok(joined + &value[content.len()..])
+}
+
+/// Joins and decodes sections. The first one names the charset.
+fn decode_sections(mut sections: BTreeMap<u32, Section>, read: DecodeFn) -> Result<String, String> {
+    let mut charset = String::new();
+    if let Some(mut first) = sections.first_entry().filter(|first| first.get().is_encoded) {
+        let mut fields = first.get().text.splitn(3, '\'');
+        if let (Some(name), Some(_language), Some(text)) = (fields.next(), fields.next(), fields.next()) {
+            charset = name.to_owned();
+            first.get_mut().text = text.to_owned();
+        }
+    }
+    let mut bytes: Vec<u8> = Vec::new();
+    for section in sections.into_values() {
+        if section.is_encoded {
+            bytes.extend(percent_decode_str(&section.text));
+        } else {
+            bytes.extend_from_slice(section.text.as_bytes());
+        }
+    }
+    read(&bytes, &charset)
+}
+
+fn read(bytes: &[u8], charset: &str) -> Result<String, String> {
+    charset::decode(bytes, Some(charset)).map_err(|_| charset.to_owned())
+}
+
+fn read_lossy(bytes: &[u8], charset: &str) -> Result<String, String> {
+    read(bytes, charset).or_else(|_| Ok(charset::decode_lossy(bytes, Some(charset))))
+}
+
+/// Whether the RFC 2231 sections of each parameter are numbered without a gap or a duplicate. Otherwise mail clients
+/// differ in which of them they join.
+pub(super) fn has_unambiguous_sections(value: &str) -> bool {
+    let mut sections: Vec<_> =
+        split_parameters(value).filter_map(section).map(|(name, index, _)| (name, index)).collect();
+    sections.sort();
+    // Neighbors must belong to different parameters, or have consecutive numbers.
+    sections.windows(2).all(|pair| pair[0].0 != pair[1].0 || pair[1].1 - pair[0].1 == 1)
+}
+
+/// Splits a value at its semicolons, except for those in quotes.
+pub(super) fn split_parameters(value: &str) -> impl Iterator<Item = &str> {
+    let (mut is_quoted, mut is_escaped) = (false, false);
+    value.split(move |c| {
+        let is_end = c == ';' && !is_quoted;
+        is_quoted ^= c == '"' && !is_escaped;
+        is_escaped = c == '\\' && is_quoted && !is_escaped;
+        is_end
+    })
+}
+
+/// Parses a parameter of RFC 2231: `name*=`, `name*0=` or `name*0*=`.
+fn section(part: &str) -> Option<(String, u32, Section)> {
+    let (name, text) = part.split_once('=')?;
+    let (name, number) = name.trim().split_once('*')?;
+    let (number, is_encoded) = match number.strip_suffix('*') {
+        Some(number) => (number, true),
+        None => (number, number.is_empty()),
+    };
+    let text = text.trim();
+    let quoted = text.strip_prefix('"').map(|text| text.strip_suffix('"').unwrap_or(text));
+    let text = quoted.map_or_else(|| text.to_owned(), |text| text.replace("\\\"", "\"").replace("\\\\", "\\"));
+    let number = if number.is_empty() { 0 } else { number.parse().ok()? };
+    Some((name.to_ascii_lowercase(), number, Section { text, is_encoded }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn encoded_words_that_were_split_anywhere_are_joined() {
+        for (value, expected) in [
+            ("=?utf-8?B?6KuL5rE=?=\r\n =?UTF-8?B?gg==?= x", "請求 x"),
+            ("=?utf-8?Q?Gr=C3?= =?utf-8?Q?=BC=C3=9Fe_aus?= =?iso-8859-1?q?_K=F6ln?=", "Grüße aus Köln"),
+            ("Re: =?utf-8*de?Q?Gr=C3=BC=C3=9Fe aus?=", "Re: Grüße aus"),
+            ("=?cp932?B?kL8=?==?Shift-JIS?B?i4GPkQ==?=", "請求書"),
+            ("=?iso-2022-jp?B?GyRCQEEbKEI=?= =?iso-2022-jp?B?GyRCNWEbKEI=?=", "請求"),
+            ("=?a?= =?utf-8?Q?=3D=3F?=", "=?a?= =?"),
+        ] {
+            assert_eq!(join_words(value, str::to_owned, read).as_deref(), Ok(expected), "{value}");
+        }
+        assert_eq!(join_words("=?x-klingon?Q?a?=", to_encoded_word, read), Err("x-klingon".to_owned()));
+        assert_eq!(join_words("1 =? 2 ?b?", to_encoded_word, read), Ok("1 =? 2 ?b?".to_owned()));
+    }
+
+    #[test]
+    fn sections_of_a_file_name_are_joined() {
+        for (value, expected) in [
+            (
+                " attachment;\r\n filename*1*=%A4rz%20;\r\n FileName*0*=UTF-8'de'M%C3;\r\n filename*2=\"a;b.pdf\"\r\n",
+                " attachment; filename*=utf-8''M%C3%A4rz%20a%3Bb%2Epdf\r\n",
+            ),
+            ("a; name=\"M.pdf\"; name*=iso-8859-1''M%E4.pdf", "a; name*=utf-8''M%C3%A4%2Epdf"),
+            ("a; name*0=\"one \\\"two\\\"\"; name*1=.pdf", "a; name*=utf-8''one%20%22two%22%2Epdf"),
+            ("a; name=\"x;y*=z\"; b=c", "a; name=\"x;y*=z\"; b=c"),
+            ("a; name=\"b-=?iso-8859-1?Q?M=E4?=.pdf\"", "a; name*=utf-8''b%2DM%C3%A4%2Epdf"),
+            ("a; name=\"=?utf-8?Q?M?=\"; name*1=c; name*0=b", "a; name*=utf-8''bc"),
+        ] {
+            assert_eq!(join_sections(value, read).as_deref(), Ok(expected), "{value}");
+        }
+        assert_eq!(join_sections("a; name*=x-klingon''b", read), Err("x-klingon".to_owned()));
+    }
+}

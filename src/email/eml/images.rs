@@ -1,0 +1,190 @@
+//! Finds the images that the HTML of an email shows, by their Content-ID (RFC 2392) or their Content-Location
+//! (RFC 2557).
+
+use std::{collections::HashMap, ops::Range};
+
+use mail_parser::{Message, MessagePartId, MimeHeaders as _};
+use percent_encoding::percent_decode_str;
+use url::Url;
+
+use crate::email::message::is_content_id;
+
+/// The maximum number of image references that are read, since each is compared with all parts. An image that is first
+/// referenced after this limit becomes an ordinary attachment.
+const MAX_REFERENCES: usize = 10_000;
+
+/// The maximum number of bytes of a `cid:` URL that are read. The longest Content-ID fits, even fully percent-encoded.
+const MAX_REFERENCE_BYTES: usize = 512;
+
+/// Rewrites image URLs in the HTML as valid `cid:` URLs, and returns the Content-ID of each part that they refer to.
+/// Two kinds of URL are rewritten: the Content-Location of a part, as in saved web pages, and a `cid:` URL whose
+/// Content-ID Postrider would refuse.
+pub(super) fn refer_by_id(html: &mut String, message: &Message<'_>) -> HashMap<MessagePartId, String> {
+    let base = base_url(message);
+    let mut locations = Vec::new();
+    for (&id, part) in message.attachments.iter().filter_map(|id| Some((id, message.part(*id)?))) {
+        let refused_id = part.content_id().filter(|id| !is_content_id(id)).map(|id| format!("cid:{id}"));
+        let urls = part.content_location().map(str::to_owned).into_iter().chain(refused_id);
+        locations.extend(urls.filter_map(|url| Some((resolve(&base, &url)?, id))));
+    }
+    let mut ids = HashMap::new();
+    if locations.is_empty() {
+        return ids;
+    }
+    let (mut rewritten, mut copied) = (String::with_capacity(html.len()), 0);
+    for range in urls(html, &["src", "background", "url("]).into_iter().take(MAX_REFERENCES) {
+        let Some(url) = resolve(&base, &unescaped(&html[range.clone()])) else { continue };
+        let Some((_, part)) = locations.iter().find(|(location, _)| *location == url) else { continue };
+        let id = ids.entry(*part).or_insert_with(|| valid_content_id(message, *part));
+        rewritten.extend([&html[copied..range.start], "cid:", id.as_str()]);
+        copied = range.end;
+    }
+    *html = rewritten + &html[copied..];
+    ids
+}
+
+/// Resolves `url` against `base`. The result is percent-decoded, since programs differ in which characters they encode.
+fn resolve(base: &Url, url: &str) -> Option<String> {
+    let absolute = base.join(url).ok()?;
+    Some(percent_decode_str(absolute.as_str()).decode_utf8_lossy().into_owned())
+}
+
+/// The Content-ID of a part if it is valid, else a generated one.
+fn valid_content_id(message: &Message<'_>, part: MessagePartId) -> String {
+    match message.part(part).and_then(|part| part.content_id()) {
+        Some(id) if is_content_id(id) => id.to_owned(),
+        _ => format!("part{part}@postrider"),
+    }
+}
+
+/// The base for relative URLs: the Content-Location of the HTML or of the whole email, else `thismessage:/`, the
+/// default of RFC 2557.
+fn base_url(message: &Message<'_>) -> Url {
+    // Part 0 is the whole email.
+    let parts = message.html_body.iter().chain([&0]).filter_map(|part| message.part(*part));
+    let mut locations = parts.filter_map(|part| Url::parse(part.content_location()?).ok());
+    locations.next().unwrap_or_else(|| Url::parse("thismessage:/").expect("it is a URL"))
+}
+
+/// The byte ranges of the URLs in HTML. `markers` lists the texts that precede a URL: attribute names, and `url(` for
+/// CSS. The ranges do not overlap.
+pub(super) fn urls(html: &str, markers: &[&str]) -> Vec<Range<usize>> {
+    // ASCII lowercasing keeps all byte offsets valid for `html`.
+    let lower = html.to_ascii_lowercase();
+    let mut markers: Vec<(usize, &str)> = markers.iter().flat_map(|marker| lower.match_indices(*marker)).collect();
+    markers.sort_unstable();
+
+    let mut ranges = Vec::new();
+    let mut previous_end = 0;
+    for (at, marker) in markers {
+        if at >= previous_end
+            && let Some(range) = url_after(html, at, marker)
+        {
+            previous_end = range.end;
+            ranges.push(range);
+        }
+    }
+    ranges
+}
+
+/// The byte range of the URL that follows the attribute name or `url(` at the offset `at`.
+fn url_after(html: &str, at: usize, marker: &str) -> Option<Range<usize>> {
+    let is_css = marker == "url(";
+    let mut rest = html[at + marker.len()..].trim_start();
+    if !is_css {
+        rest = rest.strip_prefix('=')?.trim_start();
+    }
+
+    let quote = ["\"", "'", "&quot;", "&#34;", "&apos;", "&#39;"].into_iter().find(|quote| rest.starts_with(quote));
+    let url = &rest[quote.map_or(0, str::len)..];
+    let length = match quote {
+        Some(quote) => url.find(quote)?,
+        None => url.find(|c: char| c.is_whitespace() || c == '>' || (is_css && c == ')')).unwrap_or(url.len()),
+    };
+    let start = html.len() - url.len();
+    Some(start..start + length)
+}
+
+/// The Content-IDs that HTML refers to by `cid:` URLs, each in two forms: percent-decoded, and as written.
+pub(super) fn shown_ids(html: &str) -> Vec<String> {
+    let html = unescaped(html);
+    let starts = html.as_bytes().windows(4).enumerate().filter(|(_, word)| word.eq_ignore_ascii_case(b"cid:"));
+    let ids = starts.take(MAX_REFERENCES).filter_map(|(at, _)| {
+        let rest = html.get(at + 4..)?;
+        let rest = &rest[..rest.floor_char_boundary(MAX_REFERENCE_BYTES)];
+        let id = &rest[..rest.find(|c: char| c.is_whitespace() || "\"'<>".contains(c)).unwrap_or(rest.len())];
+        Some([percent_decode_str(id).decode_utf8_lossy().into_owned(), id.to_owned()])
+    });
+    ids.flatten().collect()
+}
+
+/// Decodes the HTML character references that are common in URLs.
+fn unescaped(html: &str) -> String {
+    let references = [
+        ("&quot;", "\""),
+        ("&#34;", "\""),
+        ("&apos;", "'"),
+        ("&#39;", "'"),
+        ("&#64;", "@"),
+        ("&#x40;", "@"),
+        // This comes last, so that its output is not decoded a second time.
+        ("&amp;", "&"),
+    ];
+    references.iter().fold(html.to_owned(), |html, (reference, character)| html.replace(reference, character))
+}
+
+#[cfg(test)]
+mod tests {
+    use mail_parser::MessageParser;
+
+    use super::*;
+
+    /// Builds an email with these images and runs `refer_by_id`. Returns the rewritten HTML and the Content-IDs.
+    fn rewrite_images(page: &str, html: &str, images: &[&str]) -> (String, Vec<String>) {
+        let images = images.iter().map(|headers| format!("--x\r\nContent-Type: image/png\r\n{headers}\r\n\r\npng\r\n"));
+        let email = format!(
+            "From: a@b.example\r\nContent-Type: multipart/related; boundary=x\r\n\r\n\
+             --x\r\nContent-Type: text/html\r\n{page}\r\n<html>\r\n{}--x--\r\n",
+            images.collect::<String>()
+        );
+        let message = MessageParser::new().parse(&email).expect("an email");
+        let mut html = html.to_owned();
+        let ids = refer_by_id(&mut html, &message);
+        let ids = message.attachments.iter().filter_map(|part| ids.get(part).cloned());
+        (html, ids.collect())
+    }
+
+    #[test]
+    fn an_image_is_found_by_its_location() {
+        let page = "Content-Location: file:///C:/letter.htm\r\n";
+        for (page, html, url, location) in [
+            ("", "<img src=\"URL\">", "image001.png", "image001.png"),
+            ("", "<IMG SRC = URL>", "image%201.png", "image 1.png"),
+            ("", "<td background='URL'>", "http://a.example/?a&amp;b", "http://a.example/?a&b"),
+            ("", "<p style=\"background:url(&quot;URL&quot;)\">", "a.png", "a.png"),
+            ("", "<style>p { background: url( URL ) }</style>", "a.png", "a.png"),
+            (page, "<img src=\"URL\">", "files/a.png", "file:///C:/files/a.png"),
+            (page, "<img src=\"URL\">", "file:///C:/a.png", "a.png"),
+        ] {
+            let found = rewrite_images(page, &html.replace("URL", url), &[&format!("Content-Location: {location}")]);
+            assert_eq!(found, (html.replace("URL", "cid:part2@postrider"), vec!["part2@postrider".to_owned()]));
+        }
+        let (html, ids) = rewrite_images(
+            "",
+            "<img src=a.png><img src=b.png><img src=a.png>",
+            &["Content-Location: a.png\r\nContent-ID: <a@b>", "Content-Location: b.png"],
+        );
+        assert_eq!(html, "<img src=cid:a@b><img src=cid:part3@postrider><img src=cid:a@b>");
+        assert_eq!(ids, ["a@b", "part3@postrider"]);
+    }
+
+    #[test]
+    fn other_urls_stay_as_they_are() {
+        for html in
+            ["<a href=\"a.png\">a.png</a>", "<img src=\"b.png\">", "<img src=\"cid:a.png\">", "<img src=\"a.png"]
+        {
+            let (found, ids) = rewrite_images("", html, &["Content-Location: a.png"]);
+            assert_eq!((found.as_str(), ids.len()), (html, 0));
+        }
+    }
+}

@@ -1,0 +1,336 @@
+//! Tests of repairs, headers and recipients, with what real clients submit.
+
+use time::macros::datetime;
+
+use super::*;
+use crate::{config, email::eml::fields};
+
+pub(super) const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
+
+/// With these headers present, the repairs add only the header `X-Postrider-Id`.
+pub(super) const COMPLETE: &str =
+    "From: a@shop.example\r\nDate: Mon, 5 Jan 2026 10:00:00 +0100\r\nMessage-ID: <1@shop>\r\n";
+
+pub(in crate::email::eml) fn request(recipients: &[&str], data: impl AsRef<[u8]>) -> MimeRequest {
+    let recipients = recipients.iter().map(|text| EmailAddress::parse(text).expect("an address")).collect();
+    MimeRequest { mail_from: "bounce@shop.example".to_owned(), recipients, data: data.as_ref().to_vec() }
+}
+
+/// The draft if the policy accepts it, else the violations.
+pub(in crate::email::eml) fn checked(
+    settings: &config::Policy,
+    request: &MimeRequest,
+) -> Result<MimeDraft, Violations> {
+    let policy = Policy::new(settings);
+    let draft = read_mime(request, MessageId::new_at(NOW), NOW, &policy)?;
+    policy.check_mime(&draft, NOW).map(|()| draft)
+}
+
+/// The violations on one line; empty if there are none.
+pub(in crate::email::eml) fn refusal(settings: &config::Policy, request: &MimeRequest) -> String {
+    let violations = checked(settings, request).err().unwrap_or_default();
+    violations.listed().iter().map(|it| format!("{}: {}", it.field, it.description)).collect::<Vec<_>>().join("; ")
+}
+
+pub(super) fn to_ada(data: impl AsRef<[u8]>) -> MimeRequest {
+    request(&["ada@example.com"], data)
+}
+
+pub(super) fn accepted(request: &MimeRequest) -> MimeDraft {
+    checked(&config::Policy::default(), request).expect("it is accepted")
+}
+
+pub(super) fn original(email: &Email) -> &Original {
+    let Origin::Mime(original) = &email.origin else { panic!("it has no original") };
+    original
+}
+
+/// Returns the stored original without its first line, which holds the message ID. Elsewhere that ID is replaced by the
+/// text `ID`.
+fn repaired_text(data: &str) -> String {
+    let mime = String::from_utf8(original(&accepted(&to_ada(data)).email).mime.to_vec()).expect("UTF-8");
+    let (id, rest) = mime.strip_prefix("X-Postrider-Id: ").and_then(|it| it.split_once("\r\n")).expect("the ID");
+    rest.replace(id, "ID")
+}
+
+pub(super) fn format_list(mailboxes: &[Mailbox]) -> String {
+    mailboxes.iter().map(format_mailbox).collect::<Vec<_>>().join(", ")
+}
+
+#[test]
+fn line_ends_and_the_end_of_the_headers_are_repaired() {
+    for (input, expected) in [
+        ("A:  b \r\n\tc\r\n\r\n.d \r\n\r\n", "A:  b \r\n\tc\r\n\r\n.d \r\n\r\n"),
+        ("A: b\n c\n\nd\re\n\r\r\nf", "A: b\r\n c\r\n\r\nd\r\ne\r\n\r\nf\r\n"),
+        ("A : b\r\nHello Ada: hi\r\nCc: c\r\n", "A : b\r\n\r\nHello Ada: hi\r\nCc: c\r\n"),
+        ("A: b\r\n \r\nB: c", "A: b\r\n \r\nB: c\r\n\r\n"),
+        ("", "\r\n"),
+    ] {
+        assert_eq!(repaired_text(&format!("{COMPLETE}{input}")), format!("{COMPLETE}{expected}"), "{input:?}");
+    }
+}
+
+#[test]
+fn headers_that_could_add_or_show_recipients_are_removed() {
+    for header in [
+        "Bcc: b@example.com,\r\n c@example.com",
+        "BCC : b@example.com",
+        "Resent-Bcc: b@example.com",
+        "Return-Path: <b@example.com>",
+        "x-postrider-id: 1",
+        "X-Postrider-Tags: a",
+        "X-SMTPAPI: {\"to\": [\"b@example.com\"]}",
+        "X-SES-CONFIGURATION-SET: a",
+        "X-Mailgun-Recipient-Variables: {}",
+        "X-PM-Message-Stream: a",
+        "A: b\rBcc: b@example.com",
+    ] {
+        let kept = if header.starts_with("A:") { "A: b\r\n" } else { "" };
+        let repaired = repaired_text(&format!("{COMPLETE}{header}\r\nSubject: a\r\n\r\nBcc: text\r\n"));
+        assert_eq!(repaired, format!("{COMPLETE}{kept}Subject: a\r\n\r\nBcc: text\r\n"), "{header}");
+    }
+}
+
+#[test]
+fn bcc_never_becomes_text() {
+    let email = format!("{COMPLETE}Bcc: bob@example.com\r\n\r\na\r\n");
+    for start in ["\u{feff}", "From a@shop.example Mon Jan  5 10:00:00 2026\n"] {
+        assert_eq!(repaired_text(&format!("{start}{email}")), format!("{COMPLETE}\r\na\r\n"));
+    }
+    let repair_line = "X-Repaired-By-Postrider: broken header joined\r\n";
+    for (start, expected) in [("\n", ""), ("Subject: a\nfolded wrongly\n", "Subject: a\r\n folded wrongly\r\n")] {
+        assert_eq!(repaired_text(&format!("{start}{email}")), format!("{repair_line}{expected}{COMPLETE}\r\na\r\n"));
+    }
+    let text = repaired_text("no header\nBCC : bob@example.com,\n cy@example.com\nA: b\n c\n\nd\n");
+    assert!(text.starts_with("X-Repaired-By-Postrider: headers left out\r\n"), "{text}");
+    assert!(text.ends_with("\r\n\r\nno header\r\nA: b\r\n c\r\n\r\nd\r\n"), "{text}");
+    assert!(repaired_text("From today\nPrice: 5\n").ends_with("\r\n\r\nFrom today\r\nPrice: 5\r\n"));
+    assert!(repaired_text("Subject: a\n\nBcc: quoted\n").ends_with("\r\n\r\nBcc: quoted\r\n"));
+}
+
+#[test]
+fn a_line_break_in_the_subject_does_not_cut_off_the_mark_of_a_sensitive_email() {
+    for subject in ["Your code", "Your\ncode", "Your code\n", "Your\n\ncode"] {
+        for is_sensitive in [true, false] {
+            let data = format!("Subject: {subject}\nx-postrider-sensitive: {is_sensitive}\n\n4711");
+            assert_eq!(accepted(&to_ada(&data)).request.sensitive, is_sensitive, "{data}");
+            assert_eq!(crate::email::eml::is_sensitive(data.into()), is_sensitive);
+        }
+    }
+}
+
+#[test]
+fn an_encoded_word_ends_within_a_few_question_marks() {
+    let subject = |word: &str| accepted(&to_ada(format!("Subject: {word}\n\na"))).email.subject;
+    assert_eq!(subject("=?utf-8?q?Why?_Who??="), "Why? Who?");
+    let endless = format!("=?utf-8?q?{}?=", "a?".repeat(20));
+    assert_eq!(subject(&endless), endless);
+}
+
+#[test]
+fn an_envelope_sender_that_would_need_smtputf8_is_not_used() {
+    for (mail_from, expected) in [("jo@shop.example", "jo@shop.example"), ("jö@shop.example", "a@shop.example")] {
+        let request = MimeRequest { mail_from: mail_from.to_owned(), ..to_ada(format!("{COMPLETE}\r\na")) };
+        assert_eq!(accepted(&request).email.envelope_sender().as_str(), expected);
+    }
+}
+
+#[test]
+fn a_senders_name_needs_no_quotation_marks() {
+    for (written, expected) in
+        [("Shop, Inc.", "Shop, Inc."), ("Shop: Billing", "Shop: Billing"), ("=?utf-8?q?M=C3=BCller,_H?=", "Müller, H")]
+    {
+        let email = accepted(&to_ada(format!("From: {written} <a@shop.example>\n\na"))).email;
+        assert_eq!(email.from.name.as_deref(), Some(expected));
+    }
+}
+
+#[test]
+fn missing_headers_are_added_on_top() {
+    let added = "Date: Tue, 01 Dec 2026 12:00:00 +0000\r\nMessage-ID: <ID@shop.example>\r\n";
+    for (input, expected) in [
+        ("Disk full", "From: bounce@shop.example\r\n\r\nDisk full\r\n"),
+        (" Disk: full\r\n", "From: bounce@shop.example\r\n\r\n Disk: full\r\n"),
+        ("\r\nDisk: full\r\n", "From: bounce@shop.example\r\n\r\nDisk: full\r\n"),
+        ("from: a@shop.example\r\n\r\na\r\n", "from: a@shop.example\r\n\r\na\r\n"),
+        ("Date:\r\nMessage-ID: \r\n\r\na\r\n", "From: bounce@shop.example\r\n\r\na\r\n"),
+        ("From: <root@host>\r\n\r\na\r\n", "From: bounce@shop.example\r\n\r\na\r\n"),
+        (
+            "From: root (Cron Daemon)\nTo: root\n\na\n",
+            "From: \"Cron Daemon\" <bounce@shop.example>\r\nTo: root\r\n\r\na\r\n",
+        ),
+        ("From: Shop, Inc. <a@shop.example>\n\na\n", "From: \"Shop, Inc.\" <a@shop.example>\r\n\r\na\r\n"),
+        ("From: Alerts@prod <a@shop.example>\n\na\n", "From: \"Alerts@prod\" <a@shop.example>\r\n\r\na\r\n"),
+        ("From: Jörg, A <a@shop.example>\n\na\n", "From: =?utf-8?b?SsO2cmcsIEE=?= <a@shop.example>\r\n\r\na\r\n"),
+        ("from: \"A, B\" <a@shop.example>\n\na\n", "from: \"A, B\" <a@shop.example>\r\n\r\na\r\n"),
+        ("From: Jörg <root>\n\na\n", "From: =?utf-8?b?SsO2cmc=?= <bounce@shop.example>\r\n\r\na\r\n"),
+    ] {
+        let note = if input.starts_with("From:") { "X-Repaired-By-Postrider: From rewritten\r\n" } else { "" };
+        assert_eq!(repaired_text(input), format!("{note}{added}{expected}"), "{input:?}");
+    }
+}
+
+#[test]
+fn an_email_has_one_sender_of_an_allowed_domain() {
+    let settings = config::Policy { sender_domains: vec!["shop.example".to_owned()], ..Default::default() };
+    let (several, none) = ("From: names more than one sender", "From: is missing or has no valid address");
+    for (mail_from, headers, expected) in [
+        ("", "From: a@shop.example", ""),
+        ("a@other.example", "From: Shop, Inc. <a@shop.example>", ""),
+        ("", "From: A@shop.example <a@shop.example>", ""),
+        ("", "From: \"b@other.example\" <a@shop.example>\nSender: b@shop.example", ""),
+        ("", "Subject: a", none),
+        ("", "From: a@shop.example\nFrom: Shop <a@shop.example>", ""),
+        ("", "From: www-data@3f2a1b9c0d4e", "From: has an address whose domain needs a dot"),
+        ("root@host", "From: root (Cron Daemon)", &format!("{none}, and MAIL FROM has an address whose domain needs")),
+        ("", "From: <boss>, a@shop.example", several),
+        ("", "From: boss, a@shop.example", several),
+        ("", "From: Shop <a@shop.example>, boss", several),
+        ("", "From: <a@shop><.example>", none),
+        ("", "From: a@shop.example, b@shop.example", several),
+        ("", "From: a@shop.example, b@other.example c", several),
+        ("", "From: b@other.example <a@shop.example>", ""),
+        ("", "From: a@shop.example\nFROM : b@other.example", several),
+        ("a@shop.example", "From: =?utf-8?q?B_=3Cb=40other.example=3E?=", "From: has a domain that"),
+        ("", "From: a@shop.example\nSender: =?utf-8?q?b=40other.example?=", "Sender: has a domain that"),
+        ("", "From: Bank\nFrom: a@shop.example", several),
+        ("a@shop.example", "From: b@other.example", "From: has a domain that"),
+        ("b@other.example", "From: root", "From: has a domain that"),
+        ("", "From: a@shop.example\nSender: a@shop.example\nSender: b@other.example", "Sender: has a domain that"),
+        ("", "From: a@shop.example\nSender: <b@other.example> c", "Sender: has a domain that"),
+        ("", "From: a@shop.example\nResent-From: b@other.example", "Resent-From: has a domain that"),
+        ("", "From: a@shop.example\nResent-Sender: b@other.example", "Resent-Sender: has a domain that"),
+    ] {
+        let request = MimeRequest { mail_from: mail_from.to_owned(), ..to_ada(format!("{headers}\n\na")) };
+        let found = refusal(&settings, &request);
+        assert!(found.starts_with(expected) && found.is_empty() == expected.is_empty(), "{headers}: {found}");
+    }
+    accepted(&to_ada("Sender: root@host\n\nWithout a list of domains, it is not checked."));
+}
+
+#[test]
+fn the_requirement_follows_from_the_bytes() {
+    let line = |length: usize| format!("Subject: a\r\n\r\n{}{}\r\nb", "a\r\n".repeat(500), "a".repeat(length));
+    for (data, expected) in [
+        (&b"To: undisclosed-recipients:;\r\nSubject: =?utf-8?Q?K=C3=B6ln?=\r\n\r\na"[..], Requirement::SevenBit),
+        (line(998).as_bytes(), Requirement::SevenBit),
+        (b"Bcc: K\xf6ln\r\n\r\na", Requirement::SevenBit),
+        (b"Subject: a\r\n\r\nK\xf6ln", Requirement::EightBitBody),
+        ("Subject: Köln\r\n\r\na".as_bytes(), Requirement::Utf8Headers),
+        (b"Subject: K\xf6ln\r\n\r\na", Requirement::Conversion),
+        (line(999).as_bytes(), Requirement::Conversion),
+        (format!("Subject: {}", "a".repeat(990)).as_bytes(), Requirement::Conversion),
+        (b"Subject: a\r\n\r\na\0", Requirement::Conversion),
+        (b"To: root\r\n\r\na", Requirement::Conversion),
+        (b"Cc: a@example.com, L., Ada <ada@example.com>\r\n\r\na", Requirement::SevenBit),
+    ] {
+        assert_eq!(original(&accepted(&to_ada(data)).email).requirement, expected, "{}", data.escape_ascii());
+    }
+}
+
+#[test]
+fn a_subject_is_read_in_any_charset() {
+    for (headers, expected) in [
+        ("Subject: Grüße".as_bytes(), "Grüße"),
+        (b"Subject: Gr\xfc\xdfe \x80\r\nContent-Type: text/plain; charset=utf-8", "Grüße €"),
+        (b"Subject: \xcf\xf0\xe8\r\nContent-Type: text/plain; charset=windows-1251", "При"),
+        (b"Subject:\r\n =?utf-8?Q?Gr=C3?=\r\n =?utf-8?Q?=BC=C3=9Fe?=\r\n\taus", "Grüße aus"),
+        (b"Subject: =?iso-8859-1?Q?Gr\xfc\xdfe?=", "Grüße"),
+        (b"Subject: K\xf6ln =?koi8-r?q?\xf0=D2\xc9?=", "Köln При"),
+        (b"Subject: =?x-klingon?Q?K=F6ln=0Aa?=", "Köln a"),
+        (b"Subject: Gr\xc3\xbc\xc3\x9fe f\xc3", "Grüße f\u{fffd}"),
+        (b"Subject: =?UTF-8?B?R3LDvMOfZSBhdXMgS8M=?=", "Grüße aus K\u{fffd}"),
+        (b"Subject: \x84Gru\xdf\x93 f\xfcr", "„Gruß“ für"),
+        (b"Subject: Disk\nfull\nContent-Type: text/html\n\n<p>a", "Disk full"),
+        (b"Content-Type: text/plain\nSubject: Disk\nfull\nContent-Type: text/html\n\na", "Disk"),
+        (b"To: ada@example.com", ""),
+    ] {
+        assert_eq!(accepted(&to_ada(headers)).email.subject, expected, "{}", headers.escape_ascii());
+    }
+}
+
+#[test]
+fn only_the_envelope_decides_who_gets_the_email() {
+    let (ada, bob, cy) = ("ada@example.com", "bob@example.com", "cy@example.com");
+    for (envelope, headers, expected, others) in [
+        (&[ada][..], "Subject: a", [ada, "", ""], ""),
+        (&[ada, "ADA@example.com"], "To: root", [ada, "", ""], ""),
+        (&[ada], "To: bob@example.com\nBcc: ada@example.com, cy@example.com", [ada, "", ""], bob),
+        (&[ada], "To: bob@example.com\nCc: Ada <ADA@example.com>", ["", "\"Ada\" <ada@example.com>", ""], bob),
+        (&[ada, bob], "Subject: a", ["", "", "ada@example.com, bob@example.com"], ""),
+        (&[cy, bob, ada], "To: ada@example.com\nCc: ada@example.com, bob@example.com", [ada, bob, cy], ""),
+        (&[bob, ada], "To: A: ada@example.com;\nTo: bob@example.com", ["ada@example.com, bob@example.com", "", ""], ""),
+        (
+            &[ada],
+            "Resent-To: bob@example.com\nReply-To: cy@example.com\nIn-Reply-To: <1@a.example>",
+            [ada, "", ""],
+            bob,
+        ),
+        (&[ada], "To: bob@example.com cy@example.com", [ada, "", ""], "bob@example.com, cy@example.com"),
+        (&[ada], "Cc: Bob <bob@example.com", [ada, "", ""], bob),
+        (&[ada], "Sender: bob@example.com\nDisposition-Notification-To: Bob <BOB@example.com>", [ada, "", ""], bob),
+    ] {
+        let email = accepted(&request(envelope, format!("{headers}\n\na"))).email;
+        assert_eq!([&email.to, &email.cc, &email.bcc].map(|list| format_list(list)), expected, "{headers}");
+        let found: Vec<_> = original(&email).other_addresses.iter().map(EmailAddress::as_str).collect();
+        assert_eq!(found.join(", "), others, "{headers}");
+    }
+}
+
+#[test]
+fn lists_past_their_limit_refuse_the_whole_email() {
+    let settings =
+        config::Policy { max_recipients: 2, recipients: vec!["example.com".to_owned()], ..Default::default() };
+    let many = |name: &str, count: usize| {
+        let addresses: Vec<String> = (0..count).map(|index| format!("{index}@other.example")).collect();
+        to_ada(format!("{name}: {}\n\na", addresses.join(",\n ")))
+    };
+    let [a, b, c] = ["a@example.com", "b@example.com", "c@example.com"];
+    for (request, expected) in [
+        (request(&[a, b, a], "a"), ""),
+        (request(&[a, b, c], "a"), "RCPT TO: names 3 recipients; the limit is 2"),
+        (request(&[], "a"), "RCPT TO: is missing; at least one recipient is required"),
+        (request(&["a@b.example"], "a"), "RCPT TO: is not a recipient that the settings allow (policy.recipients)"),
+        (many("To", 1_000), ""),
+        (many("Cc", 1_001), "email: names more than 1000 addresses in headers besides recipients"),
+        (many("Reply-To", 26), ""),
+        (to_ada("A: b\n".repeat(1_001)), format!("email: {}", fields::TOO_MANY).as_str()),
+        (to_ada(format!("A: {}\n", "b".repeat(1 << 20))), format!("email: {}", fields::TOO_MANY).as_str()),
+    ] {
+        assert_eq!(refusal(&settings, &request), expected);
+    }
+}
+
+#[test]
+fn postrider_headers_stand_for_the_fields_of_a_request() {
+    // Python writes a long value as encoded words.
+    let draft = accepted(&to_ada(
+        "X-Postrider-Idempotency-Key:\n =?utf-8?q?order-4711-?=\n =?utf-8?q?a=5Fb?=\nx-postrider-priority: bulk \n\
+         X-Postrider-Tags: a, b c,\nX-POSTRIDER-TAGS: Köln,\n d\nX-Postrider-Correlation-Id: c 1\n\
+         X-Postrider-Document-Type: INVOICE\nX-Postrider-Document-Type: INVOICE\nX-Postrider-Id: 7\n\na",
+    ));
+    let EmailRequest { idempotency_key, priority, correlation_id, .. } = draft.request;
+    assert_eq!((&*idempotency_key, priority, &*correlation_id), ("order-4711-a_b", Priority::Bulk, "c 1"));
+    assert_eq!(draft.email.tags, ["a", "b c", "Köln", "d"]);
+    assert_eq!(draft.email.document_type.as_deref(), Some("INVOICE"));
+}
+
+#[test]
+fn an_invalid_postrider_header_is_named() {
+    for (name, value, expected) in [
+        ("Send-At", "tomorrow", "is not a header that Postrider knows"),
+        ("Priority", "urgent", "must be HIGH, NORMAL or BULK"),
+        ("Priority", "HIGH\nX-Postrider-Priority: BULK", "is given twice, with different values"),
+        ("Sensitive", "yes", "must be true or false"),
+        ("Idempotency-Key", &"k".repeat(256), "has 256 bytes; the limit is 255"),
+        ("Idempotency-Key", "=?utf-8?q?a=0Ab?=", "has a control character, such as a line end or a tab"),
+        ("Correlation-Id", "é", "must be at most 128 printable ASCII characters"),
+        ("Tags", &"a,".repeat(11), "has 11 tags; the limit is 10"),
+        ("Tags", &"a".repeat(65), "has 65 characters; the limit is 64"),
+        ("Tags", &",".repeat(9_000), "has more than 8192 bytes"),
+        ("Document-Type", "invoice", "must be at most 64 of A-Z, 0-9 and \"_\""),
+    ] {
+        let found = refusal(&config::Policy::default(), &to_ada(format!("X-Postrider-{name}: {value}\n\na")));
+        assert_eq!(found, format!("X-Postrider-{name}: {expected}"));
+    }
+}

@@ -1,0 +1,490 @@
+//! Finds the parts of a MIME email, without decoding them. The policy (the rules for what a client may send) and the
+//! conversion to fields both read these parts, so a converted email cannot contain anything that the policy has not
+//! checked.
+//!
+//! The parser of .eml files is not used for this: it decodes every part, and treats a boundary in the middle of a line
+//! as a delimiter, which mail clients do not. An email is refused if mail clients could disagree about its parts,
+//! even after the repairs of `part_repair.rs`.
+
+use std::borrow::Cow;
+
+use bytes::Bytes;
+use mail_parser::{Encoding, MessagePart, decoders::base64::base64_decode};
+use memchr::memmem;
+
+use super::{
+    attachments::ALTERNATIVE_FORMATS,
+    content_headers::{ContentHeaders, NO_BOUNDARY, contains},
+    fields::{self, HeaderSection, NonHeaderLine, with_crlf},
+    headers::Decoder,
+    transfer_encoding::decode,
+};
+use crate::email::{
+    message::{EMAIL_TYPE, header_section},
+    policy::{DraftPart, PartRole, Violation},
+};
+
+/// How deeply multiparts and forwarded emails may be nested. Each level is searched for its own delimiters.
+pub(super) const MAX_DEPTH: usize = 30;
+
+/// The maximum number of parts, multiparts included: twice the highest value of `policy.max_attachments`.
+pub(super) const MAX_PARTS: usize = 2_000;
+
+/// The limit on the bytes decoded to read forwarded emails, as a multiple of the size of the largest part.
+const MAX_DECODING_FACTOR: usize = 4;
+
+const UNTERMINATED_HEADERS: &str = "has a line among its headers that is not a header; an empty line must end them";
+
+const SIGNATURE_TYPES: [&str; 3] =
+    ["application/pgp-signature", "application/pkcs7-signature", "application/x-pkcs7-signature"];
+
+/// The media types of S/MIME content that is encrypted or opaque-signed.
+pub(super) const SMIME: [&str; 2] = ["application/pkcs7-mime", "application/x-pkcs7-mime"];
+
+/// The media types of the parts that a report, such as a bounce, has besides its text (RFC 3464, 5965, 6522, 6533 and
+/// 8098).
+const REPORT_PART_TYPES: [&str; 8] = [
+    "message/delivery-status",
+    "message/disposition-notification",
+    "message/feedback-report",
+    "message/global-delivery-status",
+    "message/global-disposition-notification",
+    "message/global-headers",
+    "text/rfc822-headers",
+    EMAIL_TYPE,
+];
+
+/// A part of an email, which may be a multipart.
+#[derive(Clone)]
+pub(super) struct Part {
+    /// The part number as in IMAP, such as `2.1`. It is empty for the multipart that is the whole email.
+    number: String,
+    pub(super) headers: ContentHeaders,
+    /// The part's role, such as body or file; `None` for a multipart.
+    pub(super) role: Option<PartRole>,
+    /// The outermost `multipart/alternative` around this part, as an index into the list of parts.
+    pub(super) alternative: Option<usize>,
+    /// Its raw bytes: the header section and the body.
+    pub(super) text: Bytes,
+    /// Its content, still encoded.
+    body: Bytes,
+    /// How many multiparts and emails are around it.
+    pub(super) depth: usize,
+}
+
+/// The position of a part in the MIME tree.
+#[derive(Clone, Default)]
+struct Position {
+    number: String,
+    /// The type of the multipart that it is in; empty for a whole email.
+    parent: String,
+    /// Its index in that multipart.
+    index: usize,
+    alternative: Option<usize>,
+    depth: usize,
+    /// The delimiters (`--BOUNDARY`) of enclosing multiparts that also occur other than on a line of their own. A
+    /// lenient mail client could start a part at such a place.
+    stray_delimiters: Vec<String>,
+}
+
+/// Reads the parts of one email, and counts them against the limits.
+pub(super) struct Reader<'a> {
+    decoder: &'a Decoder<'a>,
+    part_count: usize,
+    header_bytes: usize,
+    decoded_bytes: usize,
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn new(decoder: &'a Decoder<'a>) -> Self {
+        Self { decoder, part_count: 0, header_bytes: 0, decoded_bytes: 0 }
+    }
+
+    /// Returns the parts of an email whose lines end in CRLF. Each multipart comes before the parts that it contains. A
+    /// forwarded email is one part.
+    pub(super) fn read(&mut self, email: &Bytes) -> Result<Vec<Part>, Violation> {
+        let mut parts = Vec::new();
+        self.read_part(email, &Position::default(), &mut parts).map(|()| parts)
+    }
+
+    /// Converts the parts to drafts, the form in which the policy checks them. Multiparts are skipped, and each
+    /// forwarded email is followed by the files that it contains. The bodies stay encoded unless `bodies` says
+    /// otherwise.
+    pub(super) fn drafts(&mut self, parts: Vec<Part>, bodies: Bodies) -> Result<Vec<DraftPart>, Violation> {
+        self.drafts_from_stack(parts.into_iter().rev().map(|part| (part, false)).collect(), bodies)
+    }
+
+    /// Like [`drafts`](Self::drafts), for one part, which may be inside a forwarded email.
+    pub(super) fn drafts_for_part(&mut self, part: Part, is_forwarded: bool) -> Result<Vec<DraftPart>, Violation> {
+        self.drafts_from_stack(vec![(part, is_forwarded)], Bodies::Encoded)
+    }
+
+    /// Converts the parts on `stack` for the policy, last element first. The flag beside each part says whether it is
+    /// inside a forwarded email.
+    fn drafts_from_stack(&mut self, mut stack: Vec<(Part, bool)>, bodies: Bodies) -> Result<Vec<DraftPart>, Violation> {
+        let budget = MAX_DECODING_FACTOR * stack.iter().map(|(part, _)| part.body.len()).max().unwrap_or_default();
+        let mut drafts = Vec::new();
+        while let Some((part, is_forwarded)) = stack.pop() {
+            let Some(role) = part.role.filter(|role| !is_forwarded || *role != PartRole::Body) else { continue };
+            let mut content = match (role, bodies) {
+                (PartRole::Body, Bodies::Encoded) => part.body.clone(),
+                _ => part.content()?,
+            };
+            // Add the files inside a forwarded email to the drafts. The policy also looks into that email itself, but
+            // with the parser of .eml files, which misses some parts.
+            if part.is_email() {
+                let inside = self.read_forwarded(&part, &content, budget)?;
+                stack.extend(inside.into_iter().rev().map(|part| (part, true)));
+                // A nested email needs no content here: the policy reads the outermost one with everything in it.
+                if is_forwarded {
+                    content = Bytes::new();
+                }
+            }
+            let label = label(&part.number);
+            let ContentHeaders { essence, filenames, .. } = part.headers;
+            drafts.push(DraftPart { label, role, is_forwarded, content_type: essence, filenames, content });
+        }
+        Ok(drafts)
+    }
+
+    fn read_forwarded(&mut self, part: &Part, content: &Bytes, budget: usize) -> Result<Vec<Part>, Violation> {
+        let email = match with_crlf(content) {
+            Cow::Borrowed(_) => content.clone(),
+            Cow::Owned(email) => email.into(),
+        };
+        self.decoded_bytes += if part.headers.encoding == Encoding::None { 0 } else { email.len() };
+        if self.decoded_bytes > budget {
+            return Err(violation(&part.number, "is one of too many encoded emails inside each other"));
+        }
+        let position = Position { number: part.number.clone(), depth: part.depth + 1, ..Position::default() };
+        let mut parts = Vec::new();
+        self.read_part(&email, &position, &mut parts).map(|()| parts)
+    }
+
+    fn read_part(&mut self, text: &Bytes, position: &Position, parts: &mut Vec<Part>) -> Result<(), Violation> {
+        let refused = |reason: &str| violation(&position.number, reason);
+        let section = self.read_header_section(text, position).map_err(|reason| refused(&reason))?;
+        let default_type = if position.parent == "multipart/digest" { EMAIL_TYPE } else { "text/plain" };
+        let headers = ContentHeaders::read(&section, default_type, self.decoder).map_err(|reason| refused(&reason))?;
+        // Without an empty line after the headers, mail clients differ in where the content begins. That is harmless
+        // only for a text or HTML body.
+        let is_unterminated =
+            !section.fields.is_empty() && !section.rest.is_empty() && !section.rest.starts_with(b"\r\n");
+        if is_unterminated && (headers.is_file || !matches!(headers.essence.as_str(), "text/plain" | "text/html")) {
+            return Err(refused(UNTERMINATED_HEADERS));
+        }
+        // If a delimiter follows the headers at once, some mail clients give their file name to the next part.
+        if section.rest.is_empty() && !text.ends_with(b"\r\n") && !headers.filenames.is_empty() {
+            return Err(refused(UNTERMINATED_HEADERS));
+        }
+        let body = text.slice_ref(section.body());
+        let part = Part {
+            number: position.number.clone(),
+            headers,
+            role: None,
+            alternative: position.alternative,
+            text: text.clone(),
+            body,
+            depth: position.depth,
+        };
+        if part.headers.essence.starts_with("multipart/") {
+            return self.read_multipart(part, position, parts);
+        }
+        parts.push(part.into_leaf(position)?);
+        Ok(())
+    }
+
+    /// Adds a multipart to `parts`, followed by the parts in it.
+    fn read_multipart(&mut self, mut part: Part, position: &Position, parts: &mut Vec<Part>) -> Result<(), Violation> {
+        let refused = |reason: &str| violation(&position.number, reason);
+        let body = part.body.clone();
+        let headers = &part.headers;
+        if is_encoded(&body, headers.encoding) {
+            return Err(refused("is a multipart, which must not be encoded as base64 or quoted-printable"));
+        }
+        // A mail client could save a multipart with a file name as one file. The policy would not have checked that
+        // file, because it checks only the parts inside a multipart.
+        if !headers.filenames.is_empty() {
+            return Err(refused("is a multipart, which must not have a file name"));
+        }
+
+        let delimiter = headers.delimiter();
+        let found = delimiter.as_ref().ok_or(NO_BOUNDARY).and_then(|delimiter| split(&body, delimiter));
+        let (children, has_stray_delimiter) = match found {
+            Ok(found) => found,
+            Err(reason) if has_content_headers(&body) => return Err(refused(reason)),
+            // It has no part headers, so no mail client can find more than text in it.
+            Err(_) => {
+                (part.headers.essence, part.headers.boundary) = ("text/plain".to_owned(), None);
+                parts.push(part.into_leaf(position)?);
+                return Ok(());
+            }
+        };
+
+        let mut inner = Position { parent: headers.essence.clone(), depth: position.depth + 1, ..position.clone() };
+        if inner.alternative.is_none() && headers.essence == "multipart/alternative" {
+            inner.alternative = Some(parts.len());
+        }
+        if has_stray_delimiter {
+            inner.stray_delimiters.extend(delimiter);
+        }
+        parts.push(part);
+        for (index, child) in children.into_iter().enumerate() {
+            (inner.number, inner.index) = (child_number(&position.number, index), index);
+            self.read_part(&body.slice_ref(child), &inner, parts)?;
+        }
+        Ok(())
+    }
+
+    fn read_header_section<'t>(&mut self, text: &'t [u8], position: &Position) -> Result<HeaderSection<'t>, String> {
+        self.part_count += 1;
+        if self.part_count > MAX_PARTS {
+            return Err(format!("is past the limit of {MAX_PARTS} parts"));
+        }
+        if position.depth > MAX_DEPTH {
+            return Err(format!("is nested more than {MAX_DEPTH} deep"));
+        }
+        // A forwarded email may begin with the `From ` line of an mbox file, or have a header that was folded wrongly.
+        let non_header_line =
+            if position.parent.is_empty() { NonHeaderLine::IsSkipped } else { NonHeaderLine::BeginsBody };
+        let section = HeaderSection::read(text, non_header_line).ok_or(fields::TOO_MANY)?;
+        self.header_bytes += text.len() - section.rest.len();
+        if self.header_bytes > fields::MAX_BYTES {
+            return Err(fields::TOO_MANY.to_owned());
+        }
+        if section.rest.is_empty() || section.rest.starts_with(b"\r\n") {
+            return Ok(section);
+        }
+        // A line that is not a header has ended the section. Some mail clients go on reading headers up to the next
+        // empty line, so the part is refused if the lines up to there could change its type, encoding or file name.
+        let block = header_section::find(text);
+        if !has_content_headers(block) {
+            return Ok(HeaderSection { fields: Vec::new(), rest: text });
+        }
+        let cut_off = block.get(text.len() - section.rest.len()..).unwrap_or_default();
+        let may_name_file = cut_off.contains(&b'=') && contains(cut_off, "name");
+        if has_content_headers(cut_off) || may_name_file { Err(UNTERMINATED_HEADERS.to_owned()) } else { Ok(section) }
+    }
+}
+
+/// In which form the text and HTML bodies are needed.
+#[derive(Clone, Copy)]
+pub(super) enum Bodies {
+    Encoded,
+    Decoded,
+}
+
+impl Part {
+    /// Its content, decoded.
+    pub(super) fn content(&self) -> Result<Bytes, Violation> {
+        let decoded = match self.headers.encoding {
+            Encoding::None => return Ok(self.body.clone()),
+            // The policy does not check the content of a text body, so lenient decoding cannot hide anything from it.
+            Encoding::Base64 if self.role == Some(PartRole::Body) && !self.is_alternative_format() => {
+                base64_decode(&self.body).or_else(|| Some(text_after_base64(&self.body)))
+            }
+            Encoding::Base64 => {
+                // Some mail clients stop decoding at the padding, and would see a different file than the policy did.
+                let padding = &self.body[memchr::memchr(b'=', &self.body).unwrap_or(self.body.len())..];
+                let ends_at_padding = padding.iter().all(|byte| b"= \t\r\n".contains(byte));
+                if ends_at_padding || self.role == Some(PartRole::Body) { base64_decode(&self.body) } else { None }
+            }
+            Encoding::QuotedPrintable => decode(&self.body, Encoding::QuotedPrintable),
+        };
+        decoded.map(Bytes::from).ok_or_else(|| self.undecodable())
+    }
+
+    /// Refuses a non-text part with the encoding `binary`, whose data the repair of line ends would corrupt.
+    pub(super) fn check_binary(&self) -> Result<(), Violation> {
+        let is_text = ["text/", "message/", "multipart/"].iter().any(|prefix| self.headers.essence.starts_with(prefix));
+        if self.headers.is_binary && !is_text {
+            return Err(violation(&self.number, "has the encoding binary, which SMTP does not carry; use base64"));
+        }
+        Ok(())
+    }
+
+    /// Returns a `mail_parser` part that has only this part's headers.
+    pub(super) fn parsed(&self) -> MessagePart<'static> {
+        MessagePart { headers: self.headers.parsed.clone(), ..Default::default() }
+    }
+
+    /// Returns a clone of this part with `body` as its content, without a transfer encoding.
+    pub(super) fn with_content(&self, body: Bytes) -> Self {
+        Self { body, headers: ContentHeaders { encoding: Encoding::None, ..self.headers.clone() }, ..self.clone() }
+    }
+
+    /// Gives a part that is not a multipart its role and its number.
+    fn into_leaf(mut self, position: &Position) -> Result<Self, Violation> {
+        if position.stray_delimiters.iter().any(|delimiter| has_content_headers_after(&self.text, delimiter)) {
+            return Err(violation(&self.number, "contains the boundary of a multipart around it, followed by headers"));
+        }
+        if position.parent.is_empty() {
+            self.number = child_number(&self.number, 0);
+        }
+        self.role = Some(role(&self.headers, position));
+        self.into_file_if_binary()
+    }
+
+    /// Treats an alternative text format as a file if it has a NUL, as archives and programs do.
+    fn into_file_if_binary(mut self) -> Result<Self, Violation> {
+        if self.is_alternative_format() && self.content()?.contains(&0) {
+            self.role = Some(PartRole::File);
+        }
+        Ok(self)
+    }
+
+    /// Whether it is a body in an alternative text format, such as `text/enriched`.
+    pub(super) fn is_alternative_format(&self) -> bool {
+        self.role == Some(PartRole::Body) && ALTERNATIVE_FORMATS.contains(&self.headers.essence.as_str())
+    }
+
+    fn undecodable(&self) -> Violation {
+        violation(&self.number, "cannot be decoded: it is not in its Content-Transfer-Encoding")
+    }
+
+    /// Whether a mail client may open it as an email.
+    pub(super) fn is_email(&self) -> bool {
+        let ContentHeaders { essence, filenames, .. } = &self.headers;
+        essence.ends_with("rfc822") || essence.ends_with("eml") || filenames.iter().any(|name| has_eml_extension(name))
+    }
+}
+
+fn has_eml_extension(filename: &str) -> bool {
+    filename.trim_end_matches(['.', ' ']).to_ascii_lowercase().ends_with(".eml")
+}
+
+/// Whether the delimiter occurs in the text with headers after it. A lenient mail client would find a part there.
+fn has_content_headers_after(text: &[u8], delimiter: &str) -> bool {
+    memmem::find(text, delimiter.as_bytes()).is_some_and(|at| has_content_headers(&text[at..]))
+}
+
+/// Whether decoding would change the body of a multipart. Some mail clients decode such a body and others do not, so
+/// they could find different parts in it.
+pub(super) fn is_encoded(body: &[u8], encoding: Encoding) -> bool {
+    if encoding != Encoding::QuotedPrintable {
+        return encoding == Encoding::Base64;
+    }
+    let has_escape = body.windows(3).any(|bytes| bytes[0] == b'=' && bytes[1..].iter().all(u8::is_ascii_hexdigit));
+    has_escape || body.split(|byte| *byte == b'\n').any(is_changed_by_decoding)
+}
+
+/// Whether a quoted-printable line ends in a soft line break, or has only blanks. Decoding turns a line of blanks into
+/// an empty line, and an empty line ends a header section.
+fn is_changed_by_decoding(line: &[u8]) -> bool {
+    line.trim_ascii_end().ends_with(b"=") || (line.len() > 1 && line.trim_ascii().is_empty())
+}
+
+/// Decodes the lines of base64 and keeps the text after them, such as the footer of a mailing list.
+fn text_after_base64(body: &[u8]) -> Vec<u8> {
+    let lines = body.split_inclusive(|byte| *byte == b'\n');
+    let length = lines.take_while(|line| is_base64(line)).map(<[u8]>::len).sum();
+    let (encoded, text) = body.split_at(length);
+    base64_decode(encoded).map_or_else(|| body.to_vec(), |decoded| [&decoded, text].concat())
+}
+
+pub(super) fn is_base64(line: &[u8]) -> bool {
+    line.trim_ascii().iter().all(|byte| byte.is_ascii_alphanumeric() || b"+/=".contains(byte))
+}
+
+fn role(headers: &ContentHeaders, position: &Position) -> PartRole {
+    match (position.parent.as_str(), headers.essence.as_str()) {
+        ("multipart/encrypted", _) => PartRole::Encrypted("application/pgp-encrypted"),
+        (_, essence) if SMIME.contains(&essence) => PartRole::Encrypted(SMIME[0]),
+        ("multipart/signed", essence) if position.index == 1 && SIGNATURE_TYPES.contains(&essence) => {
+            PartRole::Signature
+        }
+        ("multipart/report", essence) if REPORT_PART_TYPES.contains(&essence) => PartRole::Report,
+        _ if headers.is_file => PartRole::File,
+        (_, "text/plain" | "text/html") => PartRole::Body,
+        ("multipart/alternative", essence) if ALTERNATIVE_FORMATS.contains(&essence) => PartRole::Body,
+        _ => PartRole::File,
+    }
+}
+
+/// The body of a multipart, split at its delimiters.
+pub(super) struct Pieces<'t> {
+    pub(super) preamble: &'t [u8],
+    pub(super) parts: Vec<&'t [u8]>,
+    pub(super) epilogue: &'t [u8],
+    /// Whether the delimiter occurs anywhere other than on a line of its own.
+    has_stray_delimiter: bool,
+}
+
+impl<'t> Pieces<'t> {
+    /// Returns `None` if no line is a delimiter. Without a closing delimiter, the last part goes to the end.
+    pub(super) fn split(body: &'t [u8], delimiter: &str) -> Option<Self> {
+        let (mut parts, mut start, mut has_stray_delimiter, mut is_closed) = (Vec::new(), 0, false, false);
+        for at in memmem::find_iter(body, delimiter.as_bytes()) {
+            let after = &body[at + delimiter.len()..];
+            let (after, closes) = after.strip_prefix(b"--").map_or((after, false), |after| (after, true));
+            let after = &after[after.iter().take_while(|byte| matches!(byte, b' ' | b'\t')).count()..];
+            let next_line = after.strip_prefix(b"\r\n").or(after.is_empty().then_some(after));
+            let Some(next_line) = next_line.filter(|_| at == 0 || body[at - 1] == b'\n') else {
+                has_stray_delimiter = true;
+                continue;
+            };
+            let piece = &body[start..at];
+            parts.push(piece.strip_suffix(b"\r\n").unwrap_or(piece));
+            (start, is_closed) = (body.len() - next_line.len(), closes);
+            // Stop just past the limit, so that the caller notices it and refuses the email.
+            if is_closed || parts.len() > MAX_PARTS {
+                break;
+            }
+        }
+        if parts.is_empty() {
+            return None;
+        }
+        if !is_closed {
+            parts.push(&body[start..]);
+            start = body.len();
+        }
+        Some(Self { preamble: parts.remove(0), parts, epilogue: &body[start..], has_stray_delimiter })
+    }
+}
+
+/// Returns the parts of a multipart, and whether it has a stray delimiter. Fails if its content is outside its parts.
+fn split<'t>(body: &'t [u8], delimiter: &str) -> Result<(Vec<&'t [u8]>, bool), &'static str> {
+    let Some(Pieces { preamble, parts, epilogue, has_stray_delimiter }) = Pieces::split(body, delimiter) else {
+        // A blank body is allowed, because a report, such as a bounce, may return only the headers of a multipart
+        // email.
+        let is_blank = body.trim_ascii().is_empty();
+        return if is_blank {
+            Ok((Vec::new(), false))
+        } else {
+            Err("is a multipart in which its boundary does not occur")
+        };
+    };
+    if has_content_headers(preamble) || has_content_headers(epilogue) {
+        return Err("has the headers of a part before its first boundary or after its last one");
+    }
+    if parts.is_empty() && !preamble.trim_ascii().is_empty() {
+        return Err("is a multipart whose text is in no part");
+    }
+    Ok((parts, has_stray_delimiter))
+}
+
+/// Whether the text has a `Content-` header that could make a part something other than plain text.
+pub(super) fn has_content_headers(text: &[u8]) -> bool {
+    memchr::memchr_iter(b':', text).any(|colon| {
+        let before = text[..colon].trim_ascii_end();
+        ["content-type", "content-disposition", "content-transfer-encoding"].iter().any(|name| {
+            let start = before.len().checked_sub(name.len());
+            start.is_some_and(|start| before[start..].eq_ignore_ascii_case(name.as_bytes()))
+        })
+    })
+}
+
+fn child_number(parent: &str, index: usize) -> String {
+    if parent.is_empty() { (index + 1).to_string() } else { format!("{parent}.{}", index + 1) }
+}
+
+fn label(number: &str) -> String {
+    if number.is_empty() { "email".to_owned() } else { format!("part {number}") }
+}
+
+fn violation(number: &str, description: &str) -> Violation {
+    Violation { field: label(number), description: description.to_owned() }
+}
+
+#[cfg(test)]
+pub(super) mod tests;

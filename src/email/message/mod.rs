@@ -1,0 +1,277 @@
+//! The types of a message and its email, and their rendering as MIME. The values are parsed once, when the message is
+//! accepted.
+//!
+//! Whether a message may be sent is decided in [`crate::email::policy`].
+//!
+//! When you add a field to the email, also change `proto/` (API and stored content), `email/policy/request.rs`,
+//! `intake/fingerprint.rs`, `store/outbox/content/`, `email/message/mime/`, and the adapters that send JSON.
+
+mod address;
+mod attachment;
+mod clock;
+pub(crate) mod header_section;
+mod id;
+pub mod mime;
+mod nesting;
+mod origin;
+pub(crate) mod parser;
+mod repair;
+mod structured;
+
+use std::{collections::BTreeMap, fmt, sync::Arc};
+
+use bytes::Bytes;
+use time::OffsetDateTime;
+
+pub(crate) use address::quoted;
+pub(crate) use address::{AddressError, address_key, may_hold_address};
+pub use address::{EmailAddress, Mailbox};
+pub use attachment::Attachment;
+pub(crate) use attachment::{EMAIL_TYPE, MediaType};
+pub(crate) use attachment::{MAX_CONTENT_ID_BYTES, is_content_id, safe_filename, split_extension};
+pub(crate) use clock::Clock;
+pub use id::MessageId;
+pub(crate) use origin::{ConversionError, Converted};
+pub use origin::{Origin, Original, Requirement};
+pub(crate) use repair::{Repair, Repairs};
+pub(crate) use structured::{HeaderKind, MAX_TOKEN_BYTES, unfold};
+
+/// A message as it was accepted. It never changes.
+#[derive(Clone)]
+pub struct Message {
+    /// The id that the caller gets back. Its date decides in which table partition the message is stored.
+    pub id: MessageId,
+    /// The client that sent it.
+    pub client: ClientId,
+    /// When it was accepted, by the database's clock.
+    pub accepted_at: OffsetDateTime,
+    /// The caller's id for the work that this message belongs to.
+    pub correlation_id: String,
+    /// The trace context of the call that created it.
+    pub trace: TraceContext,
+    /// The priority, which decides its share of the sending capacity.
+    pub priority: Priority,
+    /// What to do when it is unknown whether the message was sent.
+    pub unknown_outcome: UnknownOutcome,
+    /// Whether it is also sent to recipients on the suppression list.
+    pub ignores_suppression: bool,
+    /// Whether the caller marked it as sensitive. Only providers then see the body, and the body is deleted when the
+    /// message is finished.
+    pub sensitive: bool,
+    /// The time after which it must not be sent. It is `None` if the caller set no expiry, and also if an older version
+    /// of Postrider accepted the message.
+    pub expire_at: Option<OffsetDateTime>,
+    /// For a copy of another message: the name of the provider through which it must not be sent.
+    pub not_through: Option<String>,
+    /// The sender, the recipients and the content.
+    pub email: Email,
+}
+
+impl Message {
+    /// A message of normal priority, without a trace or a correlation id.
+    pub fn new(client: ClientId, accepted_at: OffsetDateTime, email: Email) -> Self {
+        Self {
+            id: MessageId::new_at(accepted_at),
+            client,
+            accepted_at,
+            correlation_id: String::new(),
+            trace: TraceContext::default(),
+            priority: Priority::Normal,
+            unknown_outcome: UnknownOutcome::Resend,
+            ignores_suppression: false,
+            sensitive: false,
+            expire_at: None,
+            not_through: None,
+            email,
+        }
+    }
+}
+
+impl fmt::Debug for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Message").field("id", &self.id).field("client", &self.client).finish_non_exhaustive()
+    }
+}
+
+/// The name of a client, which is a service that calls the API.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub struct ClientId(Arc<str>);
+
+impl ClientId {
+    /// Wraps a client's name. The caller must have validated it.
+    pub fn new(name: &str) -> Self {
+        Self(name.into())
+    }
+
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl fmt::Display for ClientId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+/// How large a share of the sending capacity a message gets.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum Priority {
+    /// A person is waiting for it.
+    High,
+    #[default]
+    Normal,
+    /// Mass mailings.
+    Bulk,
+}
+
+impl Priority {
+    /// All priorities, the most urgent first.
+    pub const ALL: [Priority; 3] = [Priority::High, Priority::Normal, Priority::Bulk];
+
+    /// The name used in SQL, logs and metrics.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Priority::High => "HIGH",
+            Priority::Normal => "NORMAL",
+            Priority::Bulk => "BULK",
+        }
+    }
+
+    pub fn parse(word: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|p| p.as_str() == word)
+    }
+}
+
+/// What to do with a message when it is unknown whether a provider accepted it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum UnknownOutcome {
+    /// Send it again, first to the same provider.
+    #[default]
+    Resend,
+    /// Leave it to an operator.
+    Hold,
+}
+
+/// The W3C trace context of the call that created a message. It is stored with the message, so that attempts days
+/// later belong to the caller's trace. Both parts are empty if there was none.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TraceContext {
+    pub traceparent: String,
+    pub tracestate: String,
+}
+
+/// The email to send. Its fields were checked by [`crate::email::policy`].
+#[derive(Clone, PartialEq, Eq)]
+pub struct Email {
+    pub from: Mailbox,
+    pub to: Vec<Mailbox>,
+    pub cc: Vec<Mailbox>,
+    /// Recipients that appear in no header.
+    pub bcc: Vec<Mailbox>,
+    pub reply_to: Vec<Mailbox>,
+    /// The subject, without encoding. It may be empty.
+    pub subject: String,
+    pub text: Option<String>,
+    pub html: Option<String>,
+    /// Files, and images shown in the HTML body.
+    pub attachments: Vec<Attachment>,
+    /// The caller's own headers, in order.
+    pub headers: Vec<EmailHeader>,
+    /// The caller's labels, by which messages can be searched.
+    pub tags: Vec<String>,
+    /// The caller's own keys and values. They appear in no header.
+    pub metadata: BTreeMap<String, String>,
+    /// The caller's name for the kind of document it carries.
+    pub document_type: Option<String>,
+    /// How the email arrived. The content of a MIME email is in its original, not in the fields above.
+    pub origin: Origin,
+}
+
+impl Email {
+    /// An email from this sender to these recipients, without content.
+    pub fn new(from: Mailbox, to: Vec<Mailbox>) -> Self {
+        Self {
+            from,
+            to,
+            cc: Vec::new(),
+            bcc: Vec::new(),
+            reply_to: Vec::new(),
+            subject: String::new(),
+            text: None,
+            html: None,
+            attachments: Vec::new(),
+            headers: Vec::new(),
+            tags: Vec::new(),
+            metadata: BTreeMap::new(),
+            document_type: None,
+            origin: Origin::Fields,
+        }
+    }
+
+    /// Keeps only the fields of a sensitive email that may be shown: its mailboxes, subject, tags and document type.
+    /// The original of a MIME email is replaced by an empty line.
+    pub(crate) fn without_body(self) -> Self {
+        let Self { from, to, cc, bcc, reply_to, subject, tags, document_type, mut origin, .. } = self;
+        if let Origin::Mime(original) = &mut origin {
+            original.mime = Bytes::from_static(b"\r\n");
+            original.filenames.clear();
+        }
+        Self { cc, bcc, reply_to, subject, tags, document_type, origin, ..Self::new(from, to) }
+    }
+
+    /// Every recipient with its index, in the order to, cc, bcc.
+    pub fn recipients(&self) -> impl Iterator<Item = (RecipientIndex, &Mailbox)> {
+        self.to
+            .iter()
+            .chain(&self.cc)
+            .chain(&self.bcc)
+            .enumerate()
+            .map(|(index, mailbox)| (RecipientIndex(u16::try_from(index).unwrap_or(u16::MAX)), mailbox))
+    }
+
+    pub(crate) fn recipient_count(&self) -> usize {
+        self.to.len() + self.cc.len() + self.bcc.len()
+    }
+
+    /// The size of the bodies and attachments, or of the original, in bytes. This is nearly all the memory that the
+    /// email uses.
+    pub fn content_bytes(&self) -> u64 {
+        let texts = [&self.text, &self.html].into_iter().flatten().map(String::len);
+        let attachments = self.attachments.iter().map(|attachment| attachment.content.len());
+        let sizes = texts.chain(attachments).chain(self.original().map(|original| original.mime.len()));
+        sizes.map(|bytes| u64::try_from(bytes).unwrap_or(u64::MAX)).fold(0, u64::saturating_add)
+    }
+
+    pub fn recipient(&self, index: RecipientIndex) -> Option<&Mailbox> {
+        self.to.iter().chain(&self.cc).chain(&self.bcc).nth(usize::from(index.0))
+    }
+}
+
+impl fmt::Debug for Email {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Email")
+            .field("recipients", &self.recipient_count())
+            .field("attachments", &self.attachments)
+            .finish_non_exhaustive()
+    }
+}
+
+/// A custom header that the caller sets, in addition to the headers that Postrider writes itself.
+#[derive(Clone, PartialEq, Eq)]
+pub struct EmailHeader {
+    /// The field name, without the colon.
+    pub name: String,
+    /// The field value, without encoding.
+    pub value: String,
+}
+
+impl fmt::Debug for EmailHeader {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Header").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
+/// A recipient's position in to, cc and bcc together, from 0.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub struct RecipientIndex(pub u16);

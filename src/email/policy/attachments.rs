@@ -1,0 +1,232 @@
+//! Checks attachments: names, content ids, and whether their media type is allowed. An `essence` is a media type
+//! without its parameters.
+
+use std::collections::HashSet;
+
+use super::{
+    media_type::{
+        AllowedTypes, DOMAIN_EXTENSIONS, MediaTypeCheck, OCTET_STREAM, ProgramExtension, check, check_exempt,
+        is_executable, parameters::detect_parameters, refused_extension,
+    },
+    non_empty,
+    request::{DraftAttachment, DraftPart, PartRole, Violations, check_bytes},
+};
+use crate::email::message::{Attachment, EMAIL_TYPE, MAX_CONTENT_ID_BYTES, MediaType, is_content_id};
+
+/// The longest file name in bytes, as in most file systems.
+const MAX_FILENAME_BYTES: usize = 255;
+
+const CHANGES_DIRECTION: &str = "has a character that changes the direction of text";
+
+/// The media types that a client may attach.
+#[derive(Clone, Debug)]
+pub(super) struct AttachmentRules {
+    pub(super) allowed: AllowedTypes,
+    /// The name of the setting that allows more types for this client, for error messages.
+    pub(super) setting: String,
+}
+
+impl AttachmentRules {
+    fn advice(&self, media_type: &str) -> String {
+        format!("to allow it, add {media_type} to {}", self.setting)
+    }
+}
+
+/// Validates the attachments, and returns them as they will be sent. Without `rules`, media types are not checked, and
+/// the result is empty.
+pub(super) fn parse(
+    drafts: Vec<DraftAttachment>,
+    max: usize,
+    rules: Option<&AttachmentRules>,
+    violations: &mut Violations,
+) -> Vec<Attachment> {
+    if drafts.len() > max {
+        violations.add("email.attachments", format!("has {} attachments; the limit is {max}", drafts.len()));
+        return Vec::new();
+    }
+    let mut content_ids = HashSet::new();
+    let mut attachments = Vec::with_capacity(drafts.len());
+    for (index, mut draft) in drafts.into_iter().enumerate() {
+        let field = format!("email.attachments[{index}]");
+        draft.content_id = without_brackets(&draft.content_id).to_owned();
+        check_filename(&format!("{field}.filename"), &draft.filename, violations);
+        check_content_id(&format!("{field}.content_id"), &draft.content_id, violations);
+        if !draft.content_id.is_empty() && !content_ids.insert(draft.content_id.clone()) {
+            violations.add(format!("{field}.content_id"), "is also used by another attachment");
+        }
+        let declared = check_content_type(&format!("{field}.content_type"), &draft.content_type, violations);
+        if draft.content.is_empty() {
+            violations.add(format!("{field}.content"), "is empty");
+        }
+        let Some(rules) = rules.filter(|_| !draft.content.is_empty()) else { continue };
+        let checked = check(&draft.content, &draft.filename, declared.as_ref(), &rules.allowed, 0);
+        report(|name| format!("{field}.{name}"), &checked, rules, violations);
+        attachments.push(Attachment {
+            content_type: content_type(&draft, declared.as_ref(), &checked),
+            filename: draft.filename,
+            content: draft.content,
+            content_id: non_empty(draft.content_id),
+        });
+    }
+    attachments
+}
+
+/// Checks a part of a MIME email.
+pub(super) fn check_part(part: &DraftPart, rules: &AttachmentRules, violations: &mut Violations) {
+    let DraftPart { label, role, content, .. } = part;
+    // A `message/external-body` part has no content, but is still checked: a mail client fetches the file that it
+    // names.
+    let is_empty = content.is_empty() && !part.is_forwarded && part.content_type != "message/external-body";
+    if *role == PartRole::Body || is_empty {
+        return;
+    }
+    if !rules.allowed.is_all() {
+        check_type_of_part(part, rules, violations);
+    }
+    if part.filenames.iter().any(|name| name.contains(is_bidi_control)) {
+        violations.add(format!("the file name of {label}"), CHANGES_DIRECTION);
+    }
+}
+
+fn check_type_of_part(part: &DraftPart, rules: &AttachmentRules, violations: &mut Violations) {
+    let DraftPart { label, role, content, .. } = part;
+    let allowed = &rules.allowed;
+    if let PartRole::Encrypted(essence) = role
+        && !allowed.allows_by_name(essence)
+    {
+        return violations.add(label, format!("cannot be checked; {}", rules.advice(essence)));
+    }
+    let field = |name: &str| match name {
+        "filename" => format!("the file name of {label}"),
+        "content_type" => format!("the Content-Type of {label}"),
+        _ => label.clone(),
+    };
+    let filename = part.filenames.first().map_or("", String::as_str);
+    // Signatures, reports, encrypted content and the parts of a forwarded email are not ordinary attachments. They pass
+    // as plain text or unrecognized data even if the settings do not list their type.
+    let is_exempt = *role != PartRole::File || part.is_forwarded;
+    let declared = if is_exempt {
+        MediaType::parse(&part.content_type).ok()
+    } else {
+        check_content_type(&field("content_type"), &part.content_type, violations)
+    };
+    let mut checked = if is_exempt {
+        check_exempt(content, filename, declared.as_ref(), allowed)
+    } else {
+        check(content, filename, declared.as_ref(), allowed, 0)
+    };
+    // Mail clients cut a file name at a control character, or replace that character, so each piece of a name is
+    // checked.
+    let mut names = part.filenames.iter().flat_map(|name| name.trim_end_matches(['/', '\\']).split(char::is_control));
+    checked.refused_extension = names.find_map(|name| refused_extension(name, content, allowed));
+    report(field, &checked, rules, violations);
+}
+
+/// The Content-Type to send: the declared type under its standard name, or the detected type if none was declared.
+/// Missing parameters, such as the charset, are derived from the file's content.
+fn content_type(draft: &DraftAttachment, declared: Option<&MediaType>, checked: &MediaTypeCheck<'_>) -> String {
+    let essence = checked.declared.unwrap_or(checked.detected);
+    let mut missing = detect_parameters(essence, &draft.content);
+    if let Some(declared) = declared {
+        missing.retain(|(name, _)| declared.parameters().all(|(declared_name, _)| declared_name != *name));
+    }
+    let declared_parameters = declared.into_iter().flat_map(MediaType::parameters);
+    let parameters = declared_parameters.chain(missing.iter().map(|(name, value)| (*name, value.as_str())));
+    let complete = MediaType::new(essence, parameters).to_string();
+    // If the parameters make it too long, it is sent without them.
+    if MediaType::parse(&complete).is_ok() { complete } else { essence.to_owned() }
+}
+
+/// Adds a violation for each fault in `checked`. `field` maps `content`, `filename` and `content_type` to the
+/// field name in the violation.
+fn report(
+    field: impl Fn(&str) -> String,
+    checked: &MediaTypeCheck<'_>,
+    rules: &AttachmentRules,
+    violations: &mut Violations,
+) {
+    let MediaTypeCheck { detected, declared, needed, .. } = checked;
+    if !checked.content_allowed {
+        let danger = if is_executable(detected) && *detected != OCTET_STREAM { " (can run code)" } else { "" };
+        let declared = declared.filter(|declared| declared != detected);
+        let declared = declared.map(|declared| format!(" and declared {declared}")).unwrap_or_default();
+        let description = format!("is detected as {detected}{danger}{declared}; {}", rules.advice(needed));
+        violations.add(field("content"), description);
+    }
+    if let Some(refused_part) = &checked.refused_part {
+        let setting = &rules.setting;
+        let description = format!("is an email that contains {refused_part}, which may not be attached; see {setting}");
+        violations.add(field("content"), description);
+    }
+    if let Some(ProgramExtension { extension, media_type }) = checked.refused_extension {
+        // `.com` and `.app` are also top-level domains, so the name may merely end in a domain name.
+        let is_domain = DOMAIN_EXTENSIONS.contains(&extension);
+        let advice = if is_domain { "if it is none, rename it".to_owned() } else { rules.advice(media_type) };
+        let description = format!("ends in \".{extension}\" and may be run as a program; {advice}");
+        violations.add(field("filename"), description);
+    }
+    // If the declared type equals the detected type, the violation for the content above already covers it.
+    let is_reported = !checked.content_allowed && *declared == Some(*detected);
+    if let Some(declared) = *declared
+        && !checked.declared_allowed
+        && !is_reported
+    {
+        // No setting lets a file pass as an email if it is not one.
+        let is_mislabeled = declared == EMAIL_TYPE && *needed != EMAIL_TYPE;
+        let advice = if is_mislabeled { "declare that type".to_owned() } else { rules.advice(declared) };
+        violations
+            .add(field("content_type"), format!("is {declared}, but the file is detected as {detected}; {advice}"));
+    }
+    if checked.names_program {
+        violations.add(field("content_type"), "has a name parameter that lets the file run as a program");
+    }
+}
+
+/// Bidirectional controls can hide the real extension: "…fdp.exe" is displayed as "…exe.pdf".
+fn is_bidi_control(c: char) -> bool {
+    matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
+fn check_filename(field: &str, name: &str, violations: &mut Violations) {
+    if name.is_empty() {
+        violations.add(field, "is empty");
+    }
+    check_bytes(field, name, MAX_FILENAME_BYTES, violations);
+    if name.chars().any(is_bidi_control) {
+        violations.add(field, CHANGES_DIRECTION);
+    }
+    if name.contains(['/', '\\']) || name == "." || name == ".." {
+        violations.add(field, "is a path; only a name is allowed, without \"/\" and \"\\\"");
+    }
+}
+
+/// The declared type, if there is one and it is valid.
+fn check_content_type(field: &str, declared: &str, violations: &mut Violations) -> Option<MediaType> {
+    if declared.is_empty() {
+        return None;
+    }
+    let description = match MediaType::parse(declared) {
+        // These types build the structure of an email (RFC 2046, section 5), so a file cannot have them. The exception
+        // is `message/rfc822`, a forwarded email.
+        Ok(media) if matches!(media.kind(), "message" | "multipart") && media.essence() != EMAIL_TYPE => {
+            format!("is {}, which cannot be attached; a forwarded email is {EMAIL_TYPE}", media.essence())
+        }
+        Ok(media) => return Some(media),
+        Err(error) => error.to_string(),
+    };
+    violations.add(field, description);
+    None
+}
+
+/// The content id as HTML refers to it, without the angle brackets of the header.
+fn without_brackets(id: &str) -> &str {
+    let id = id.trim();
+    id.strip_prefix('<').and_then(|id| id.strip_suffix('>')).unwrap_or(id)
+}
+
+fn check_content_id(field: &str, id: &str, violations: &mut Violations) {
+    if !is_content_id(id) {
+        let alphabet = "ASCII letters, digits, parentheses and the punctuation of an address, without angle brackets";
+        violations.add(field, format!("must be at most {MAX_CONTENT_ID_BYTES} {alphabet}"));
+    }
+}

@@ -1,0 +1,538 @@
+//! Tests of what is accepted and refused, with the messages that callers read.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use rand::{RngExt, SeedableRng, rngs::StdRng};
+
+use super::{Draft, DraftAttachment, DraftHeader, DraftMailbox, Policy, Violation};
+use crate::{
+    config,
+    email::message::{ClientId, Mailbox, Message, mime},
+};
+
+fn mailbox(address: &str) -> DraftMailbox {
+    DraftMailbox { address: address.to_owned(), name: String::new() }
+}
+
+fn named(name: &str) -> DraftMailbox {
+    DraftMailbox { address: "ann@example.com".to_owned(), name: name.to_owned() }
+}
+
+fn header(name: &str, value: &str) -> DraftHeader {
+    DraftHeader { name: name.to_owned(), value: value.to_owned() }
+}
+
+fn file(filename: &str, content: &'static [u8]) -> DraftAttachment {
+    DraftAttachment { filename: filename.to_owned(), content: Bytes::from_static(content), ..Default::default() }
+}
+
+fn image(content_id: &str) -> DraftAttachment {
+    let content_id = content_id.to_owned();
+    DraftAttachment { content_id, ..file("a.gif", b"GIF89a\x01\0\x01\0\0\0\0") }
+}
+
+fn draft() -> Draft {
+    Draft {
+        from: Some(mailbox("shop@shop.example")),
+        to: vec![mailbox("ann@example.com")],
+        text: "Hello".to_owned(),
+        ..Default::default()
+    }
+}
+
+fn settings() -> config::Policy {
+    config::Policy::default()
+}
+
+fn violations_under(settings: &config::Policy, draft: Draft) -> Vec<String> {
+    let violations = Policy::new(settings).admit(draft).err().unwrap_or_default();
+    violations.listed().iter().map(|Violation { field, description }| format!("{field} {description}")).collect()
+}
+
+fn violations_of(draft: Draft) -> Vec<String> {
+    violations_under(&settings(), draft)
+}
+
+#[test]
+fn an_address_inside_another_is_not_allowed_by_its_domain() {
+    let recipients = ["example.com", "*.example.com", "odd%one@example.com"].map(str::to_owned).into();
+    let settings = config::Policy { recipients, ..settings() };
+    let refused = |address| !violations_under(&settings, Draft { to: vec![mailbox(address)], ..draft() }).is_empty();
+    for address in
+        ["ada%shop.example@example.com", "\"ada@shop.example\"@example.com", "shop.example!ada@mail.example.com"]
+    {
+        assert!(refused(address), "{address}");
+    }
+    for address in ["ada@example.com", "ada+shop.example@mail.example.com", "odd%one@example.com"] {
+        assert!(!refused(address), "{address}");
+    }
+}
+
+#[test]
+fn a_valid_email_is_accepted_unchanged() {
+    let input = Draft {
+        from: Some(DraftMailbox { address: "Rechnung@MÜNCHEN.example".into(), name: "Müller & Söhne".into() }),
+        to: vec![named("Иван"), mailbox("bob@example.com")],
+        cc: vec![mailbox("cc@example.com")],
+        bcc: vec![mailbox("bcc@example.com")],
+        reply_to: vec![mailbox("ann@example.com"), mailbox("ann@example.com")],
+        subject: "я".repeat(998),
+        html: "<p>".into(),
+        attachments: vec![file("счёт.pdf", b"%PDF-1.7\n"), image("logo(1)@shop"), file("rows.csv", b"a;b")],
+        headers: vec![header("List-Unsubscribe", "<https://shop.example/u>"), header("X-Note", "привет")],
+        tags: vec!["t".repeat(64); 10],
+        metadata: (0..50).map(|n| (format!("{n:064}"), "v".repeat(500))).collect(),
+        document_type: "INVOICE_2".into(),
+        ..draft()
+    };
+    let email = Policy::new(&settings()).admit(input).expect("valid");
+    assert_eq!(email.from.address.as_str(), "Rechnung@xn--mnchen-3ya.example");
+    assert_eq!(email.from.name.as_deref(), Some("Müller & Söhne"));
+    assert_eq!(email.recipient_count(), 4);
+    assert_eq!(email.to[1].name, None);
+    assert_eq!((email.text.as_deref(), email.html.as_deref()), (Some("Hello"), Some("<p>")));
+    let types: Vec<_> = email.attachments.iter().map(|a| a.content_type.as_str()).collect();
+    assert_eq!(types, ["application/pdf", "image/gif", "text/csv"]);
+    let ids: Vec<_> = email.attachments.iter().map(|a| a.content_id.as_deref()).collect();
+    assert_eq!(ids, [None, Some("logo(1)@shop"), None]);
+    assert_eq!(email.headers.iter().map(|h| h.name.as_str()).collect::<Vec<_>>(), ["List-Unsubscribe", "X-Note"]);
+    assert_eq!((email.tags.len(), email.metadata.len()), (10, 50));
+    assert_eq!(email.document_type.as_deref(), Some("INVOICE_2"));
+}
+
+#[test]
+fn senders_and_recipients_are_refused_with_the_reason() {
+    let from = |mailbox| Draft { from: Some(mailbox), ..draft() };
+    let to = |mailbox| Draft { to: vec![mailbox], ..draft() };
+    let many = Draft { bcc: (0..100).map(|n| mailbox(&format!("u{n}@b.example"))).collect(), ..draft() };
+    let table = [
+        (Draft { from: None, ..draft() }, "email.from is required"),
+        (from(mailbox("")), "email.from.address is empty"),
+        (from(mailbox("shop")), "email.from.address has no \"@\""),
+        (
+            Draft { to: vec![], ..draft() },
+            "email.to is empty, and so are email.cc and email.bcc; at least one recipient is required",
+        ),
+        (
+            Draft { cc: vec![mailbox("a@b.example"), mailbox("a@[1.2.3.4]")], ..draft() },
+            "email.cc[1].address has an IP address for a domain, which is not accepted",
+        ),
+        (
+            Draft { bcc: vec![mailbox("a@b c")], ..draft() },
+            "email.bcc[0].address has white space or an invisible character in it",
+        ),
+        (Draft { reply_to: vec![mailbox("a")], ..draft() }, "email.reply_to[0].address has no \"@\""),
+        (
+            Draft { reply_to: vec![mailbox("a@b.example"); 26], ..draft() },
+            "email.reply_to names 26 mailboxes; the limit is 25",
+        ),
+        (many, "email.to names 101 recipients together with email.cc and email.bcc; the limit is 100"),
+        (to(named("a\r\nBcc: b@c.example")), "email.to[0].name has a control character, such as a line end or a tab"),
+        (from(named("a\u{2028}b")), "email.from.name has a control character, such as a line end or a tab"),
+        (to(named(&"n".repeat(257))), "email.to[0].name has 257 characters; the limit is 256"),
+    ];
+    for (draft, expected) in table {
+        assert_eq!(violations_of(draft), [expected]);
+    }
+}
+
+#[test]
+fn a_duplicate_recipient_gets_the_email_once() {
+    let input = Draft {
+        to: vec![named("Ann"), mailbox("bob@example.com ")],
+        cc: vec![mailbox("ANN@example.com"), mailbox("cc@example.com")],
+        bcc: vec![mailbox("cc@example.com"), mailbox("bob@example.com")],
+        ..draft()
+    };
+    let email = Policy::new(&settings()).admit(input).expect("valid");
+    let addresses = |list: &[Mailbox]| list.iter().map(|m| m.address.as_str().to_owned()).collect::<Vec<_>>();
+    assert_eq!(addresses(&email.to), ["ann@example.com", "bob@example.com"]);
+    assert_eq!((addresses(&email.cc), addresses(&email.bcc)), (vec!["cc@example.com".to_owned()], vec![]));
+    assert_eq!(email.to[0].name.as_deref(), Some("Ann"));
+}
+
+#[test]
+fn subjects_and_bodies_are_refused_with_the_reason() {
+    for (subject, text, expected) in [
+        ("s".repeat(10_000), "Hello", "email.subject has 10000 characters; the limit is 998"),
+        ("a\nb".into(), "Hello", "email.subject has a control character, such as a line end or a tab"),
+        (String::new(), "", "email.text is empty, and so is email.html; at least one of them is required"),
+    ] {
+        assert_eq!(violations_of(Draft { subject, text: text.into(), ..draft() }), [expected]);
+    }
+}
+
+#[test]
+fn headers_are_refused_with_the_reason() {
+    for (headers, expected) in [
+        (vec![header("", "v")], "[0].name is empty"),
+        (vec![header("X-A", "")], "[0].value is empty"),
+        (vec![header(&"n".repeat(77), "v")], "[0].name has 77 bytes; the limit is 76"),
+        (
+            vec![header("X-A", "v"), header("X B", "v")],
+            "[1].name has a character other than printable ASCII, or a space or a colon",
+        ),
+        (
+            vec![header("X-A", "v\r\nBcc: a@b.example")],
+            "[0].value has a control character, such as a line end or a tab",
+        ),
+        (vec![header("X-A", &"v".repeat(2_001))], "[0].value has 2001 characters; the limit is 2000"),
+        (vec![header("X-A", "v"); 51], " has 51 headers; the limit is 50"),
+        (vec![header("X-A", &"v".repeat(1_000)); 33], " has 33099 bytes in all; the limit is 32768"),
+    ] {
+        assert_eq!(violations_of(Draft { headers, ..draft() }), [format!("email.headers{expected}")]);
+    }
+}
+
+#[test]
+fn structured_headers_are_normalized() {
+    let ids: Vec<String> = (0..70).map(|n| format!("<CAJ{n:04}{}@mail.example.com>", "z".repeat(45))).collect();
+    let url = format!("<https://shop.example/{}>", "u".repeat(930));
+    let input = [
+        ("References", ids.join("\r\n ")),
+        ("In-Reply-To", "<2@example.com> ".to_owned()),
+        ("List-Unsubscribe", format!("{url},  <mailto:u@shop.example>")),
+        ("X-Campaign", " one  two ".to_owned()),
+    ];
+    let headers = input.iter().map(|(name, value)| header(name, value)).collect();
+    let email = Policy::new(&settings()).admit(Draft { headers, ..draft() }).expect("valid");
+    let values: Vec<_> = email.headers.iter().map(|header| header.value.as_str()).collect();
+    let unsubscribe = format!("{url}, <mailto:u@shop.example>");
+    assert_eq!(values, [ids.join(" ").as_str(), "<2@example.com>", &unsubscribe, "one  two"]);
+
+    for (name, value, expected) in [
+        ("References", "<почта@a.example>", "has letters other than ASCII, which this header cannot carry"),
+        ("In-Reply-To", "<1@a>\r\nBcc: b@c.example", "has a control character, such as a line end or a tab"),
+        ("List-Unsubscribe", &format!("<{}>", "u".repeat(959)), "has an id or a URL of 961 bytes; the limit is 960"),
+        ("In-Reply-To", "  ", "is empty"),
+    ] {
+        let found = violations_of(Draft { headers: vec![header(name, value)], ..draft() });
+        assert_eq!(found, [format!("email.headers[0].value {expected}")]);
+    }
+}
+
+#[test]
+fn reserved_headers_are_refused() {
+    let reserved = "From To CC bcc Sender Subject Date Message-ID message-id Reply-To MIME-Version Content-Type \
+                 Content-Transfer-Encoding Content-Disposition Received Return-Path DKIM-Signature ARC-Seal \
+                 ARC-Authentication-Results Resent-To Resent-Bcc Authentication-Results Delivered-To X-Postrider-Id \
+                 X-SMTPAPI X-SES-CONFIGURATION-SET X-Mailgun-Variables X-PM-Message-Stream";
+    for name in reserved.split_whitespace() {
+        let expected = "email.headers[0].name is reserved for Postrider or a provider; a caller cannot set it";
+        assert_eq!(violations_of(Draft { headers: vec![header(name, "v")], ..draft() }), [expected], "{name}");
+    }
+    let free = "List-Unsubscribe List-Unsubscribe-Post In-Reply-To References Auto-Submitted X-Entity-Ref-ID Feedback-ID \
+                Precedence Importance X-Priority Organization Tolerated From-Shop";
+    for name in free.split_whitespace() {
+        assert_eq!(violations_of(Draft { headers: vec![header(name, "v")], ..draft() }), [""; 0], "{name}");
+    }
+}
+
+#[test]
+fn tags_metadata_and_document_types_are_refused_with_the_reason() {
+    let one = |key: &str, value: &str| Draft { metadata: BTreeMap::from([(key.into(), value.into())]), ..draft() };
+    let typed = |document_type: &str| Draft { document_type: document_type.into(), ..draft() };
+    let bad_key = "email.metadata has a key that is not 1 to 64 characters without control characters";
+    let bad_type = "email.document_type must be at most 64 of A-Z, 0-9 and \"_\"";
+    let metadata = (0..51).map(|n| (n.to_string(), String::new())).collect();
+    let table = [
+        (Draft { tags: vec!["t".into(); 11], ..draft() }, "email.tags has 11 tags; the limit is 10"),
+        (Draft { tags: vec!["a".into(), "".into()], ..draft() }, "email.tags[1] is empty"),
+        (Draft { tags: vec!["t".repeat(65)], ..draft() }, "email.tags[0] has 65 characters; the limit is 64"),
+        (
+            Draft { tags: vec!["\t".into()], ..draft() },
+            "email.tags[0] has a control character, such as a line end or a tab",
+        ),
+        (Draft { metadata, ..draft() }, "email.metadata has 51 keys; the limit is 50"),
+        (one("", "v"), bad_key),
+        (one(&"k".repeat(65), "v"), bad_key),
+        (one("a\nb", "v"), bad_key),
+        (one("order", &"v".repeat(501)), "email.metadata[\"order\"] has 501 characters; the limit is 500"),
+        (one("Имя \"", "\0"), "email.metadata has a control character, such as a line end or a tab"),
+        (typed("invoice"), bad_type),
+        (typed("INVOICE-2"), bad_type),
+        (typed(&"I".repeat(65)), bad_type),
+    ];
+    for (draft, expected) in table {
+        assert_eq!(violations_of(draft), [expected]);
+    }
+}
+
+#[test]
+fn only_listed_document_types_are_accepted() {
+    let listed = config::Policy { document_types: vec!["INVOICE".into(), "REMINDER".into()], ..settings() };
+    let typed = |document_type: &str| Draft { document_type: document_type.into(), ..draft() };
+    assert_eq!(violations_under(&listed, typed("REMINDER")), [""; 0]);
+    let table = [
+        ("", "email.document_type is required; there are 2 document types in policy.document_types"),
+        (
+            "CONTRACT",
+            "email.document_type is not one that the settings allow; there are 2 document types in policy.document_types",
+        ),
+    ];
+    for (input, expected) in table {
+        assert_eq!(violations_under(&listed, typed(input)), [expected]);
+        assert_eq!(violations_under(&settings(), typed(input)), [""; 0]);
+    }
+}
+
+#[test]
+fn attachments_are_refused_with_the_reason() {
+    let typed = |content_type: &str| DraftAttachment { content_type: content_type.into(), ..file("a.txt", b"x") };
+    let a_path = "[0].filename is a path; only a name is allowed, without \"/\" and \"\\\"";
+    let id_alphabet = "[0].content_id must be at most 128 ASCII letters, digits, parentheses and the punctuation of \
+                       an address, without angle brackets";
+    let executable = b"MZ\x90\0\x03\0\0\0\x04\0\0\0\xff\xff\0\0";
+    let not_allowed =
+        |what: &str, add: &str| format!("{what}; to allow it, add {add} to policy.extra_attachment_types");
+    let program = "application/vnd.microsoft.portable-executable";
+    let table = [
+        (vec![file("a.txt", b"x"); 51], " has 51 attachments; the limit is 50"),
+        (vec![file("", b"x")], "[0].filename is empty"),
+        (vec![file("a.txt", b"x"), file("b.txt", b"")], "[1].content is empty"),
+        (vec![file("../a.txt", b"x")], a_path),
+        (vec![file("a\\b.txt", b"x")], a_path),
+        (vec![file("..", b"x")], a_path),
+        (vec![file(".", b"x")], a_path),
+        (vec![file(&"n".repeat(256), b"x")], "[0].filename has 256 bytes; the limit is 255"),
+        (vec![file("a\r\n.txt", b"x")], "[0].filename has a control character, such as a line end or a tab"),
+        (vec![file("a\u{202e}txt.pdf", b"x")], "[0].filename has a character that changes the direction of text"),
+        (vec![image("<a@b")], id_alphabet),
+        (vec![image("a b")], id_alphabet),
+        (vec![image(&"i".repeat(129))], id_alphabet),
+        (vec![image("a"), image("a")], "[1].content_id is also used by another attachment"),
+        (vec![typed("text")], "[0].content_type is not a media type of the form type/subtype; attribute=value"),
+        (
+            vec![typed("multipart/mixed")],
+            "[0].content_type is multipart/mixed, which cannot be attached; a forwarded email is message/rfc822",
+        ),
+        (
+            vec![typed("application/x-unknown")],
+            &not_allowed(
+                "[0].content_type is application/x-unknown, but the file is detected as text/plain",
+                "application/x-unknown",
+            ),
+        ),
+        (
+            vec![file("logo", b"<svg/>")],
+            &not_allowed("[0].content is detected as image/svg+xml (can run code)", "image/svg+xml"),
+        ),
+        (
+            vec![file("a.p7m", b"\x30\x82\x01\0\x06")],
+            &not_allowed("[0].content is detected as application/octet-stream", "application/pkcs7-mime"),
+        ),
+        (
+            vec![DraftAttachment { content_type: "message/rfc822".into(), ..file("a.eml", b"%PDF-1.7") }],
+            "[0].content_type is message/rfc822, but the file is detected as application/pdf; declare that type",
+        ),
+        (
+            vec![typed("text/html")],
+            &not_allowed("[0].content_type is text/html, but the file is detected as text/plain", "text/html"),
+        ),
+        (
+            vec![file("invoice.pdf", executable)],
+            &not_allowed(&format!("[0].content is detected as {program} (can run code)"), program),
+        ),
+        (
+            vec![file("invoice.pdf.exe", b"x")],
+            &not_allowed("[0].filename ends in \".exe\" and may be run as a program", program),
+        ),
+    ];
+    for (attachments, expected) in table {
+        assert_eq!(violations_of(Draft { attachments, ..draft() }), [format!("email.attachments{expected}")]);
+    }
+}
+
+#[test]
+fn a_file_is_sent_with_its_type_and_parameters() {
+    let calendar = "BEGIN:VCALENDAR\r\nMETHOD:REQUEST\r\nSUMMARY:Café\r\nEND:VCALENDAR\r\n".as_bytes();
+    let table: [(&str, &str, &'static [u8], &str); 12] = [
+        ("a.ics", "", calendar, "text/calendar; method=REQUEST; charset=utf-8"),
+        ("a.ics", "text/calendar; method=PUBLISH", calendar, "text/calendar; method=PUBLISH; charset=utf-8"),
+        ("a.ics", "application/ics; x=1", calendar, "text/calendar; x=1; method=REQUEST; charset=utf-8"),
+        ("a.csv", "application/vnd.ms-excel", b"a;b", "text/csv"),
+        ("a.ics", "application/octet-stream", calendar, "text/calendar; method=REQUEST; charset=utf-8"),
+        ("a.csv", "text/csv;Header=present", b"a;b", "text/csv; header=present"),
+        ("a.txt", "text/plain; charset=", b"a", "text/plain"),
+        ("a.pdf", "application/*", b"%PDF-1.7", "application/pdf"),
+        ("a.txt", "", b"K\xf6ln", "text/plain"),
+        ("a.pdf", "application/octet-stream", b"%PDF-1.7", "application/pdf"),
+        ("a.pdf", "application/force-download", b"%PDF-1.7", "application/pdf"),
+        ("a.eml", "", b"Subject: a\r\n\r\nb", "message/rfc822"),
+    ];
+    for (filename, declared, content, expected) in table {
+        let attachment = DraftAttachment { content_type: declared.into(), ..file(filename, content) };
+        let email = Policy::new(&settings()).admit(Draft { attachments: vec![attachment], ..draft() });
+        assert_eq!(email.expect(filename).attachments[0].content_type, expected, "{filename} {declared}");
+    }
+}
+
+#[test]
+fn a_message_that_is_too_large_is_refused() {
+    let small = config::Policy { max_message_bytes: 10, ..settings() };
+    let draft_with = |text: &str, html: &str, content| {
+        let attachments = vec![file("a.txt", content)];
+        Draft { text: text.into(), html: html.into(), attachments, ..draft() }
+    };
+    assert_eq!(violations_under(&small, draft_with("12345", "123", b"12")), [""; 0]);
+    let expected = "email has 11 bytes in bodies and attachments; the limit is 10";
+    assert_eq!(violations_under(&small, draft_with("12345", "123", b"123")), [expected]);
+}
+
+#[test]
+fn all_violations_are_listed_in_the_order_of_the_fields() {
+    let wrong = Draft {
+        from: None,
+        to: vec![mailbox("a")],
+        subject: "\n".into(),
+        attachments: vec![file("", b"")],
+        headers: vec![header("To", "\n")],
+        document_type: "x".into(),
+        ..Default::default()
+    };
+    let found = Policy::new(&settings()).admit(wrong).expect_err("is wrong");
+    let fields: Vec<_> = found.listed().iter().map(|v| v.field.as_str()).collect();
+    let expected = [
+        "email.from",
+        "email.to[0].address",
+        "email.subject",
+        "email.text",
+        "email.attachments[0].filename",
+        "email.attachments[0].content",
+        "email.headers[0].name",
+        "email.headers[0].value",
+        "email.document_type",
+    ];
+    assert_eq!(fields, expected);
+}
+
+#[test]
+fn a_long_list_of_violations_is_truncated_with_a_count() {
+    let many = config::Policy { max_recipients: 1_500, ..settings() };
+    let to = (0..1_500).map(|_| mailbox("nobody")).collect();
+    let found = Policy::new(&many).admit(Draft { to, ..draft() }).expect_err("is wrong");
+    assert_eq!(found.count(), 1_500);
+    assert!((50..200).contains(&found.listed().len()), "{} are listed", found.listed().len());
+}
+
+#[test]
+fn no_violation_quotes_the_email() {
+    let secret = "s3cret\n";
+    let wrong = Draft {
+        from: Some(DraftMailbox { address: secret.into(), name: secret.into() }),
+        to: vec![DraftMailbox { address: secret.into(), name: secret.into() }],
+        subject: secret.into(),
+        attachments: vec![DraftAttachment {
+            filename: secret.into(),
+            content_type: secret.into(),
+            content: Bytes::from_static(b"#!/s3cret"),
+            content_id: secret.into(),
+        }],
+        headers: vec![header(secret, secret)],
+        tags: vec![secret.into()],
+        metadata: BTreeMap::from([(secret.into(), secret.into())]),
+        document_type: secret.into(),
+        ..draft()
+    };
+    let found = violations_of(wrong);
+    assert!(found.len() >= 14 && !found.concat().contains("s3cret"), "{found:?}");
+    assert!(!format!("{:?}", draft()).contains("ann"));
+}
+
+/// Random text of ordinary and of problematic characters.
+fn random_text(rng: &mut StdRng) -> String {
+    const PIECES: [&str; 24] = [
+        "a",
+        "@",
+        ".",
+        "example.com",
+        "\"",
+        "\\",
+        " ",
+        "\r\n",
+        "\0",
+        "\u{202e}",
+        "я",
+        "𝒳",
+        "e\u{301}",
+        "xn--",
+        "-",
+        "[",
+        "/",
+        ";",
+        "=",
+        "exe",
+        "text",
+        "<",
+        ":",
+        "\u{200d}",
+    ];
+    (0..rng.random_range(0..8)).map(|_| PIECES[rng.random_range(0..PIECES.len())]).collect()
+}
+
+/// Random bytes; half of them begin like a known file format.
+fn random_content(rng: &mut StdRng) -> Bytes {
+    const STARTS: [&[u8]; 10] = [
+        b"",
+        b"PK\x03\x04",
+        b"PK\x05\x06",
+        b"PK\x05\x06\0\0\0\0\x01\0\x01\0\0\0\0\0\0\0\0\0\0\0",
+        b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1",
+        b"\xff\xfe",
+        b"<",
+        b"%PDF-",
+        b"RIFF",
+        b"\x7fELF",
+    ];
+    let mut content = STARTS[rng.random_range(0..STARTS.len())].to_vec();
+    let mut rest = vec![0; rng.random_range(0..64)];
+    rng.fill(&mut rest[..]);
+    content.extend(rest);
+    content.extend(STARTS[rng.random_range(0..STARTS.len())]);
+    content.into()
+}
+
+fn random_draft(rng: &mut StdRng) -> Draft {
+    let mailboxes = |rng: &mut StdRng| -> Vec<DraftMailbox> {
+        let one = |rng: &mut StdRng| DraftMailbox { address: random_text(rng), name: random_text(rng) };
+        let mut list: Vec<_> = (0..rng.random_range(0..2)).map(|_| one(rng)).collect();
+        list.extend((0..rng.random_range(0..2)).map(|n| mailbox(&format!("a{n}@example.com"))));
+        list
+    };
+    let file = |rng: &mut StdRng| DraftAttachment {
+        filename: random_text(rng),
+        content_type: if rng.random_range(0..2) == 0 { String::new() } else { random_text(rng) },
+        content: random_content(rng),
+        content_id: if rng.random_range(0..2) == 0 { String::new() } else { random_text(rng) },
+    };
+    let header = |rng: &mut StdRng| DraftHeader { name: random_text(rng), value: random_text(rng) };
+    Draft {
+        from: Some(mailboxes(rng).pop().unwrap_or_else(|| mailbox("shop@shop.example"))),
+        to: mailboxes(rng),
+        cc: mailboxes(rng),
+        subject: random_text(rng),
+        text: random_text(rng),
+        html: random_text(rng),
+        attachments: (0..rng.random_range(0..2)).map(|_| file(rng)).collect(),
+        headers: (0..rng.random_range(0..2)).map(|_| header(rng)).collect(),
+        document_type: String::new(),
+        ..Default::default()
+    }
+}
+
+#[test]
+fn every_accepted_email_has_a_mime_form() {
+    let mut rng = StdRng::seed_from_u64(11);
+    let everything = vec!["*/*".to_owned()];
+    let policies = [config::Policy::default(), config::Policy { attachment_types: everything, ..Default::default() }]
+        .map(|s| Policy::new(&s));
+    let mut admitted = 0;
+    for round in 0..20_000 {
+        let Ok(email) = policies[round % 2].admit(random_draft(&mut rng)) else { continue };
+        admitted += 1;
+        let accepted_at = time::macros::datetime!(2026-12-01 12:00 UTC);
+        mime::render(&Message::new(ClientId::new("c"), accepted_at, email)).expect("what is admitted can be rendered");
+    }
+    assert!(admitted > 200, "only {admitted} of 20,000 were valid");
+}

@@ -1,0 +1,130 @@
+//! Arranges problems for people: it groups those with one cause into an incident, and sets commands apart from the
+//! text. Programs get the problems one by one.
+
+use super::{Problem, ProblemCode as Code, Situation};
+use crate::{config::Role, monitoring::wording::capitalized};
+
+/// Problems that have one cause.
+pub(crate) struct Incident<'a> {
+    /// The problem that names the incident.
+    pub lead: &'a Problem,
+    /// The other problems, the most urgent first.
+    pub related: Vec<&'a Problem>,
+}
+
+/// Some sentences of a next step, and the command that the last one refers to.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Step {
+    pub text: String,
+    pub command: Option<String>,
+}
+
+impl Situation {
+    /// Groups problems into incidents, which are sorted by urgency.
+    pub(crate) fn incidents<'a>(&self, problems: impl IntoIterator<Item = &'a Problem>) -> Vec<Incident<'a>> {
+        let mut problems = Vec::from_iter(problems);
+        problems.sort_by_key(|problem| (problem.severity, problem.code));
+        let mut incidents: Vec<Incident<'a>> = Vec::new();
+        for problem in problems {
+            match incidents.iter_mut().find(|incident| self.belongs_to(problem, incident)) {
+                Some(incident) => incident.related.push(problem),
+                None => incidents.push(Incident { lead: problem, related: Vec::new() }),
+            }
+        }
+        incidents
+    }
+
+    fn belongs_to(&self, problem: &Problem, incident: &Incident<'_>) -> bool {
+        let lead = incident.lead;
+        let (subject, lead_subject) = (&problem.subject, &lead.subject);
+        match (lead.code, problem.code) {
+            (_, Code::NoSecondProvider) => incident.problems().any(|cause| {
+                matches!(cause.code, Code::ProviderFailing | Code::ProviderOff) && self.is_in_chain(cause, problem)
+            }),
+            (Code::RoleMissing, Code::FewPartitions | Code::ContentStoreNotSwept) => {
+                lead_subject.name.as_deref() == Some(Role::Maintain.as_str())
+            }
+            (Code::NothingSent, Code::LaneDelayed) => lead.supersedes(problem),
+            // Only an outage in which emails are rejected has messages of its own.
+            (Code::NothingSent, Code::MessagesFailed) => lead.messages.is_some() && self.is_in_chain(problem, lead),
+            (Code::NothingSent, _) => affects_whole_provider(problem) && self.is_in_chain(problem, lead),
+            (Code::ProviderDemoted, Code::EventsRefused) | (Code::EventsRefused, Code::EventsMissing) => {
+                subject.provider == lead_subject.provider
+            }
+            (Code::LanePaused, Code::LanePaused) => subject.client == lead_subject.client,
+            (Code::ProviderDemoted, Code::ProviderDemoted) if subject.recipient_domain.is_some() => {
+                subject.recipient_domain == lead_subject.recipient_domain
+            }
+            _ => {
+                affects_whole_provider(lead)
+                    && affects_whole_provider(problem)
+                    && subject.provider == lead_subject.provider
+            }
+        }
+    }
+
+    /// Whether the provider of one problem is in the chain of another. A problem without a chain is about all chains.
+    fn is_in_chain(&self, of_provider: &Problem, of_chain: &Problem) -> bool {
+        let Some(chain) = &of_chain.subject.chain else { return true };
+        let mut routes = self.routes.iter().filter(|route| route.chain == *chain);
+        routes.any(|route| of_provider.subject.provider.as_ref().is_some_and(|name| route.providers.contains(name)))
+    }
+}
+
+impl<'a> Incident<'a> {
+    /// The problems to show, the lead first. The problem of a provider says already if its chain has no second one.
+    pub(crate) fn problems(&self) -> impl Iterator<Item = &'a Problem> {
+        let related = self.related.iter().copied().filter(|problem| problem.code != Code::NoSecondProvider);
+        std::iter::once(self.lead).chain(related)
+    }
+}
+
+/// Splits a next step after each sentence that has a command. That sentence then says "this command" instead.
+pub(crate) fn steps(next_step: &str) -> Vec<Step> {
+    let mut steps = Vec::new();
+    let mut text = String::new();
+    for sentence in next_step.split_inclusive(". ") {
+        let Some((before, command, after)) = split_at_command(sentence) else {
+            text += sentence;
+            continue;
+        };
+        let after = after.trim_end_matches(['.', ' ']);
+        text += &match before.strip_suffix(": ") {
+            Some(introduction) if after.is_empty() => format!("{introduction}:"),
+            _ => capitalized(&format!("{before}this command{after}:")),
+        };
+        steps.push(Step { text: std::mem::take(&mut text), command: Some(command.to_owned()) });
+    }
+    if !text.is_empty() {
+        steps.push(Step { text, command: None });
+    }
+    steps
+}
+
+/// Writes a next step with each command on a line of its own. The two functions format the texts and the commands.
+pub(crate) fn steps_text(next_step: &str, text: impl Fn(&str) -> String, command: impl Fn(&str) -> String) -> String {
+    let mut lines = Vec::new();
+    for step in steps(next_step) {
+        lines.push(text(&step.text));
+        lines.extend(step.command.as_deref().map(&command));
+    }
+    lines.join("\n")
+}
+
+fn split_at_command(sentence: &str) -> Option<(&str, &str, &str)> {
+    let start = sentence.find("`postrider ").or_else(|| sentence.find("`select "))?;
+    let (command, after) = sentence[start + 1..].split_once('`')?;
+    Some((&sentence[..start], command, after))
+}
+
+fn affects_whole_provider(problem: &Problem) -> bool {
+    match problem.code {
+        Code::ProviderDemoted => problem.subject.recipient_domain.is_none() && problem.subject.sender_domain.is_none(),
+        Code::ProviderFailing
+        | Code::ProviderOff
+        | Code::ProviderDailyLimit
+        | Code::ProviderSlow
+        | Code::ManyAttemptsFailed => true,
+        _ => false,
+    }
+}

@@ -1,0 +1,219 @@
+//! Connects to an OpenTelemetry collector, by gRPC or by HTTP, with the certificates that the `OTEL_` environment
+//! variables name (<https://opentelemetry.io/docs/specs/otel/protocol/exporter/>).
+//!
+//! The exporters read the variables for headers and compression themselves. Create an exporter inside the tokio runtime
+//! that should run its connection.
+
+use std::{env, error::Error, fmt::Display, path::Path, sync::Arc, time::Duration};
+
+use opentelemetry_http::{Bytes, HttpClient, HttpError, Request, Response};
+use opentelemetry_otlp::{
+    MetricExporter, OTEL_EXPORTER_OTLP_TIMEOUT_DEFAULT, Protocol::HttpBinary, SpanExporter, WithExportConfig,
+    WithHttpConfig, WithTonicConfig,
+};
+use rustls::{
+    ClientConfig,
+    crypto::ring,
+    sign::{CertifiedKey, SingleCertAndKey},
+};
+use tokio::runtime::Handle;
+use tonic::transport::{ClientTlsConfig, Endpoint, Identity};
+
+use crate::{
+    config::{self, Pem, ServerVerifier},
+    monitoring::telemetry::log,
+};
+
+/// How a signal is sent to the collector.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum OtlpProtocol {
+    Grpc,
+    HttpProtobuf,
+}
+
+/// A signal in OpenTelemetry's sense: traces or metrics.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Signal {
+    /// Its name in the `OTEL_` environment variables.
+    pub(super) name: &'static str,
+    /// What warnings call its data: "spans" or "metrics".
+    pub(super) items: &'static str,
+}
+
+impl Signal {
+    pub(super) const TRACES: Self = Self { name: "TRACES", items: "spans" };
+    pub(super) const METRICS: Self = Self { name: "METRICS", items: "metrics" };
+
+    /// Returns the name and value of the variable that sets an exporter option. The signal's own variable takes
+    /// precedence over the general one.
+    pub(super) fn option<T>(self, option: &str, variable: impl Fn(&str) -> Option<T>) -> Option<(String, T)> {
+        let names = [format!("OTEL_EXPORTER_OTLP_{}_{option}", self.name), format!("OTEL_EXPORTER_OTLP_{option}")];
+        names.into_iter().find_map(|name| variable(&name).map(|value| (name, value)))
+    }
+
+    /// Returns the variable and the URL of the gRPC endpoint if it uses TLS. An endpoint without a scheme uses TLS
+    /// unless the option `INSECURE` is true.
+    fn endpoint_with_tls(self) -> Option<(String, String)> {
+        let (variable, url) = self.option("ENDPOINT", |name| env::var(name).ok().filter(|url| !url.is_empty()))?;
+        let insecure = self.option("INSECURE", |name| env::var(name).ok());
+        match url.split_once("://") {
+            Some((scheme, _)) if scheme.eq_ignore_ascii_case("https") => Some((variable, url)),
+            Some(_) => None,
+            None if insecure.is_some_and(|(_, value)| value.eq_ignore_ascii_case("true")) => None,
+            None => Some((variable, format!("https://{url}"))),
+        }
+    }
+
+    fn timeout(self) -> Duration {
+        let timeout_ms = self.option("TIMEOUT", |name| env::var(name).ok()?.parse().ok().filter(|ms: &u64| *ms > 0));
+        timeout_ms.map_or(OTEL_EXPORTER_OTLP_TIMEOUT_DEFAULT, |(_, ms)| Duration::from_millis(ms))
+    }
+
+    /// Reads the file that an option names. An error names the variable.
+    fn read_file<T, E: Display>(self, option: &str, read: impl Fn(&Path) -> Result<T, E>) -> Result<Option<T>, String> {
+        let Some((name, file)) = self.option(option, |name| env::var_os(name).filter(|file| !file.is_empty())) else {
+            return Ok(None);
+        };
+        read(file.as_ref()).map(Some).map_err(|error| format!("{name}: {error}"))
+    }
+}
+
+/// Creates the exporter of spans; opens no connection.
+pub(super) fn span_exporter(protocol: OtlpProtocol, warnings: &mut Vec<String>) -> Result<SpanExporter, String> {
+    let tls = Tls::read(Signal::TRACES, warnings)?;
+    let builder = SpanExporter::builder();
+    let exporter = match protocol {
+        OtlpProtocol::Grpc => tls.configure_grpc(Signal::TRACES, builder.with_tonic())?.build(),
+        OtlpProtocol::HttpProtobuf => {
+            builder.with_http().with_protocol(HttpBinary).with_http_client(Http::new(Signal::TRACES, tls)?).build()
+        }
+    };
+    exporter.map_err(|error| error.to_string())
+}
+
+/// Creates the exporter of metrics; opens no connection.
+pub(super) fn metric_exporter(protocol: OtlpProtocol, warnings: &mut Vec<String>) -> Result<MetricExporter, String> {
+    let tls = Tls::read(Signal::METRICS, warnings)?;
+    let builder = MetricExporter::builder();
+    let exporter = match protocol {
+        OtlpProtocol::Grpc => tls.configure_grpc(Signal::METRICS, builder.with_tonic())?.build(),
+        OtlpProtocol::HttpProtobuf => {
+            builder.with_http().with_protocol(HttpBinary).with_http_client(Http::new(Signal::METRICS, tls)?).build()
+        }
+    };
+    exporter.map_err(|error| error.to_string())
+}
+
+/// The certificates for a collector with https.
+struct Tls {
+    /// Trusts the same CAs as for providers, plus the certificates that OpenTelemetry's `CERTIFICATE` option names.
+    verifier: ServerVerifier,
+    client: Option<ClientCertificate>,
+}
+
+/// Our certificate and its key, in the form that each protocol's client needs.
+struct ClientCertificate {
+    for_grpc: Identity,
+    for_http: CertifiedKey,
+}
+
+impl Tls {
+    /// Reads the certificates for a signal. An unusable client certificate causes only a warning, since the collector
+    /// may not ask for a certificate.
+    fn read(signal: Signal, warnings: &mut Vec<String>) -> Result<Self, String> {
+        let verifier = match signal.read_file("CERTIFICATE", |file| server_verifier(Some(file)))? {
+            Some(verifier) => verifier,
+            None => server_verifier(None).map_err(|error| error.to_string())?,
+        };
+        let client = ClientCertificate::read(signal).unwrap_or_else(|error| {
+            warnings.push(format!("{} are exported without a client certificate: {error}", signal.items));
+            None
+        });
+        Ok(Self { verifier, client })
+    }
+
+    /// Builds the channel of a gRPC exporter if the endpoint uses TLS, since the exporter itself accepts no custom
+    /// verifier.
+    fn configure_grpc<B: WithTonicConfig>(self, signal: Signal, builder: B) -> Result<B, String> {
+        let Some((variable, url)) = signal.endpoint_with_tls() else { return Ok(builder) };
+        let config = match self.client {
+            Some(client) => ClientTlsConfig::new().identity(client.for_grpc),
+            None => ClientTlsConfig::new(),
+        };
+        let endpoint = Endpoint::from_shared(url)
+            .and_then(|endpoint| endpoint.tls_config_with_verifier(config, Arc::new(self.verifier)))
+            .map_err(|error| format!("{variable}: invalid endpoint: {}", root_cause(&error)))?;
+        Ok(builder.with_channel(endpoint.timeout(signal.timeout()).connect_lazy()))
+    }
+
+    fn for_http(self) -> ClientConfig {
+        let config = self.verifier.into_client();
+        match self.client {
+            Some(client) => config.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(client.for_http))),
+            None => config.with_no_client_auth(),
+        }
+    }
+}
+
+/// Trusts the same CAs as for providers, and the certificates in `file`.
+fn server_verifier(file: Option<&Path>) -> Result<ServerVerifier, config::CertificateError> {
+    ServerVerifier::with_file(config::trusted_roots(), file.map(Pem::from).as_ref())
+}
+
+impl ClientCertificate {
+    fn read(signal: Signal) -> Result<Option<Self>, String> {
+        let certificate = signal.read_file("CLIENT_CERTIFICATE", |file| {
+            config::read_certificates(&file.into()).and_then(|chain| Ok((chain, config::read_pem(file)?)))
+        })?;
+        let key = signal.read_file("CLIENT_KEY", |file| {
+            config::read_private_key(&file.into()).and_then(|key| Ok((key, config::read_pem(file)?)))
+        })?;
+        let ((chain, chain_pem), (key, key_pem)) = match (certificate, key) {
+            (Some(certificate), Some(key)) => (certificate, key),
+            (None, None) => return Ok(None),
+            (Some(_), None) => return Err("OTEL_EXPORTER_OTLP_CLIENT_KEY is not set".to_owned()),
+            (None, Some(_)) => return Err("OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE is not set".to_owned()),
+        };
+        let for_http = CertifiedKey::from_der(chain, key, &ring::default_provider())
+            .map_err(|_| format!("OTEL_EXPORTER_OTLP_CLIENT_KEY: {}", config::CertificateError::KeyMismatch))?;
+        Ok(Some(Self { for_grpc: Identity::from_pem(chain_pem, key_pem), for_http }))
+    }
+}
+
+/// An HTTP client that can be called from the SDK's threads, which have no runtime.
+#[derive(Debug)]
+struct Http {
+    client: reqwest::Client,
+    runtime: Handle,
+}
+
+impl Http {
+    fn new(signal: Signal, tls: Tls) -> Result<Self, String> {
+        let client = reqwest::Client::builder()
+            .tls_backend_preconfigured(tls.for_http())
+            .no_proxy()
+            // Follow no redirects: the headers may contain a key that is meant for this host only.
+            .redirect(reqwest::redirect::Policy::none())
+            .timeout(signal.timeout());
+        Ok(Self { client: client.build().map_err(|error| error.to_string())?, runtime: Handle::current() })
+    }
+}
+
+#[tonic::async_trait]
+impl HttpClient for Http {
+    async fn send_bytes(&self, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
+        let client = self.client.clone();
+        let response = self.runtime.spawn(async move { client.send_bytes(request).await }).await?;
+        if let Err(error) = &response {
+            // The exporter reports only "network error", so log the cause here. Log lines with OpenTelemetry's targets
+            // are rate-limited (see `log.rs`), so this line uses such a target.
+            log::warn!(error = %root_cause(&**error), "the collector does not answer");
+        }
+        response
+    }
+}
+
+/// Returns the innermost error. The outer errors are left out because they contain the URL.
+fn root_cause<'a>(error: &'a (dyn Error + 'static)) -> &'a dyn Error {
+    error.source().map_or(error, root_cause)
+}

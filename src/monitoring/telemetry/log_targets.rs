@@ -1,0 +1,185 @@
+//! The targets of log lines and spans, and the macros that set them. Use `log::warn!` in place of `tracing::warn!`.
+//!
+//! Operators name targets in their filters, so a target stays the same when its module moves. It is computed at compile
+//! time, so filters, log lines and traces all see the same one.
+
+/// Modules and their targets. The longest row that matches applies, and a submodule adds the rest of its path. A module
+/// without a row has `postrider::` and its path.
+const TARGETS: &[(&str, &str)] = &[
+    ("app::sandbox", "postrider::sandbox"),
+    ("app::services", "postrider::app::cell"),
+    ("dispatch::chain", "postrider::chain"),
+    ("dispatch::chain::managed_provider::health_tracker::permit", "postrider::chain::managed_provider::health_tracker"),
+    ("dispatch::dispatcher", "postrider::dispatcher"),
+    ("dispatch::dispatcher::settler::postpone", "postrider::dispatcher::send"),
+    ("intake::quotas", "postrider::intake::clients"),
+    ("monitoring::telemetry", "postrider::telemetry"),
+    ("monitoring::telemetry::collector", "opentelemetry_http"),
+    ("net::credentials", "postrider::provider::temporary_credentials"),
+    ("net::tls", "postrider::api::connections::tls"),
+    ("operations::alerts", "postrider::alerts"),
+    ("operations::checks", "postrider::checks"),
+    ("operations::notice", "postrider::notice"),
+    ("operations::operator", "postrider::operator"),
+    ("operations::operator::audit", "postrider::api::audit"),
+    ("operations::operator::bulk_actions", "postrider::api::bulk_actions"),
+    ("operations::operator::error", "postrider::api::errors"),
+    ("operations::operator::modes", "postrider::api::operator_service"),
+    ("operations::operator::suppressions", "postrider::api::suppressions"),
+    ("operations::operator::webhooks", "postrider::api::webhooks"),
+    ("operations::webhooks", "postrider::webhooks"),
+    ("provider::ses::sns", "postrider::provider::events::sns"),
+    ("server::api", "postrider::api"),
+    ("server::console", "postrider::console"),
+    ("server::event_receiver", "postrider::web::events"),
+    ("server::sql_intake", "postrider::sql_intake"),
+    ("server::submission", "postrider::submission"),
+    ("server::web", "postrider::web"),
+    ("store::content_store", "postrider::content_store"),
+    ("store::content_store::check", "postrider::content_store::health"),
+    ("store::database::connect", "postrider::outbox::database::connect"),
+    ("store::database::servers", "postrider::outbox::database::servers"),
+    ("store::outbox::dispatch::claim", "postrider::outbox::dispatch::claim"),
+    ("store::outbox::dispatch::overdue", "postrider::outbox::dispatch::overdue"),
+    ("store::outbox::dispatch::refused_text", "postrider::outbox::dispatch::refused_text"),
+    ("store::outbox::dispatch::unconfirmed", "postrider::outbox::dispatch::unconfirmed"),
+    ("store::outbox::retention", "postrider::outbox::retention"),
+    ("store::outbox::retention::ownership", "postrider::outbox::retention"),
+];
+
+/// The target of the calling module. With a name, it is the target of a single line that has the row `module::name`.
+macro_rules! target {
+    ($($name:literal)?) => {{
+        const TARGET: &$crate::monitoring::telemetry::log::Target =
+            &$crate::monitoring::telemetry::log::Target::of(concat!(module_path!() $(, "::", $name)?));
+        const TEXT: &str = TARGET.as_str();
+        TEXT
+    }};
+}
+
+/// Like [`tracing::error!`], with the target of the calling module.
+macro_rules! error_with_target {
+    ($($arguments:tt)+) => {
+        tracing::error!(target: $crate::monitoring::telemetry::log::target!(), $($arguments)+)
+    };
+}
+
+/// Like [`tracing::warn!`], with the target of the calling module.
+macro_rules! warn_with_target {
+    ($($arguments:tt)+) => {
+        tracing::warn!(target: $crate::monitoring::telemetry::log::target!(), $($arguments)+)
+    };
+}
+
+/// Like [`tracing::info!`], with the target of the calling module.
+macro_rules! info_with_target {
+    ($($arguments:tt)+) => {
+        tracing::info!(target: $crate::monitoring::telemetry::log::target!(), $($arguments)+)
+    };
+}
+
+/// Like [`tracing::debug!`], with the target of the calling module.
+macro_rules! debug_with_target {
+    ($($arguments:tt)+) => {
+        tracing::debug!(target: $crate::monitoring::telemetry::log::target!(), $($arguments)+)
+    };
+}
+
+/// Like [`tracing::info_span!`], with the target of the calling module.
+macro_rules! info_span_with_target {
+    ($($arguments:tt)+) => {
+        tracing::info_span!(target: $crate::monitoring::telemetry::log::target!(), $($arguments)+)
+    };
+}
+
+// The macros get their names here, because a macro that is defined as `warn` conflicts with the attribute.
+pub(crate) use debug_with_target as debug;
+pub(crate) use error_with_target as error;
+pub(crate) use info_span_with_target as info_span;
+pub(crate) use info_with_target as info;
+pub(crate) use target;
+pub(crate) use warn_with_target as warn;
+
+/// A longer target does not compile.
+const MAX_TARGET_BYTES: usize = 128;
+
+/// A target in a buffer of fixed size, since a constant cannot allocate.
+pub(crate) struct Target {
+    bytes: [u8; MAX_TARGET_BYTES],
+    length: usize,
+}
+
+impl Target {
+    /// The target of a module, which is named as by `module_path!`.
+    pub(crate) const fn of(module_path: &str) -> Self {
+        let (mut start, mut rest) = module_path.split_at("postrider::".len());
+        let path = rest;
+        let mut index = 0;
+        while index < TARGETS.len() {
+            let (module, target) = TARGETS[index];
+            if let Some(below) = strip_module(path, module)
+                && below.len() < rest.len()
+            {
+                (start, rest) = (target, below);
+            }
+            index += 1;
+        }
+        let mut target = Self { bytes: [0; MAX_TARGET_BYTES], length: 0 };
+        target.push(start);
+        target.push(rest);
+        target
+    }
+
+    pub(crate) const fn as_str(&self) -> &str {
+        match str::from_utf8(self.bytes.split_at(self.length).0) {
+            Ok(text) => text,
+            Err(_) => panic!("a target is made of whole strings"),
+        }
+    }
+
+    const fn push(&mut self, text: &str) {
+        let (_, free) = self.bytes.split_at_mut(self.length);
+        free.split_at_mut(text.len()).0.copy_from_slice(text.as_bytes());
+        self.length += text.len();
+    }
+}
+
+/// The rest of the path, if it is the module or one of its submodules.
+const fn strip_module<'a>(path: &'a str, module: &str) -> Option<&'a str> {
+    let Some((start, rest)) = path.split_at_checked(module.len()) else { return None };
+    let is_whole_name = matches!(rest.as_bytes(), [] | [b':', ..]);
+    // `==` on strings is not available in constants.
+    if is_whole_name && start.as_bytes().eq_ignore_ascii_case(module.as_bytes()) { Some(rest) } else { None }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+
+    #[test]
+    fn a_module_has_the_target_of_its_longest_row() {
+        for (module, target) in [
+            ("intake::group_commit", "postrider::intake::group_commit"),
+            ("intake::quotas", "postrider::intake::clients"),
+            ("intake::quotas_of_others", "postrider::intake::quotas_of_others"),
+            ("dispatch::chain::failover", "postrider::chain::failover"),
+            ("operations::operator::modes", "postrider::api::operator_service"),
+            ("server::event_receiver::endpoint", "postrider::web::events::endpoint"),
+            ("store::outbox::retention::ownership", "postrider::outbox::retention"),
+            ("monitoring::telemetry::collector", "opentelemetry_http"),
+        ] {
+            assert_eq!(Target::of(&format!("postrider::{module}")).as_str(), target);
+        }
+    }
+
+    /// A module that moves without its row would change its target.
+    #[test]
+    fn every_row_names_a_module() {
+        for (module, _) in TARGETS {
+            let path = Path::new("src").join(module.trim_end_matches("::postpone").replace("::", "/"));
+            assert!(path.is_dir() || path.with_extension("rs").is_file(), "{module}");
+        }
+    }
+}

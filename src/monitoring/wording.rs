@@ -1,0 +1,117 @@
+//! Formats numbers, durations and API enum values for people to read.
+
+use std::time::Duration;
+
+use time::OffsetDateTime;
+
+use crate::{email::delivery::Status, primitives::plural};
+
+/// The fields that a search covers, as told to the user when nothing is found.
+pub(crate) const SEARCHED_FIELDS: &str = "subjects, recipients' addresses and names, attachments' file names, \
+    metadata, tags, document types, keys and IDs";
+
+/// Turns an API enum value, or a comma-separated list of them, into a label: `NOT_YET_SENT` becomes "Not yet sent".
+pub(crate) fn label(values: &str) -> String {
+    let labels: Vec<String> = values.split(',').map(value_in_words).collect();
+    capitalized(&labels.join(", "))
+}
+
+fn value_in_words(value: &str) -> String {
+    match Status::parse(&value.to_ascii_uppercase()) {
+        Some(Status::SuccessSent) => "sent".to_owned(),
+        Some(Status::RequiredResend) => "waiting to retry".to_owned(),
+        Some(Status::FailedNotRetryable) => "rejected".to_owned(),
+        None if value.eq_ignore_ascii_case("IP") => "IP address".to_owned(),
+        _ => value.to_lowercase().replace("failed_", "failed: ").replace('_', " "),
+    }
+}
+
+pub(crate) fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
+}
+
+/// Formats a number with thousands separators: "1,234,567".
+pub(crate) fn number(number: u64) -> String {
+    if number < 1_000 { number.to_string() } else { format!("{},{:03}", self::number(number / 1_000), number % 1_000) }
+}
+
+/// Formats a number with fewer decimals the larger it is: `0.05`, `2.5`, `12,345`.
+pub(crate) fn decimal(value: f64) -> String {
+    if value < 10.0 {
+        let scale = if value < 1.0 { 100.0 } else { 10.0 };
+        return ((value * scale).round() / scale).to_string();
+    }
+    number(value.round() as u64)
+}
+
+/// Formats milliseconds as `85 ms` or `1.2 s`.
+pub(crate) fn milliseconds(value: f64) -> String {
+    if value.round() < 1e3 { format!("{} ms", decimal(value)) } else { format!("{} s", decimal(value / 1e3)) }
+}
+
+/// Formats a count with thousands separators and a regular noun: "1 message", "2,000 messages".
+pub(crate) fn count(count: u64, noun: &str) -> String {
+    format!("{} {noun}{}", number(count), plural::form(count, "", "s"))
+}
+
+/// Formats a duration in its largest units, such as "59 s", "1 h 2 min" or "3 days".
+pub(crate) fn duration(duration: Duration) -> String {
+    match duration.as_secs() {
+        ..10 => milliseconds(duration.as_secs_f64() * 1e3),
+        seconds @ ..60 => format!("{seconds} s"),
+        seconds @ ..3_600 => format!("{} min", seconds / 60),
+        seconds @ ..172_800 => format!("{} h {} min", seconds / 3_600, seconds / 60 % 60),
+        seconds => format!("{} days", seconds / 86_400),
+    }
+}
+
+/// Formats the time between two moments as a [`duration`] of at least one second.
+pub(crate) fn age(time: OffsetDateTime, now: OffsetDateTime) -> String {
+    duration(Duration::from_secs((now - time).whole_seconds().unsigned_abs().max(1)))
+}
+
+/// Whether the stored reason for skipping a provider only notes that the email was a trial of that same provider.
+pub(crate) fn is_own_trial(provider: &str, reason: &str) -> bool {
+    reason.starts_with(&format!("this email is a trial of {provider},"))
+}
+
+/// Returns a warning that lists the running versions of Postrider, or `None` unless there are several. `versions` has
+/// each version with its number of processes.
+///
+/// Mixed versions are not reported as a problem, because operators would then get a notice during every rolling
+/// upgrade.
+pub(crate) fn mixed_versions<'a>(versions: impl IntoIterator<Item = (&'a str, u64)>) -> Option<String> {
+    let versions: Vec<String> = versions
+        .into_iter()
+        .map(|(version, processes)| format!("{version} ({})", plural::counted(processes, "process", "processes")))
+        .collect();
+    if versions.len() < 2 {
+        return None;
+    }
+    let list = versions.join(", ");
+    Some(format!("Different versions are running: {list}. Finish the upgrade before you use what an older one lacks."))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_have_groups_of_three_digits() {
+        assert_eq!([0, 999, 1_000, 1_002_030].map(number), ["0", "999", "1,000", "1,002,030"]);
+        assert_eq!([0, 1].map(|n| count(n, "message")), ["0 messages", "1 message"]);
+    }
+
+    #[test]
+    fn durations_are_written_in_their_largest_units() {
+        let texts = [12, 1_000, 1_500, 59_900, 60_000, 3_720_000, 259_200_000].map(Duration::from_millis).map(duration);
+        assert_eq!(texts, ["12 ms", "1 s", "1.5 s", "59 s", "1 min", "1 h 2 min", "3 days"]);
+    }
+
+    #[test]
+    fn labels_are_plain_words() {
+        let labels = ["NOT_YET_SENT", "FAILED_OUTCOME_UNKNOWN", "REQUIRED_RESEND,success_sent", ""].map(label);
+        assert_eq!(labels, ["Not yet sent", "Failed: outcome unknown", "Waiting to retry, sent", ""]);
+    }
+}

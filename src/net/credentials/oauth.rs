@@ -1,0 +1,142 @@
+//! OAuth 2.0 access tokens, for Microsoft Graph and for SMTP servers that require them instead of a password.
+//!
+//! They are requested with our client id and secret (RFC 6749, section 4.4) or with a user's refresh token (section 6).
+//! The client id and secret are sent in the request body, as Microsoft and Google document.
+
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use reqwest::{
+    Url,
+    header::{ACCEPT, HeaderValue},
+};
+use secrecy::{ExposeSecret, SecretString};
+use serde_json::Value;
+use url::form_urlencoded;
+
+use super::{CredentialError, IssuedCredential, Issuer, token_server::Server};
+use crate::{
+    config::OAuth,
+    net::outbound::{ApiResponse, ClientOptions, Request, SettingsError, parse_url},
+};
+
+/// The longest wait for a response of the token server.
+const MAX_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The assumed lifetime of a token if the response has no `expires_in`.
+const DEFAULT_LIFETIME: Duration = Duration::from_secs(5 * 60);
+
+pub(crate) struct TokenServer {
+    server: Server,
+    url: Url,
+    /// The form fields that every request contains: client id, client secret and scope. `form` adds the grant.
+    client_fields: SecretString,
+    /// The latest refresh token. The server may replace it with each response (RFC 6749, section 6).
+    refresh_token: Option<Mutex<SecretString>>,
+}
+
+impl TokenServer {
+    /// The token server in the settings, if there is one. An error names a setting without its table, such as
+    /// `client_id`. Callers add the prefix `oauth`.
+    pub(crate) fn new(settings: &OAuth, options: ClientOptions<'_>) -> Result<Option<Self>, SettingsError> {
+        let OAuth { token_url, client_id, client_secret, scope, refresh_token, .. } = settings;
+        let Some(url) = token_url else { return Ok(None) };
+        let missing = |setting| SettingsError::new(setting, "is missing");
+        let client_id = client_id.as_deref().ok_or_else(|| missing("client_id"))?;
+        let client_secret = client_secret.as_ref().ok_or_else(|| missing("client_secret"))?;
+        let mut form = form_urlencoded::Serializer::new(String::new());
+        form.append_pair("client_id", client_id).append_pair("client_secret", client_secret.expose_secret());
+        if let Some(scope) = scope {
+            form.append_pair("scope", scope);
+        }
+        let options = ClientOptions { timeout: MAX_REQUEST_TIMEOUT.min(options.timeout), ..options };
+        Ok(Some(Self {
+            server: Server::new("the token server", &options)?,
+            url: parse_url(url)?,
+            client_fields: form.finish().into(),
+            refresh_token: refresh_token.clone().map(Mutex::new),
+        }))
+    }
+
+    fn form(&self) -> String {
+        let mut form = form_urlencoded::Serializer::new(self.client_fields.expose_secret().to_owned());
+        match &self.refresh_token {
+            Some(token) => form
+                .append_pair("grant_type", "refresh_token")
+                .append_pair("refresh_token", token.lock().expose_secret()),
+            None => form.append_pair("grant_type", "client_credentials"),
+        };
+        form.finish()
+    }
+
+    /// Reads a token (RFC 6749, section 5.1) or an error (section 5.2).
+    fn read(&self, response: &ApiResponse) -> Result<IssuedCredential<SecretString>, CredentialError> {
+        let json = response.json().unwrap_or_default();
+        if let Some(error) = json["error"].as_str() {
+            return Err(self.error_for_code(error, json["error_description"].as_str().unwrap_or_default()));
+        }
+        let replacement = json["refresh_token"].as_str().filter(|token| response.status == 200 && !token.is_empty());
+        if let (Some(held), Some(replacement)) = (&self.refresh_token, replacement) {
+            *held.lock() = replacement.into();
+        }
+        let is_bearer = json["token_type"].as_str().is_none_or(|kind| kind.eq_ignore_ascii_case("bearer"));
+        let is_sendable = |token: &&str| !token.is_empty() && token.bytes().all(|byte| byte.is_ascii_graphic());
+        match json["access_token"].as_str().filter(is_sendable) {
+            Some(token) if response.status == 200 && is_bearer => {
+                Ok(IssuedCredential { credential: token.into(), lifetime: lifetime(&json["expires_in"]) })
+            }
+            _ => Err(self.server.unexpected_response_error(response)),
+        }
+    }
+
+    fn error_for_code(&self, error: &str, description: &str) -> CredentialError {
+        let refused_item = match error {
+            "temporarily_unavailable" | "server_error" => {
+                return CredentialError::failing(&format!("the token server fails, {error}"));
+            }
+            "slow_down" => return CredentialError::throttled("the token server gets too many requests"),
+            "invalid_client" => "the client secret",
+            "unauthorized_client" => "the client id",
+            "invalid_scope" => "the scope",
+            "invalid_grant" if self.refresh_token.is_some() => "the refresh token",
+            _ => "the request",
+        };
+        // Microsoft's error number, which tells an expired secret from a wrong one.
+        let number = description.split(':').next().filter(|word| word.starts_with("AADSTS"));
+        match number {
+            Some(number) => self.server.refusal_error(refused_item, &format!("{error} {number}")),
+            None => self.server.refusal_error(refused_item, error),
+        }
+    }
+}
+
+impl Issuer for TokenServer {
+    type Credential = SecretString;
+
+    async fn issue(&self) -> Result<IssuedCredential<SecretString>, CredentialError> {
+        let mut request = Request::post_form(self.url.clone(), self.form());
+        request.headers.insert(ACCEPT, HeaderValue::from_static("application/json"));
+        self.read(&self.server.send(request).await?)
+    }
+}
+
+/// The lifetime in seconds, which some servers write as text.
+fn lifetime(expires_in: &Value) -> Duration {
+    let seconds = expires_in.as_u64().or_else(|| expires_in.as_str()?.parse().ok());
+    // Limit the lifetime to one day, even if the server grants more.
+    seconds.map_or(DEFAULT_LIFETIME, |seconds| Duration::from_secs(seconds.min(24 * 60 * 60)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_missing_setting_is_named_without_the_prefix_that_callers_add() {
+        let settings = OAuth { token_url: Some("http://127.0.0.1/token".to_owned()), ..OAuth::default() };
+        let timeout = Duration::from_secs(1);
+        let options = ClientOptions { connect_timeout: timeout, timeout, ca_file: None, proxy: None };
+        let error = TokenServer::new(&settings, options).err().expect("the client id is missing");
+        assert_eq!(error.to_string(), "client_id: is missing");
+    }
+}

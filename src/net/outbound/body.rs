@@ -1,0 +1,256 @@
+//! Request bodies: multipart forms (RFC 7578), and JSON with attachments.
+//!
+//! Attachments are encoded in base64 while they are sent, so a large one is never in memory twice.
+
+use std::{
+    collections::VecDeque,
+    convert::Infallible,
+    pin::Pin,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    task::{Context, Poll},
+};
+
+use bytes::Bytes;
+use http_body::{Body, Frame, SizeHint};
+use memchr::memmem;
+use reqwest::header::HeaderValue;
+use serde::Serialize;
+
+use crate::primitives::sha256;
+
+pub(crate) struct MultipartForm {
+    boundary: String,
+    pieces: Vec<Piece>,
+}
+
+impl MultipartForm {
+    /// No field may contain the boundary, which must consist of ASCII letters, digits and `-`.
+    pub(crate) fn new(boundary: String) -> Self {
+        Self { boundary, pieces: Vec::new() }
+    }
+
+    pub(crate) fn field(self, name: &str, value: &str) -> Self {
+        let headers = format!("--{}\r\nContent-Disposition: form-data; name=\"{}\"", self.boundary, escape(name));
+        self.push_part(format!("{headers}\r\n\r\n{value}\r\n").into(), None)
+    }
+
+    /// Adds a file, which is sent as it is.
+    pub(crate) fn file(self, name: &str, filename: &str, content_type: &str, content: Bytes) -> Self {
+        let disposition = format!("form-data; name=\"{}\"; filename=\"{}\"", escape(name), escape(filename));
+        let boundary = &self.boundary;
+        let headers =
+            format!("--{boundary}\r\nContent-Disposition: {disposition}\r\nContent-Type: {content_type}\r\n\r\n");
+        self.push_part(headers.into(), Some(content))
+    }
+
+    /// Ends the form. Returns the value of the Content-Type header, and the body.
+    pub(crate) fn finish(self) -> (HeaderValue, RequestBody) {
+        let content_type = HeaderValue::from_str(&format!("multipart/form-data; boundary={}", self.boundary));
+        let end = format!("--{}--\r\n", self.boundary);
+        let body = RequestBody::new(self.push_part(end.into(), None).pieces);
+        (content_type.expect("a boundary has only letters, digits and hyphens"), body)
+    }
+
+    fn push_part(mut self, headers: Bytes, content: Option<Bytes>) -> Self {
+        self.pieces.push(Piece::Plain(headers));
+        if let Some(content) = content {
+            self.pieces.extend([Piece::Plain(content), Piece::Plain(Bytes::from_static(b"\r\n"))]);
+        }
+        self
+    }
+}
+
+/// Escapes names like browsers (HTML standard, section 4.10.21.8).
+fn escape(name: &str) -> String {
+    name.replace('\r', "%0D").replace('\n', "%0A").replace('"', "%22")
+}
+
+/// How many bytes of an attachment are encoded at a time. A multiple of three, so that padding comes only at the end.
+const CHUNK_BYTES: usize = 48 * 1024;
+
+#[derive(Clone, Debug)]
+pub(crate) enum Piece {
+    /// Sent as it is.
+    Plain(Bytes),
+    /// Sent in base64 (RFC 4648, section 4).
+    Base64(Bytes),
+}
+
+impl Piece {
+    fn encoded_len(&self) -> u64 {
+        let len = match self {
+            Piece::Plain(bytes) => bytes.len(),
+            Piece::Base64(bytes) => bytes.len().div_ceil(3) * 4,
+        };
+        len as u64
+    }
+}
+
+/// The body of a request, whose length is known before it is sent.
+#[derive(Debug)]
+pub(crate) struct RequestBody {
+    pieces: VecDeque<Piece>,
+    body_started: BodyStarted,
+}
+
+/// A flag that is set when the connection first reads from the body.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct BodyStarted(Arc<AtomicBool>);
+
+/// How much of a request body the HTTP connection has read for sending.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum BodyProgress {
+    NotStarted,
+    /// Part or all of the body. How much reached the server is unknown.
+    Started,
+}
+
+impl BodyStarted {
+    pub(crate) fn progress(&self) -> BodyProgress {
+        if self.0.load(Ordering::Acquire) { BodyProgress::Started } else { BodyProgress::NotStarted }
+    }
+}
+
+impl RequestBody {
+    pub(crate) fn new(pieces: Vec<Piece>) -> Self {
+        let pieces = pieces.into_iter().filter(|piece| piece.encoded_len() > 0).collect();
+        Self { pieces, body_started: BodyStarted::default() }
+    }
+
+    /// How many bytes are still to be sent.
+    pub(crate) fn remaining(&self) -> u64 {
+        self.pieces.iter().map(Piece::encoded_len).sum()
+    }
+
+    /// The SHA-256 of the encoded body, in hexadecimal digits.
+    pub(crate) fn sha256(&self) -> String {
+        let mut copy = Self { pieces: self.pieces.clone(), body_started: BodyStarted::default() };
+        let mut hash = sha256::Hasher::default();
+        while let Some(chunk) = copy.next_chunk() {
+            hash.update(&chunk);
+        }
+        hex::encode(hash.finish())
+    }
+
+    /// Returns a flag that still shows the progress after the HTTP client has taken ownership of the body.
+    pub(crate) fn body_started(&self) -> BodyStarted {
+        self.body_started.clone()
+    }
+
+    fn next_chunk(&mut self) -> Option<Bytes> {
+        match self.pieces.pop_front()? {
+            Piece::Plain(bytes) => Some(bytes),
+            Piece::Base64(mut bytes) => {
+                let chunk = bytes.split_to(bytes.len().min(CHUNK_BYTES));
+                if !bytes.is_empty() {
+                    self.pieces.push_front(Piece::Base64(bytes));
+                }
+                Some(base64_simd::STANDARD.encode_to_string(chunk).into())
+            }
+        }
+    }
+}
+
+/// Attachments inside JSON, which are encoded in base64 only while they are sent.
+#[derive(Debug)]
+pub(crate) struct JsonAttachments {
+    /// The prefix of the placeholders that stand for attachments in the JSON. It is random, so that no text of a
+    /// message can contain it.
+    prefix: String,
+    attachments: Vec<Bytes>,
+}
+
+impl JsonAttachments {
+    pub(crate) fn new() -> Self {
+        Self { prefix: format!("content-{:032x}-", rand::random::<u128>()), attachments: Vec::new() }
+    }
+
+    /// Stores the content of an attachment and returns its placeholder for the JSON.
+    pub(crate) fn placeholder_for(&mut self, content: &Bytes) -> String {
+        self.attachments.push(content.clone());
+        // The index always has eight digits, so that no placeholder is a prefix of another.
+        format!("{}{:08}", self.prefix, self.attachments.len() - 1)
+    }
+
+    /// Replaces the placeholders in the JSON by the contents.
+    pub(crate) fn into_body(self, json: &impl Serialize) -> serde_json::Result<RequestBody> {
+        let mut json = Bytes::from(serde_json::to_vec(json)?);
+        let mut pieces = Vec::new();
+        while let Some(start) = memmem::find(&json, self.prefix.as_bytes()) {
+            pieces.push(Piece::Plain(json.split_to(start)));
+            // A placeholder is the prefix followed by an index of eight digits.
+            let text = json.split_to(self.prefix.len() + 8);
+            let digits = std::str::from_utf8(&text[self.prefix.len()..]).unwrap_or_default();
+            if let Ok(index) = digits.parse::<usize>()
+                && let Some(content) = self.attachments.get(index)
+            {
+                pieces.push(Piece::Base64(content.clone()));
+            }
+        }
+        pieces.push(Piece::Plain(json));
+        Ok(RequestBody::new(pieces))
+    }
+}
+
+impl Body for RequestBody {
+    type Data = Bytes;
+    type Error = Infallible;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        _context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
+        self.body_started.0.store(true, Ordering::Release);
+        Poll::Ready(self.next_chunk().map(|chunk| Ok(Frame::data(chunk))))
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.pieces.is_empty()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        SizeHint::with_exact(self.remaining())
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use base64::{Engine, prelude::BASE64_STANDARD};
+
+    use super::*;
+
+    #[test]
+    fn attachments_of_any_length_are_sent_in_base64() {
+        for len in [0, 1, 2, 3, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 3 * CHUNK_BYTES + 2] {
+            let content: Vec<u8> = (0..len).map(|index| (index % 251) as u8).collect();
+            let quote = || Piece::Plain(Bytes::from_static(b"\""));
+            let mut payload = RequestBody::new(vec![quote(), Piece::Base64(content.clone().into()), quote()]);
+            let announced = payload.remaining();
+            let mut sent = Vec::new();
+            while let Some(chunk) = payload.next_chunk() {
+                sent.extend_from_slice(&chunk);
+                assert_eq!(payload.remaining(), announced - sent.len() as u64, "while {len} bytes go out");
+            }
+            assert_eq!(String::from_utf8(sent).unwrap(), format!("\"{}\"", BASE64_STANDARD.encode(&content)));
+        }
+    }
+
+    #[test]
+    fn placeholders_are_replaced_by_contents() {
+        let (mut contents, mut sent) = (JsonAttachments::new(), Vec::new());
+        let texts: Vec<String> =
+            (0..12).map(|n| contents.placeholder_for(&Bytes::from(vec![n; usize::from(n)]))).collect();
+        let json = serde_json::json!({"a": texts[1], "b": [texts[11], texts[0]], "c": "content-0"});
+        let mut payload = contents.into_body(&json).unwrap();
+        while let Some(chunk) = payload.next_chunk() {
+            sent.extend_from_slice(&chunk);
+        }
+        let sent: serde_json::Value = serde_json::from_slice(&sent).unwrap();
+        let eleven = BASE64_STANDARD.encode([11; 11]);
+        assert_eq!(sent, serde_json::json!({"a": "AQ==", "b": [eleven, ""], "c": "content-0"}));
+    }
+}

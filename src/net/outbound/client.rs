@@ -1,0 +1,276 @@
+//! The HTTP client for one provider account. Also maps a request that got no response to the outcome of the attempt.
+//!
+//! The client follows no redirects and never retries. A message counts as not sent only if the connection has read no
+//! byte of the request body.
+
+use std::{error::Error, io, time::Duration};
+
+use hyper_util::client::legacy::connect::{HttpConnector, proxy::Tunnel};
+use reqwest::{
+    Body,
+    header::{ACCEPT_ENCODING, HeaderMap, HeaderValue},
+    redirect, retry,
+};
+use tokio::time::{Instant, timeout_at};
+
+use super::{
+    ApiResponse, Request, SettingsError,
+    body::BodyProgress,
+    proxy::{Proxy, ProxyFailure},
+    tls,
+};
+use crate::{
+    config::{self, ApiProvider, Pem},
+    email::{
+        delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
+        message::RecipientIndex,
+    },
+    monitoring::telemetry,
+};
+
+/// How long an idle connection is kept. Common servers close an idle connection after 5 seconds or more. We close it
+/// first, so that a request seldom goes out on a connection that the server is just closing.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(4);
+
+#[derive(Clone, Copy)]
+pub(crate) struct ClientOptions<'a> {
+    pub(crate) connect_timeout: Duration,
+    /// The longest wait for the complete response.
+    pub(crate) timeout: Duration,
+    /// Certificates that are trusted in addition to the public ones.
+    pub(crate) ca_file: Option<&'a Pem>,
+    pub(crate) proxy: Option<&'a config::Proxy>,
+}
+
+impl<'a> From<&'a ApiProvider> for ClientOptions<'a> {
+    fn from(settings: &'a ApiProvider) -> Self {
+        let ApiProvider { connect_timeout, timeout, ca_file, proxy, .. } = settings;
+        Self { connect_timeout: *connect_timeout, timeout: *timeout, ca_file: ca_file.as_ref(), proxy: Some(proxy) }
+    }
+}
+
+/// A client whose connections belong to one account.
+pub(crate) struct Client {
+    http: reqwest::Client,
+    /// The configured timeout for a complete response.
+    pub(crate) timeout: Duration,
+    pub(crate) connect_timeout: Duration,
+    pub(crate) has_proxy: bool,
+}
+
+impl Client {
+    /// Reads the trusted certificates; opens no connection.
+    pub(crate) fn new(options: &ClientOptions<'_>) -> Result<Self, SettingsError> {
+        Self::build(http_client_builder(options.ca_file)?, options)
+    }
+
+    /// A client that opens a connection for each request.
+    pub(crate) fn without_pool(options: &ClientOptions<'_>) -> Result<Self, SettingsError> {
+        Self::build(http_client_builder(options.ca_file)?.pool_max_idle_per_host(0), options)
+    }
+
+    fn build(mut builder: reqwest::ClientBuilder, options: &ClientOptions<'_>) -> Result<Self, SettingsError> {
+        let proxy = options.proxy.map(Proxy::new).transpose()?.flatten();
+        let has_proxy = proxy.is_some();
+        if let Some(proxy) = proxy {
+            builder = builder.proxy(proxy.for_https()?);
+        }
+        builder
+            .connect_timeout(options.connect_timeout)
+            .build()
+            .map(|http| Self { http, timeout: options.timeout, connect_timeout: options.connect_timeout, has_proxy })
+            .map_err(|error| SettingsError::new("HTTP client cannot be created", error))
+    }
+
+    /// Sends a request and reads the response, giving up at `deadline`. An incomplete body is not an error.
+    pub(crate) async fn exchange(&self, request: Request, deadline: Instant) -> Result<ApiResponse, RequestFailure> {
+        let Request { method, url, headers, body, .. } = request;
+        let sent = self.http.request(method, url).headers(headers).body(Body::wrap(body)).send();
+        match timeout_at(deadline, sent).await {
+            Ok(Ok(response)) => {
+                telemetry::record_provider_reply("http.response", response.status().as_u16());
+                Ok(ApiResponse::read(response, deadline).await)
+            }
+            Ok(Err(error)) => Err(RequestFailure::from_reqwest(&error)),
+            Err(_) => Err(RequestFailure::Timeout),
+        }
+    }
+}
+
+/// Returns a builder with the options that the HTTP clients for providers and for webhooks share.
+///
+/// Ignores proxies in the environment: only the settings say where requests go.
+pub(crate) fn http_client_builder(ca_file: Option<&Pem>) -> Result<reqwest::ClientBuilder, SettingsError> {
+    let mut tls = tls::client_config(ca_file)?;
+    tls.alpn_protocols = vec![b"http/1.1".to_vec()];
+    let builder = reqwest::Client::builder()
+        .tls_backend_preconfigured(tls)
+        .http1_only()
+        .no_proxy()
+        .redirect(redirect::Policy::none())
+        .retry(retry::never())
+        // Ask for uncompressed responses. Without this header the server may use any encoding (RFC 9110, section
+        // 12.5.3). We could then fail to read a refusal in the body, and take it for an acceptance.
+        .default_headers(HeaderMap::from_iter([(ACCEPT_ENCODING, HeaderValue::from_static("identity"))]))
+        .pool_idle_timeout(IDLE_TIMEOUT)
+        .tcp_nodelay(true)
+        .user_agent(concat!("postrider/", env!("CARGO_PKG_VERSION")));
+    Ok(builder)
+}
+
+/// Why a request got no response.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum RequestFailure {
+    /// The connection failed or broke.
+    Broken {
+        /// The short error code for the verdict, such as `dns` or `tls`.
+        code: &'static str,
+        detail: String,
+        cause: Option<HealthCause>,
+    },
+    /// The server could not prove that it is the provider.
+    BadCertificate { detail: String, cause: HealthCause },
+    /// The proxy opened no tunnel.
+    Proxy(ProxyFailure),
+    /// The timeout in the settings has expired.
+    Timeout,
+    /// The dispatcher's deadline passed before the configured timeout expired.
+    Deadline,
+}
+
+impl RequestFailure {
+    pub(crate) fn from_reqwest(error: &reqwest::Error) -> Self {
+        if let Some(error) = error_chain(error).find_map(<dyn Error>::downcast_ref) {
+            return Self::Proxy(proxy_failure(error));
+        }
+        if let Some(failure) = error_chain(error).find_map(bad_certificate) {
+            return failure;
+        }
+
+        let (code, cause) = if error.is_dns() {
+            ("dns", Some(HealthCause::new("host name not found")))
+        } else if !error.is_connect() {
+            ("connection_lost", Some(HealthCause::new("connection lost")))
+        } else if error.is_timeout() {
+            ("connect_timeout", Some(HealthCause::new("no connection in time")))
+        } else if error_chain(error).any(|cause| cause.is::<rustls::Error>()) {
+            ("tls", Some(HealthCause::new("TLS handshake failed")))
+        } else {
+            ("connect", error_chain(error).filter_map(io_cause).last())
+        };
+        // The outer errors contain the URL; the innermost has the reason.
+        let detail = error_chain(error).last().map(ToString::to_string).unwrap_or_default();
+        Self::Broken { code, detail, cause }
+    }
+
+    /// Returns the signal and the `HealthCause` (a short reason that is safe to log), for a failed request that carried
+    /// no message.
+    pub(crate) fn signal(self) -> (ProviderSignal, Option<HealthCause>) {
+        let outcome = self.outcome(&[], BodyProgress::NotStarted);
+        (outcome.signal, outcome.cause)
+    }
+
+    /// Converts the failure to the outcome of an attempt. The message counts as not sent if the connection read no byte
+    /// of the body. Otherwise the outcome is unknown, since we cannot tell how much was sent.
+    pub(crate) fn outcome(self, recipients: &[RecipientIndex], progress: BodyProgress) -> Outcome {
+        let failing = ProviderSignal::Failing { retry_after: None };
+        let timed_out =
+            ("timeout", "no answer in time".to_owned(), failing, Some(HealthCause::new("no answer in time")));
+        let (code, detail, signal, cause) = match self {
+            Self::BadCertificate { detail, cause } => {
+                let verdict = Verdict::new(OutcomeClass::Misconfigured, OutcomeScope::Provider, "certificate", &detail);
+                return Outcome::uniform(recipients, &verdict, ProviderSignal::Misconfigured).with_cause(cause);
+            }
+            Self::Proxy(failure) => {
+                return Outcome::uniform(recipients, &failure.verdict(), failure.signal()).with_cause(failure.cause());
+            }
+            Self::Broken { code, detail, cause } => (code, detail, failing, cause),
+            Self::Timeout => timed_out,
+            Self::Deadline if progress == BodyProgress::Started => timed_out,
+            Self::Deadline => ("deadline", "the deadline has passed".to_owned(), ProviderSignal::Neutral, None),
+        };
+        let (class, scope) = match progress {
+            BodyProgress::NotStarted => (OutcomeClass::Unavailable, OutcomeScope::Provider),
+            BodyProgress::Started => (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection),
+        };
+        Outcome::uniform(recipients, &Verdict::new(class, scope, code, &detail), signal).with_cause(cause)
+    }
+}
+
+/// An error and its causes, the innermost last. Includes errors inside an I/O error, which `source` skips.
+fn error_chain<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+    std::iter::successors(Some(error), |&error| {
+        let wrapped = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
+        wrapped.map(|wrapped| wrapped as &(dyn Error + 'static)).or_else(|| error.source())
+    })
+}
+
+fn bad_certificate(error: &(dyn Error + 'static)) -> Option<RequestFailure> {
+    let error = error.downcast_ref::<rustls::Error>()?;
+    Some(RequestFailure::BadCertificate { detail: tls::describe(error), cause: tls::cause_of(error)? })
+}
+
+/// The error type of reqwest's proxy tunnels, which cannot be imported by name.
+type TunnelError = <Tunnel<HttpConnector> as tower::Service<http::Uri>>::Error;
+
+fn proxy_failure(error: &TunnelError) -> ProxyFailure {
+    let reason = error_chain(error).last().map(ToString::to_string).unwrap_or_default();
+    match error {
+        TunnelError::ProxyAuthRequired => ProxyFailure::CredentialsRefused,
+        TunnelError::TunnelUnsuccessful => ProxyFailure::Refused(None),
+        _ if error_chain(error).any(|cause| bad_certificate(cause).is_some()) => ProxyFailure::Untrusted(reason),
+        _ => ProxyFailure::Unreachable(reason),
+    }
+}
+
+/// The standard library's text for an I/O error, such as "connection refused".
+fn io_cause(error: &(dyn Error + 'static)) -> Option<HealthCause> {
+    let kind = error.downcast_ref::<io::Error>()?.kind();
+    HealthCause::from_code(&kind.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_outcome_is_unknown_once_the_body_has_started() {
+        use BodyProgress::{NotStarted, Started};
+        let broken = RequestFailure::Broken { code: "connection_lost", detail: "reset".to_owned(), cause: None };
+        let expired = HealthCause::CERTIFICATE_EXPIRED;
+        let untrusted = RequestFailure::BadCertificate { detail: "expired".to_owned(), cause: expired };
+        let failing = ProviderSignal::Failing { retry_after: None };
+        let not_sent = (OutcomeClass::Unavailable, OutcomeScope::Provider);
+        let unknown = (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection);
+        let misconfigured = (OutcomeClass::Misconfigured, OutcomeScope::Provider);
+        let table = [
+            (broken.clone(), NotStarted, not_sent, "connection_lost", failing),
+            (broken, Started, unknown, "connection_lost", failing),
+            (RequestFailure::Timeout, NotStarted, not_sent, "timeout", failing),
+            (RequestFailure::Timeout, Started, unknown, "timeout", failing),
+            (RequestFailure::Deadline, NotStarted, not_sent, "deadline", ProviderSignal::Neutral),
+            (RequestFailure::Deadline, Started, unknown, "timeout", failing),
+            (untrusted, NotStarted, misconfigured, "certificate", ProviderSignal::Misconfigured),
+        ];
+        for (failure, progress, expected, code, signal) in table {
+            let outcome = failure.clone().outcome(&[RecipientIndex(0), RecipientIndex(3)], progress);
+            assert_eq!(outcome.verdicts.len(), 2);
+            for (_, verdict) in &outcome.verdicts {
+                let actual = ((verdict.class, verdict.scope), verdict.code.as_str());
+                assert_eq!(actual, (expected, code), "{failure:?}, progress: {progress:?}");
+            }
+            assert_eq!(outcome.signal, signal, "{failure:?}, progress: {progress:?}");
+        }
+    }
+
+    #[test]
+    fn a_bad_certificate_is_found_behind_an_io_error() {
+        let tls = rustls::Error::InvalidCertificate(rustls::CertificateError::Expired);
+        let nested = io::Error::other(io::Error::new(io::ErrorKind::InvalidData, tls));
+        let found = error_chain(&nested).find_map(bad_certificate).map(|failure| failure.signal());
+        assert_eq!(found, Some((ProviderSignal::Misconfigured, Some(HealthCause::CERTIFICATE_EXPIRED))));
+
+        let other = io::Error::new(io::ErrorKind::InvalidData, rustls::Error::HandshakeNotComplete);
+        assert!(!error_chain(&other).any(|error| bad_certificate(error).is_some()));
+    }
+}

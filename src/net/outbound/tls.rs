@@ -1,0 +1,102 @@
+//! TLS settings for connections to providers: trusted certificates and our client certificate.
+
+use std::{fmt::Display, time::Duration};
+
+use rustls::{CertificateError, ClientConfig, ConfigBuilder, client::WantsClientCert, pki_types::UnixTime};
+use time::{Date, OffsetDateTime};
+
+use super::SettingsError;
+use crate::{
+    config::{self, Pem},
+    email::delivery::HealthCause,
+};
+
+/// Builds a TLS configuration that trusts the public CAs, the CAs installed on this machine, and the CAs in `ca_file`.
+pub(crate) fn client_config(ca_file: Option<&Pem>) -> Result<ClientConfig, SettingsError> {
+    Ok(builder_with_roots(ca_file)?.with_no_client_auth())
+}
+
+/// Like [`client_config`], with a client certificate (mutual TLS).
+pub(crate) fn client_config_with_identity(
+    ca_file: Option<&Pem>,
+    certificate_file: &Pem,
+    key_file: &Pem,
+) -> Result<ClientConfig, SettingsError> {
+    let chain = config::read_certificates(certificate_file);
+    let chain = chain.map_err(|reason| bad_pem("certificate_file", certificate_file, &reason))?;
+    let key = config::read_private_key(key_file).map_err(|reason| bad_pem("key_file", key_file, &reason))?;
+    let config = builder_with_roots(ca_file)?.with_client_auth_cert(chain, key);
+    config.map_err(|reason| SettingsError::new("certificate_file and key_file", reason))
+}
+
+/// The error for certificates or a key that cannot be used. They come from a file (such as `ca_file`) or from a setting
+/// that holds the PEM text itself. Pass the name of the file setting as `setting`; the error names the one that was
+/// used.
+pub(crate) fn bad_pem(setting: &str, source: &Pem, reason: &dyn Display) -> SettingsError {
+    match source {
+        Pem::File(file) => SettingsError::new(setting, format_args!("{}: {reason}", file.display())),
+        Pem::Text(_) => SettingsError::new(source.setting(setting), reason),
+    }
+}
+
+/// Why the certificate of a server was refused; `None` for other errors.
+pub(crate) fn cause_of(error: &rustls::Error) -> Option<HealthCause> {
+    let rustls::Error::InvalidCertificate(refusal) = error else { return None };
+    Some(match refusal {
+        CertificateError::Expired | CertificateError::ExpiredContext { .. } => HealthCause::CERTIFICATE_EXPIRED,
+        CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
+            HealthCause::CERTIFICATE_NOT_YET_VALID
+        }
+        // A bad signature means that the issuer has the name of a trusted CA, but another key.
+        CertificateError::UnknownIssuer | CertificateError::BadSignature => HealthCause::CERTIFICATE_ISSUER_UNKNOWN,
+        CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
+            HealthCause::CERTIFICATE_FOR_ANOTHER_NAME
+        }
+        CertificateError::Revoked => HealthCause::CERTIFICATE_REVOKED,
+        _ if config::is_ca_certificate(error) => HealthCause::CA_CERTIFICATE,
+        _ => HealthCause::CERTIFICATE_INVALID,
+    })
+}
+
+/// Describes a TLS error, and adds a date or advice where the rustls message is not helpful.
+pub(crate) fn describe(error: &rustls::Error) -> String {
+    match error {
+        rustls::Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }) => {
+            format!("invalid peer certificate: certificate expired on {}", day(not_after))
+        }
+        rustls::Error::InvalidCertificate(CertificateError::NotValidYetContext { not_before, .. }) => {
+            format!("invalid peer certificate: certificate not valid yet, it begins on {}", day(not_before))
+        }
+        _ => config::explain_certificate(error, "ca_file").unwrap_or_else(|| error.to_string()),
+    }
+}
+
+/// rustls prints times as seconds since 1970, so errors get the date instead.
+fn day(time: &UnixTime) -> Date {
+    (OffsetDateTime::UNIX_EPOCH + Duration::from_secs(time.as_secs())).date()
+}
+
+fn builder_with_roots(ca_file: Option<&Pem>) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, SettingsError> {
+    let verifier = config::ServerVerifier::with_file(config::trusted_roots(), ca_file);
+    Ok(verifier.map_err(|reason| bad_pem("ca_file", ca_file.unwrap_or(&Pem::default()), &reason))?.into_client())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_expired_certificate_is_described_with_its_last_day() {
+        let not_after = UnixTime::since_unix_epoch(Duration::from_secs(1_796_126_400));
+        let error = rustls::Error::InvalidCertificate(CertificateError::ExpiredContext { time: not_after, not_after });
+        assert_eq!(describe(&error), "invalid peer certificate: certificate expired on 2026-12-01");
+    }
+
+    #[test]
+    fn only_certificate_errors_have_a_cause() {
+        let cause = |error: CertificateError| cause_of(&rustls::Error::InvalidCertificate(error));
+        assert_eq!(cause(CertificateError::Revoked), Some(HealthCause::CERTIFICATE_REVOKED));
+        assert_eq!(cause(CertificateError::BadEncoding), Some(HealthCause::CERTIFICATE_INVALID));
+        assert_eq!(cause_of(&rustls::Error::HandshakeNotComplete), None);
+    }
+}

@@ -1,0 +1,16 @@
+//! Decides when operators get a notice about a problem. [`notice`](crate::operations::notice) sends it.
+//!
+//! `ledger.rs` records which problems were seen and reported, and decides which notices are due. `tracker.rs` sends
+//! them. One process does this for the problems of the whole cluster (`job.rs`). That needs the database, so each
+//! process reports a database outage by itself (`outage.rs`).
+
+mod job;
+mod ledger;
+mod outage;
+#[cfg(test)]
+mod tests;
+mod timing;
+mod tracker;
+
+pub use job::AlertJob;
+pub(crate) use outage::OutageAlerts;

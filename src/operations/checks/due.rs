@@ -1,0 +1,203 @@
+//! Decides when the next check and the next regular test email of a provider are due.
+
+use std::time::Duration;
+
+use time::OffsetDateTime;
+
+use super::steps::TEST_TIMEOUT;
+use crate::{config, provider::health::Demotion, store::ProviderRecord};
+
+/// After a failure, the interval to the next check or test email is divided by this.
+pub(super) const RETRY_DIVISOR: u32 = 5;
+
+/// A process claims a check before it runs it, so that other processes do not run it too. If no result is saved within
+/// this time, that process must have stopped, and the check is due again.
+const CLAIM_DURATION: Duration = TEST_TIMEOUT.saturating_add(Duration::from_secs(10));
+
+/// Whether this process should check now. If this process's last check failed, `local_failure_age` is the time since
+/// that check began.
+///
+/// A provider may fail for only one process, for example one with an old key or in another network. A check by another
+/// process would then pass, and hide the failure. So the process that saw the failure should retry first. To let it go
+/// first, the other processes double their interval while the last stored check is a failure.
+pub(super) fn should_check(
+    interval: Duration,
+    local_failure_age: Option<Duration>,
+    provider: &config::Provider,
+    record: &ProviderRecord,
+    now: OffsetDateTime,
+) -> bool {
+    let last_check_failed = !record.failed_step.is_empty();
+    match local_failure_age {
+        Some(age) if !last_check_failed => age >= interval,
+        None if last_check_failed => is_check_due(interval.saturating_mul(2), provider, record, now),
+        _ => is_check_due(interval, provider, record, now),
+    }
+}
+
+pub(super) fn is_email_due(interval: Duration, record: &ProviderRecord, now: OffsetDateTime) -> bool {
+    let delay = if record.evidence.failed_test_email.is_some() { interval / RETRY_DIVISOR } else { interval };
+    !happened_within(record.email_claimed_at, delay, now)
+}
+
+/// Whether a provider that is demoted for all emails needs a test email as its trial.
+pub(super) fn is_trial_due(demotions: &[Demotion], record: &ProviderRecord, now: OffsetDateTime) -> bool {
+    let Some(demotion) = demotions.iter().find(|demotion| demotion.covers_all()) else { return false };
+    // `demotion.is_trial_due` can stay true after a test email was sent. The email counts as the trial only after the
+    // provider has had time to report on it, and a refused email never counts. So also look at when the last test email
+    // was claimed, to send at most one in each trial interval.
+    demotion.is_trial_due(now) && !happened_within(record.email_claimed_at, demotion.trial_interval, now)
+}
+
+/// Whether a process has claimed a check, and may still save its result.
+pub(super) fn is_check_running(record: &ProviderRecord, now: OffsetDateTime) -> bool {
+    has_claim_without_result(record) && happened_within(record.check_claimed_at, CLAIM_DURATION, now)
+}
+
+fn is_check_due(interval: Duration, provider: &config::Provider, record: &ProviderRecord, now: OffsetDateTime) -> bool {
+    // The evidence is the recorded results of the provider's checks, emails and test emails.
+    let evidence = &record.evidence;
+    if has_claim_without_result(record) {
+        return !is_check_running(record, now);
+    }
+    // `next_check_at` is set if our credentials lack the permission for a check. Back off until then.
+    if record.next_check_at.is_some_and(|at| at > now) {
+        return false;
+    }
+    if !evidence.has_recent_failure() {
+        return !happened_within(evidence.checked_at(), interval, now)
+            && !happened_within(evidence.accepted_at, interval, now);
+    }
+    // The operator expects that the cause is gone, and a check can confirm that.
+    if evidence.is_unchecked_since_clearing() {
+        return true;
+    }
+    // Do not retry early: some relays count even a temporary login failure toward a ban.
+    if provider.may_ban_for_failed_logins() && record.failed_step == "login" {
+        return !happened_within(evidence.checked_at(), interval, now);
+    }
+    !happened_within(evidence.checked_at(), interval / RETRY_DIVISOR, now)
+}
+
+/// Whether a process has claimed a check, and has saved no result yet.
+fn has_claim_without_result(record: &ProviderRecord) -> bool {
+    let Some(claimed_at) = record.check_claimed_at else { return false };
+    record.evidence.checked_at().is_none_or(|checked_at| checked_at < claimed_at)
+}
+
+/// Whether `time` is set and less than `period` ago.
+pub(super) fn happened_within(time: Option<OffsetDateTime>, period: Duration, now: OffsetDateTime) -> bool {
+    time.is_some_and(|at| at > now - period)
+}
+
+#[cfg(test)]
+mod tests {
+    use time::macros::datetime;
+
+    use super::*;
+    use crate::{
+        config::{HttpProvider, ProviderKind, SmtpProvider},
+        email::delivery::StepResult,
+        provider::health::{DemotionReason, DemotionScope, Evidence, Failure, FailureKind},
+    };
+
+    const INTERVAL: Duration = Duration::from_secs(300);
+
+    fn at(seconds: u64) -> OffsetDateTime {
+        datetime!(2026-12-01 12:00 UTC) + Duration::from_secs(seconds)
+    }
+
+    fn failure(second: u64) -> Failure {
+        Failure { at: at(second), cause: String::new(), reply: String::new() }
+    }
+
+    fn relay() -> config::Provider {
+        config::Provider::new(ProviderKind::Smtp(SmtpProvider::new("relay.example")))
+    }
+
+    fn passed() -> Evidence {
+        Evidence { check: Some((at(0), StepResult::Passed)), passed_at: Some(at(0)), ..Evidence::default() }
+    }
+
+    fn failed() -> Evidence {
+        Evidence { check: Some((at(0), StepResult::Failed)), failed_check: Some(failure(0)), ..Evidence::default() }
+    }
+
+    fn first_check(provider: &config::Provider, evidence: Evidence, failed_step: &str) -> Option<u64> {
+        let record = ProviderRecord { evidence, failed_step: failed_step.into(), ..ProviderRecord::default() };
+        (0..1_000).find(|second| is_check_due(INTERVAL, provider, &record, at(*second)))
+    }
+
+    #[test]
+    fn a_check_is_due_after_a_time_without_emails_and_sooner_after_a_failure() {
+        let due = |evidence, step| first_check(&relay(), evidence, step);
+        assert_eq!(due(passed(), ""), Some(300));
+        assert_eq!(due(Evidence { accepted_at: Some(at(200)), ..passed() }, ""), Some(500));
+        assert_eq!(due(failed(), "connection"), Some(60));
+        assert_eq!(due(Evidence { accepted_at: Some(at(9)), ..failed() }, "connection"), Some(309));
+        assert_eq!(due(Evidence { cleared_at: Some(at(1)), ..failed() }, "login"), Some(0));
+    }
+
+    #[test]
+    fn a_check_is_due_again_if_the_process_that_claimed_it_has_stopped() {
+        let record = ProviderRecord { evidence: passed(), check_claimed_at: Some(at(300)), ..Default::default() };
+        assert_eq!((300..1_000).find(|second| is_check_due(INTERVAL, &relay(), &record, at(*second))), Some(330));
+    }
+
+    #[test]
+    fn a_login_that_failed_at_a_relay_is_not_tried_sooner() {
+        assert_eq!(first_check(&relay(), failed(), "login"), Some(300));
+        let gateway = config::Provider::new(ProviderKind::Http(HttpProvider::new("https://gateway.example")));
+        assert_eq!(first_check(&gateway, failed(), "login"), Some(60));
+    }
+
+    #[test]
+    fn a_test_email_that_was_not_accepted_is_retried_sooner() {
+        for (failed_test_email, due) in [(None, 300), (Some((FailureKind::Setup, failure(0))), 60)] {
+            let evidence = Evidence { failed_test_email, ..Evidence::default() };
+            let record = ProviderRecord { evidence, email_claimed_at: Some(at(0)), ..ProviderRecord::default() };
+            assert_eq!((0..1_000).find(|second| is_email_due(INTERVAL, &record, at(*second))), Some(due));
+        }
+    }
+
+    #[test]
+    fn a_test_email_is_the_trial_of_a_demotion_for_all_emails() {
+        let all = Demotion::new(DemotionScope::default(), DemotionReason::Silent, at(0), INTERVAL);
+        let scope = DemotionScope { recipient_domain: Some("a.example".to_owned()), sender_domain: None };
+        let one_domain = Demotion { scope, ..all.clone() };
+        for (demotion, last_email, due) in
+            [(&all, None, Some(300)), (&all, Some(310), Some(610)), (&one_domain, None, None)]
+        {
+            let record = ProviderRecord { email_claimed_at: last_email.map(at), ..ProviderRecord::default() };
+            let is_due = |second: &u64| is_trial_due(std::slice::from_ref(demotion), &record, at(*second));
+            assert_eq!((0..1_000).find(is_due), due);
+        }
+    }
+
+    #[test]
+    fn a_denied_check_is_not_due_before_its_backoff_ends() {
+        // The provider denied the check because our credentials lack the permission for it.
+        let evidence = Evidence { check: Some((at(0), StepResult::Inconclusive)), ..Evidence::default() };
+        let record = ProviderRecord { evidence, next_check_at: Some(at(900)), ..ProviderRecord::default() };
+        assert_eq!((0..1_000).find(|second| is_check_due(INTERVAL, &relay(), &record, at(*second))), Some(900));
+    }
+
+    #[test]
+    fn the_process_that_has_seen_a_failure_checks_before_the_others() {
+        // The last check by any process ran at second 0. The columns are:
+        // - how many seconds earlier this process's own check failed (`None`: it did not fail);
+        // - the step at which the last check failed (empty: it passed);
+        // - the second at which this process checks again.
+        for (local_failure_age, step, due) in
+            [(None, "", 300), (Some(0), "TLS", 60), (None, "TLS", 120), (Some(9), "", 291)]
+        {
+            let evidence = if step.is_empty() { passed() } else { failed() };
+            let record = ProviderRecord { evidence, failed_step: step.to_owned(), ..ProviderRecord::default() };
+            let is_turn = |second: &u64| {
+                let age = local_failure_age.map(|before: u64| Duration::from_secs(before + second));
+                should_check(INTERVAL, age, &relay(), &record, at(*second))
+            };
+            assert_eq!((0..1_000).find(is_turn), Some(due), "{local_failure_age:?} {step}");
+        }
+    }
+}

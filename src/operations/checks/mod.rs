@@ -1,0 +1,178 @@
+//! Finds out whether providers work before they are needed. It uses checks, which send no email, and test emails. A
+//! *test* is a check, optionally followed by a test email. In a *full test*, that email has every field.
+//!
+//! `steps.rs` talks to the provider, and [`Checker`] records the results. `due.rs` and `refused_logins.rs` decide what
+//! is due, `schedule.rs` starts it, and `report.rs` logs and exports the results. [`crate::provider::health::Evidence`]
+//! has the rules for what counts as working.
+
+mod direct_send;
+mod due;
+mod full_email;
+mod notices;
+mod refused_logins;
+mod report;
+mod requests;
+mod schedule;
+mod sender_domains;
+mod steps;
+
+use std::sync::Arc;
+
+use tokio::time::Instant;
+
+use crate::{
+    config::{Reloadable, Settings},
+    dispatch::chain::ManagedProviders,
+    email::{
+        delivery::{Check, CheckStep, StepResult, TestEmail, TestEmailKind},
+        message::MessageId,
+    },
+    monitoring::telemetry::log,
+    provider::{LoginGate, Provider, health::registry::ProviderRegistry},
+    store::{Store, StoreError, TestEmailAnswer},
+};
+pub(crate) use direct_send::DirectSender;
+pub use notices::notice_message;
+pub(crate) use notices::{NOTICE_STEP, send_notice};
+pub(crate) use requests::ANSWER_TIMEOUT;
+pub(crate) use requests::ask_another_process;
+use steps::TestEmailResult;
+pub(crate) use steps::{test_message, test_unrecorded};
+
+/// Checks the providers that this process sends through, and records the results. Cheap to clone.
+#[derive(Clone)]
+pub struct Checker {
+    settings: Reloadable<Settings>,
+    providers: ManagedProviders,
+    registry: ProviderRegistry,
+    store: Store,
+}
+
+impl Checker {
+    /// Creates a checker. It does nothing until a test is requested or it is [run](Self::run).
+    pub fn new(
+        settings: Reloadable<Settings>,
+        providers: ManagedProviders,
+        registry: ProviderRegistry,
+        store: Store,
+    ) -> Self {
+        Self { settings, providers, registry, store }
+    }
+
+    /// Checks a provider immediately, and sends a test email if `email` is set. Returns `None` if this process does not
+    /// have the provider.
+    pub(crate) async fn test(&self, provider: &str, email: Option<&TestEmail>) -> Option<Vec<CheckStep>> {
+        let adapter = self.providers.adapters().into_iter().find(|adapter| adapter.name().as_str() == provider)?;
+        let deadline = Instant::now() + steps::TEST_TIMEOUT;
+        let mut steps = self.check(&adapter, false).await.steps;
+        let Some(email) = email else { return Some(steps) };
+        if let Some(step) = steps::no_time_for_email_step(deadline) {
+            steps.push(step);
+        } else {
+            let result = self.send_test_email(&*adapter, email, deadline).await;
+            steps.extend(result.unwrap_or_else(|error| vec![steps::database_unavailable_step(&error)]));
+        }
+        if let TestEmailKind::Full(_) = email.kind
+            && let Some(step) = steps.iter_mut().find(|step| step.name == steps::EMAIL_STEP)
+        {
+            CheckStep::FULL_EMAIL.clone_into(&mut step.name);
+            if step.result == StepResult::Passed {
+                steps.extend(full_email::remaining_steps(adapter.capabilities()));
+            }
+        }
+        Some(steps)
+    }
+
+    /// Runs a check and records its result. `is_first` says that this process has not checked this adapter before.
+    async fn check(&self, adapter: &Arc<dyn Provider>, is_first: bool) -> Check {
+        let began_at = self.store.database.clock().now();
+        // If a first check passes, `save_check` records that as proof that this process's settings are right. A check
+        // that retries a refused login proves the same if it passes, so it is saved as a first check too.
+        let is_first = is_first || has_stopped_logins(&**adapter);
+        let check = steps::check(&**adapter, &self.settings()).await;
+        self.providers.record_check(adapter, &check);
+        // Store the number of refused logins first. Once the result is saved, other processes may claim the next check,
+        // and they need that number to decide whether they may log in.
+        if let Err(error) = self.share_refused_logins(&**adapter).await {
+            log::debug!(provider = adapter.name().as_str(), %error, "a refused login was not recorded; will retry");
+        }
+        if let Err(error) = self.store.checks.save_check(adapter.name(), &check, began_at, is_first).await {
+            log::debug!(provider = adapter.name().as_str(), %error, "a check was not recorded; it is retried");
+        }
+        check
+    }
+
+    /// Adds this adapter's refused logins to the count that all processes share. Refused logins count as one series,
+    /// until no login is refused for `max_gap_in_series`.
+    async fn share_refused_logins(&self, adapter: &dyn Provider) -> Result<(), StoreError> {
+        let Some(gate) = adapter.login_gate() else { return Ok(()) };
+        let count = gate.take_unshared();
+        if count == 0 {
+            return Ok(());
+        }
+        let account_cooldown =
+            self.settings().providers.get(adapter.name().as_str()).map(|provider| provider.account_rest);
+        let max_gap_in_series = refused_logins::max_gap_in_series(account_cooldown.unwrap_or_default());
+        let added = self.store.checks.add_refused_logins(adapter.name(), count, max_gap_in_series).await;
+        added.inspect_err(|_| gate.restore_unshared(count))
+    }
+
+    /// Sends a test email and records the result. An error means that the email was not sent.
+    async fn send_test_email(
+        &self,
+        adapter: &dyn Provider,
+        TestEmail { addresses, kind }: &TestEmail,
+        deadline: Instant,
+    ) -> Result<Vec<CheckStep>, StoreError> {
+        let (settings, checks, name) = (self.settings(), &self.store.checks, adapter.name());
+        let now = self.store.database.clock().now();
+        let message = match *kind {
+            TestEmailKind::Plain => test_message(&settings, name.as_str(), addresses, now),
+            TestEmailKind::Full(id) => full_email::message(&settings, adapter, addresses, id, now),
+        };
+        let id = message.as_ref().map_or_else(|_| MessageId::new_at(now), |message| message.id);
+        let is_suppressed = match &message {
+            Ok(message) => !self.store.suppressions.suppressed(message).await?.0.is_empty(),
+            Err(_) => false,
+        };
+        checks.add_test_email(id, name, addresses).await?;
+        let sender = DirectSender::new(adapter, &settings, Some(&self.store.outbox));
+        let TestEmailResult { answer, step } = steps::send(sender, message, *kind, is_suppressed, deadline).await;
+        let mut steps = vec![step];
+        let Some(mut answer) = answer else {
+            log::warn!(
+                provider = name.as_str(),
+                "a test email was not sent: an address is suppressed or refused, or the daily limit is reached"
+            );
+            return Ok(steps);
+        };
+        if let TestEmailAnswer::Accepted { awaited_until, .. } = &mut answer
+            && settings.providers.get(name.as_str()).is_some_and(|provider| provider.reports_deliveries())
+        {
+            let limit = settings.events.report_timeout;
+            *awaited_until = Some(self.store.database.clock().now() + limit);
+            let limit = humantime::format_duration(limit);
+            let detail = format!("the provider counts as failing unless it reports the delivery within {limit}");
+            steps.push(CheckStep::new(CheckStep::DELIVERY, StepResult::Inconclusive, detail));
+        }
+        if let Err(error) = checks.finish_test_email(id, &answer, &steps[0].detail).await {
+            log::warn!(provider = name.as_str(), %error, "the result of a test email was not recorded");
+        }
+        Ok(steps)
+    }
+
+    fn settings(&self) -> Arc<Settings> {
+        self.settings.get()
+    }
+}
+
+/// Whether the adapter has stopped logging in after refused logins, to avoid a ban. Its [`LoginGate`] is then closed.
+fn has_stopped_logins(adapter: &dyn Provider) -> bool {
+    adapter.login_gate().is_some_and(LoginGate::is_closed)
+}
+
+/// The names of the chains that include this provider.
+fn chains_with(settings: &Settings, provider: &str) -> Vec<String> {
+    let chains = settings.chains.iter().filter(|(_, chain)| chain.providers().any(|name| name == provider));
+    chains.map(|(name, _)| name.clone()).collect()
+}

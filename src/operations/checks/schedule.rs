@@ -1,0 +1,308 @@
+//! Starts checks and test emails when they are due.
+//!
+//! There is no leader. Each process regularly reads the database record of each of its providers. It claims a due check
+//! or test email by updating that record, so that no other process runs it too. Checks therefore continue when a
+//! process stops, and also work when processes have different providers or run different releases of Postrider.
+
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc, Weak,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+
+use tokio::{
+    task::JoinSet,
+    time::{Instant, sleep},
+};
+
+use super::{
+    Checker, chains_with,
+    due::{RETRY_DIVISOR, is_email_due, is_trial_due, should_check},
+    has_stopped_logins,
+    refused_logins::{is_retry_due, must_stop_logins},
+    report::CheckReporter,
+    steps::TEST_TIMEOUT,
+};
+use crate::{
+    config::{self, AccountFingerprint, Settings},
+    dispatch::chain::ProviderInUse,
+    email::delivery::{ProviderName, TestAddresses, TestEmail, TestEmailKind},
+    monitoring::telemetry::log,
+    provider::{LoginGate, Provider, health::ProviderMode},
+    store::{Notifier, ProviderRecord, StoreError},
+};
+
+/// How often the records are read, unless checks are due more often.
+const READ_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The shorter read interval. It applies while this process waits to retry a refused login. It also applies while this
+/// process gets no database notifications, so that the requests of other processes are still answered in time.
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+
+/// How often to look for refused logins, and for providers that a reload has added or changed. This needs no query.
+const TICK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// What this process has done for one adapter.
+struct AdapterProgress {
+    adapter: Weak<dyn Provider>,
+    is_account_saved: bool,
+    /// When this process last began a check.
+    checked_at: Option<Instant>,
+    /// Whether that check has failed.
+    has_failed: Arc<AtomicBool>,
+    /// The names of the provider's chains, as of the last call of `save_chains`.
+    chains: Option<Vec<String>>,
+}
+
+impl AdapterProgress {
+    fn new(adapter: &Arc<dyn Provider>) -> Self {
+        Self {
+            adapter: Arc::downgrade(adapter),
+            is_account_saved: false,
+            checked_at: None,
+            has_failed: Arc::default(),
+            chains: None,
+        }
+    }
+}
+
+struct Schedule {
+    checker: Checker,
+    progress: BTreeMap<ProviderName, AdapterProgress>,
+    /// The account that this process last saved for each provider.
+    accounts: BTreeMap<ProviderName, AccountFingerprint>,
+    tasks: JoinSet<()>,
+    reporter: CheckReporter,
+}
+
+impl Checker {
+    /// Checks providers and sends test emails when they are due, answers the requests of other processes, and reports
+    /// the results. Never returns; dropping the future aborts the running checks and test emails.
+    pub async fn run(self, notifier: Notifier) {
+        let reporter = CheckReporter::register(self.store.database.clock().clone());
+        let (progress, accounts, tasks) = Default::default();
+        let mut schedule = Schedule { checker: self, progress, accounts, tasks, reporter };
+        let mut next_read_at = Instant::now();
+        loop {
+            let settings = schedule.checker.settings();
+            let providers = schedule.checker.providers.in_use();
+            let has_refusals = providers.iter().any(has_unshared_refusals);
+            if schedule.record_adapters(&providers) || has_refusals || next_read_at <= Instant::now() {
+                if let Err(error) = schedule.start_what_is_due(&settings, &providers).await {
+                    log::debug!(%error, "the checks of providers could not be read; it is tried again");
+                }
+                let awaits_retry = providers.iter().any(|provider| has_stopped_logins(&*provider.adapter));
+                let max_interval = if notifier.is_listening() && !awaits_retry { READ_INTERVAL } else { POLL_INTERVAL };
+                next_read_at = Instant::now() + read_interval(&settings, max_interval);
+            }
+            // Do not hold the adapters while waiting, since a reload may replace them.
+            drop(providers);
+            tokio::select! {
+                () = sleep(TICK_INTERVAL) => continue,
+                Some(_) = schedule.tasks.join_next() => {}
+                () = notifier.next_test_request() => {}
+                _ = schedule.checker.settings.replaced(&settings) => {}
+            }
+            next_read_at = Instant::now();
+        }
+    }
+}
+
+impl Schedule {
+    /// Updates `progress` to match the current adapters. Returns whether any adapter was added.
+    fn record_adapters(&mut self, providers: &[ProviderInUse]) -> bool {
+        self.progress.retain(|_, progress| {
+            providers.iter().any(|provider| Weak::ptr_eq(&progress.adapter, &Arc::downgrade(&provider.adapter)))
+        });
+
+        let count_before = self.progress.len();
+        for ProviderInUse { adapter, .. } in providers {
+            self.progress.entry(adapter.name().clone()).or_insert_with(|| AdapterProgress::new(adapter));
+        }
+        self.progress.len() > count_before
+    }
+
+    async fn start_what_is_due(&mut self, settings: &Settings, providers: &[ProviderInUse]) -> Result<(), StoreError> {
+        for provider in providers {
+            self.save_account(provider).await?;
+            self.checker.share_refused_logins(&*provider.adapter).await?;
+        }
+        let names: Vec<&str> = providers.iter().map(|provider| provider.adapter.name().as_str()).collect();
+        let records = self.checker.store.checks.records(&names).await?;
+        self.reporter.update(settings, &records, &self.checker.registry);
+        for provider in providers {
+            let name = provider.adapter.name();
+            let Some(record) = records.get(name.as_str()) else { continue };
+            let mode = self.checker.registry.provider(name).unwrap_or_default().mode;
+            let chains = chains_with(settings, name.as_str());
+            self.stop_logins_if_needed(provider, record);
+            // Tell the chains whether a check, by any process, found the account to be a sandbox (a provider's
+            // restricted test account).
+            if let Some((is_sandbox, at)) = record.evidence.sandbox_finding() {
+                self.checker.providers.record_sandbox(&provider.adapter, is_sandbox, at);
+            }
+            // Do not check a provider that is in no chain: the operator expects no calls to it.
+            if !chains.is_empty() && mode != ProviderMode::Off {
+                self.check_if_due(&settings.checks, provider, record).await?;
+            }
+            let is_at_daily_limit = record.daily_usage.is_some_and(|usage| usage.is_reached());
+            if !chains.is_empty()
+                && mode == ProviderMode::On
+                && !is_at_daily_limit
+                && !has_stopped_logins(&*provider.adapter)
+            {
+                self.send_email_if_due(&settings.checks, provider, record).await?;
+            }
+            if record.has_request {
+                self.answer_requests(name).await?;
+            }
+            self.save_chains(name, chains, record).await?;
+        }
+        Ok(())
+    }
+
+    /// Saves the fingerprint of the provider's account: the hashes of the settings that identify it. Saving a different
+    /// fingerprint discards the provider's earlier results, so each adapter saves it only once. Otherwise processes
+    /// with different settings would keep discarding each other's successes.
+    async fn save_account(&mut self, provider: &ProviderInUse) -> Result<(), StoreError> {
+        let (name, store) = (provider.adapter.name(), &self.checker.store);
+        let Some(progress) = self.progress.get_mut(name).filter(|progress| !progress.is_account_saved) else {
+            return Ok(());
+        };
+        let account = AccountFingerprint::from_provider(&provider.settings);
+        let since = store.database.clock().now() - provider.since.elapsed();
+        store.checks.save_account(name, &account, self.accounts.get(name), since).await?;
+        self.accounts.insert(name.clone(), account);
+        progress.is_account_saved = true;
+        Ok(())
+    }
+
+    /// Closes this adapter's [`LoginGate`], which stops its logins, if one more refused login would be too risky. That
+    /// is the case when the logins of other processes have been refused too often.
+    fn stop_logins_if_needed(&self, provider: &ProviderInUse, record: &ProviderRecord) {
+        let Some(gate) = provider.adapter.login_gate() else { return };
+        let now = self.checker.store.database.clock().now();
+        // The last time at which our password could be assumed right: our last accepted login, or else the time when
+        // this process began to use these settings.
+        let trusted_at = now - gate.accepted_at().unwrap_or(provider.since).elapsed();
+        if must_stop_logins(provider.settings.account_rest, trusted_at, record, now) {
+            gate.close();
+        }
+    }
+
+    async fn check_if_due(
+        &mut self,
+        settings: &config::Checks,
+        provider: &ProviderInUse,
+        record: &ProviderRecord,
+    ) -> Result<(), StoreError> {
+        let adapter = &provider.adapter;
+        let Some(progress) = self.progress.get_mut(adapter.name()) else { return Ok(()) };
+        let store = &self.checker.store;
+        let now = store.database.clock().now();
+        let last_check_age = progress.checked_at.map(|at| at.elapsed());
+        let (is_first, is_due) = if has_stopped_logins(&**adapter) {
+            // Only a check reopens the login gate, so this check runs even if regular checks are off.
+            let is_due = is_retry_due(provider.settings.account_rest, last_check_age.map(|age| now - age), record, now);
+            (false, is_due && !has_unshared_refusals(provider))
+        } else if settings.interval.is_zero() {
+            return Ok(());
+        } else {
+            let local_failure_age = last_check_age.filter(|_| progress.has_failed.load(Ordering::Relaxed));
+            (
+                last_check_age.is_none(),
+                should_check(settings.interval, local_failure_age, &provider.settings, record, now),
+            )
+        };
+        if !is_first && !is_due {
+            return Ok(());
+        }
+        // The first check runs even if the claim fails: this process's settings may differ from the settings that were
+        // last checked.
+        if store.checks.claim_check(adapter.name(), record).await? || is_first {
+            progress.checked_at = Some(Instant::now());
+            let (checker, adapter, has_failed) = (self.checker.clone(), adapter.clone(), progress.has_failed.clone());
+            self.tasks.spawn(async move {
+                let check = checker.check(&adapter, is_first).await;
+                has_failed.store(check.failure().is_some(), Ordering::Relaxed);
+            });
+        }
+        Ok(())
+    }
+
+    async fn send_email_if_due(
+        &mut self,
+        settings: &config::Checks,
+        provider: &ProviderInUse,
+        record: &ProviderRecord,
+    ) -> Result<(), StoreError> {
+        let adapter = &provider.adapter;
+        let Some((from, to)) = settings.from.clone().zip(settings.to.clone()) else { return Ok(()) };
+        let store = &self.checker.store;
+        let now = store.database.clock().now();
+        let demotions = self.checker.registry.provider(adapter.name()).unwrap_or_default().demotions;
+        if (is_email_due(settings.email_interval, record, now) || is_trial_due(&demotions, record, now))
+            && store.checks.claim_test_email(adapter.name(), record).await?
+        {
+            let (checker, adapter) = (self.checker.clone(), adapter.clone());
+            self.tasks.spawn(async move {
+                let email = TestEmail { addresses: TestAddresses { from, to }, kind: TestEmailKind::Plain };
+                if let Err(error) = checker.send_test_email(&*adapter, &email, Instant::now() + TEST_TIMEOUT).await {
+                    log::warn!(provider = adapter.name().as_str(), %error, "a test email was not sent");
+                }
+            });
+        }
+        Ok(())
+    }
+
+    async fn answer_requests(&mut self, provider: &ProviderName) -> Result<(), StoreError> {
+        for (id, request) in self.checker.store.checks.claim_requests(provider).await? {
+            let (checker, provider) = (self.checker.clone(), provider.clone());
+            self.tasks.spawn(async move {
+                if let Some(steps) = checker.run_request(&provider, &request).await
+                    && let Err(error) = checker.store.checks.answer_request(id, steps).await
+                {
+                    log::debug!(provider = provider.as_str(), %error, "the result of a test was not passed on");
+                }
+            });
+        }
+        Ok(())
+    }
+
+    /// Saves the names of the provider's chains, but only when they change in this process. Otherwise processes with
+    /// different chains would keep overwriting each other.
+    async fn save_chains(
+        &mut self,
+        provider: &ProviderName,
+        chains: Vec<String>,
+        record: &ProviderRecord,
+    ) -> Result<(), StoreError> {
+        let Some(progress) = self.progress.get_mut(provider) else { return Ok(()) };
+        if progress.chains.as_ref() != Some(&chains) && record.chains != chains {
+            self.checker.store.checks.save_chains(provider, &chains).await?;
+        }
+        progress.chains = Some(chains);
+        Ok(())
+    }
+}
+
+/// Whether the provider has refused logins that other processes do not know of yet.
+fn has_unshared_refusals(provider: &ProviderInUse) -> bool {
+    provider.adapter.login_gate().is_some_and(LoginGate::has_unshared)
+}
+
+/// How often to read the records: often enough for the earliest retry of a check, a test email or a trial.
+fn read_interval(settings: &Settings, max_interval: Duration) -> Duration {
+    let config::Checks { interval, to, email_interval, .. } = &settings.checks;
+    let mut shortest = max_interval;
+    if !interval.is_zero() {
+        shortest = shortest.min(*interval / RETRY_DIVISOR);
+    }
+    if to.is_some() {
+        shortest = shortest.min(*email_interval / RETRY_DIVISOR).min(settings.events.trial_interval / RETRY_DIVISOR);
+    }
+    shortest
+}

@@ -1,0 +1,258 @@
+//! Checks one provider and sends it a test email, each within a time limit. Nothing is recorded here.
+//!
+//! The calls go directly to the adapter. So they also reach a provider that is off or unavailable, and never open its
+//! circuit.
+
+use std::{panic::AssertUnwindSafe, sync::Arc, time::Duration};
+
+use futures_util::FutureExt as _;
+use time::OffsetDateTime;
+use tokio::time::{Instant, timeout};
+
+use super::{
+    direct_send::{DirectSendError, DirectSender},
+    sender_domains::with_domain_step,
+};
+use crate::{
+    config::{self, Settings},
+    email::{
+        delivery::{
+            Check, CheckStep, HealthCause, Outcome, OutcomeClass, ProviderSignal, SenderDomains, StepResult,
+            TestAddresses, TestEmailKind,
+        },
+        message::{ClientId, Message, RecipientIndex, mime::MimeCache},
+        policy::{Draft, DraftMailbox, Policy, Violations},
+    },
+    monitoring::telemetry::log,
+    provider::{CHECK_TIMEOUT, ConversionCache, OtherRecipients, Provider, SendRequest, health::FailureKind},
+    store::{StoreError, TestEmailAnswer},
+};
+
+/// The time limit of a test: a check, a test email, or both together. It is longer than the adapters' `CHECK_TIMEOUT`,
+/// so that an adapter can report its own timeout first.
+pub(super) const TEST_TIMEOUT: Duration = CHECK_TIMEOUT.saturating_add(Duration::from_secs(5));
+
+/// The minimum time that must be left to send a test email. With less, our own deadline could make it fail.
+const MIN_TIME_FOR_EMAIL: Duration = Duration::from_secs(10);
+
+/// The client name of test emails and notices.
+const CLIENT: &str = "postrider";
+
+pub(super) const EMAIL_STEP: &str = "email";
+
+/// The result of sending a test email.
+pub(super) struct TestEmailResult {
+    /// The result to record for the provider. It is `None` if the email failed because of its addresses, its fields or
+    /// the daily limit, which says nothing about the provider.
+    pub(super) answer: Option<TestEmailAnswer>,
+    pub(super) step: CheckStep,
+}
+
+impl TestEmailResult {
+    fn failed(kind: FailureKind, cause: &str, detail: impl Into<String>) -> Self {
+        let answer = Some(TestEmailAnswer::Failed { kind, cause: cause.to_owned() });
+        Self { answer, ..Self::failed_for_address(detail) }
+    }
+
+    fn not_sent(reason: &str) -> Self {
+        Self::failed_for_address(format!("not sent: {reason}"))
+    }
+
+    fn failed_for_address(detail: impl Into<String>) -> Self {
+        Self { answer: None, step: CheckStep::new(EMAIL_STEP, StepResult::Failed, detail) }
+    }
+}
+
+/// The test email for a provider. Fails if an address is invalid, if no policy allows the sender, or if the general
+/// policy does not allow the recipient. Each violation names the field `from` or `to`.
+pub(crate) fn test_message(
+    settings: &Settings,
+    provider: &str,
+    addresses: &TestAddresses,
+    now: OffsetDateTime,
+) -> Result<Message, Violations> {
+    let draft = Draft {
+        from: Some(draft_mailbox(&addresses.from)),
+        to: vec![draft_mailbox(&addresses.to)],
+        subject: format!("Postrider test of provider {provider}"),
+        text: format!("Postrider sent this email to test the provider {provider}. No action is needed.\n"),
+        ..Draft::default()
+    };
+    internal_message(settings, draft, now)
+}
+
+pub(super) fn draft_mailbox(address: &str) -> DraftMailbox {
+    DraftMailbox { address: address.to_owned(), name: String::new() }
+}
+
+/// Builds an email that Postrider itself sends. Only the policy's rules about addresses apply to it.
+pub(super) fn internal_message(settings: &Settings, draft: Draft, now: OffsetDateTime) -> Result<Message, Violations> {
+    let (sender_domains, recipients) = (all_sender_domains(settings), settings.policy.recipients.clone());
+    let policy = Policy::new(&config::Policy { sender_domains, recipients, ..config::Policy::default() });
+    let email = policy.admit(draft).map_err(|original| {
+        let mut violations = Violations::default();
+        for violation in original.listed() {
+            let field = if violation.field.starts_with("email.from") { "from" } else { "to" };
+            violations.add(field, violation.description.clone());
+        }
+        violations
+    })?;
+    Ok(Message::new(ClientId::new(CLIENT), now, email))
+}
+
+/// The sender domains of the general policy and of all clients. If any of those lists is empty, which allows every
+/// domain, the result is empty too.
+fn all_sender_domains(settings: &Settings) -> Vec<String> {
+    let client_lists = settings.clients.values().filter_map(|client| client.policy.sender_domains.as_ref());
+    let lists: Vec<&Vec<String>> = client_lists.chain([&settings.policy.sender_domains]).collect();
+    if lists.iter().any(|list| list.is_empty()) { Vec::new() } else { lists.into_iter().flatten().cloned().collect() }
+}
+
+/// Checks a provider, and sends it the test email if there is one. `is_suppressed` says that the recipient is on the
+/// suppression list. Records nothing. `postrider check-config --connect` uses this, since it must not change the
+/// database.
+pub(crate) async fn test_unrecorded(
+    adapter: &dyn Provider,
+    settings: &Settings,
+    email: Option<Message>,
+    is_suppressed: bool,
+) -> Vec<CheckStep> {
+    let deadline = Instant::now() + TEST_TIMEOUT;
+    let mut steps = check(adapter, settings).await.steps;
+    if let Some(message) = email {
+        steps.push(match no_time_for_email_step(deadline) {
+            Some(step) => step,
+            None => {
+                let sender = DirectSender::uncounted(adapter);
+                send(sender, Ok(message), TestEmailKind::Plain, is_suppressed, deadline).await.step
+            }
+        });
+    }
+    steps
+}
+
+/// Returns a failed step if the check took so long that no time is left for the test email. After any other failed
+/// check the email is still sent, since only an email can show that the check was wrong.
+pub(super) fn no_time_for_email_step(deadline: Instant) -> Option<CheckStep> {
+    let detail =
+        format!("not sent: the check took more than {} s", TEST_TIMEOUT.saturating_sub(MIN_TIME_FOR_EMAIL).as_secs());
+    (deadline < Instant::now() + MIN_TIME_FOR_EMAIL).then(|| CheckStep::new(EMAIL_STEP, StepResult::Failed, detail))
+}
+
+pub(super) fn database_unavailable_step(error: &StoreError) -> CheckStep {
+    log::debug!(%error, "a test email was not sent");
+    CheckStep::new(EMAIL_STEP, StepResult::Failed, "not sent: the database is not available")
+}
+
+pub(super) async fn check(adapter: &dyn Provider, settings: &Settings) -> Check {
+    match timeout(TEST_TIMEOUT, AssertUnwindSafe(async { adapter.check().await }).catch_unwind()).await {
+        Ok(Ok(check)) => with_domain_step(check, settings),
+        Ok(Err(_)) => unfinished_check(StepResult::Inconclusive, "the adapter panicked".to_owned(), None),
+        Err(_) => {
+            let detail = format!("the provider did not complete the check within {} s", TEST_TIMEOUT.as_secs());
+            unfinished_check(StepResult::Failed, detail, Some(HealthCause::new("timeout")))
+        }
+    }
+}
+
+/// The result of a check that the adapter did not finish.
+fn unfinished_check(result: StepResult, detail: String, cause: Option<HealthCause>) -> Check {
+    Check {
+        steps: vec![CheckStep::new("connection", result, detail)],
+        signal: ProviderSignal::Neutral,
+        cause,
+        backoff: None,
+        domains: SenderDomains::default(),
+    }
+}
+
+pub(super) async fn send(
+    sender: DirectSender<'_>,
+    message: Result<Message, Violations>,
+    kind: TestEmailKind,
+    is_suppressed: bool,
+    deadline: Instant,
+) -> TestEmailResult {
+    let message = match message {
+        Ok(_) if is_suppressed => return TestEmailResult::not_sent("the recipient is on the suppression list"),
+        Ok(message) => message,
+        Err(violations) => return TestEmailResult::not_sent(&violations.summary()),
+    };
+    let mut recipients: Vec<RecipientIndex> =
+        (0..=u16::MAX).take(message.email.recipient_count()).map(RecipientIndex).collect();
+    // All recipients have the same address, which some servers refuse twice in an envelope. Only the last one is kept,
+    // so the email of a full test arrives through its Bcc.
+    if sender.adapter.capabilities().separate_envelope {
+        recipients = recipients.pop().into_iter().collect();
+    }
+    if let Some(missing) =
+        sender.adapter.capabilities().missing(&message.email, &recipients, OtherRecipients::NoneOrRejected)
+    {
+        return TestEmailResult::not_sent(&missing.to_string());
+    }
+    let request = SendRequest {
+        message: Arc::new(message),
+        conversion: ConversionCache::default(),
+        mime: MimeCache::default(),
+        recipients,
+        deadline,
+        traceparent: String::new(),
+    };
+    match sender.send(request).await {
+        Ok(outcome) => classify_outcome(outcome, kind),
+        Err(error @ DirectSendError::DailyLimit) => TestEmailResult::not_sent(&error.to_string()),
+        Err(error @ DirectSendError::Panicked) => {
+            TestEmailResult::failed(FailureKind::Outage, "panic", error.to_string())
+        }
+    }
+}
+
+fn classify_outcome(outcome: Outcome, email_kind: TestEmailKind) -> TestEmailResult {
+    let verdict = outcome.overall_verdict();
+    let reply = verdict.map(|verdict| format!("{} {}", verdict.code, verdict.detail)).unwrap_or_default();
+    match (verdict.map(|verdict| verdict.class), FailureKind::from_outcome(&outcome)) {
+        (Some(OutcomeClass::Accepted), _) => TestEmailResult {
+            step: CheckStep::new(EMAIL_STEP, StepResult::Passed, format!("accepted: {}", reply.trim())),
+            answer: Some(TestEmailAnswer::Accepted {
+                provider_message_id: outcome.provider_message_id,
+                awaited_until: None,
+            }),
+        },
+        (Some(OutcomeClass::RecipientRejected), None) => TestEmailResult::failed_for_address(reply.trim()),
+        // The provider may refuse just one of the many fields, and still work for other emails.
+        (Some(OutcomeClass::Declined | OutcomeClass::MessageRejected), None) if email_kind != TestEmailKind::Plain => {
+            TestEmailResult::failed_for_address(reply.trim())
+        }
+        (_, kind) => {
+            let cause = outcome.health_cause();
+            let cause = cause.as_ref().map_or("no cause is known", HealthCause::as_str);
+            TestEmailResult::failed(kind.unwrap_or(FailureKind::Refusal), cause, reply.trim())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_test_email_may_be_from_the_domain_of_any_client() {
+        for (client_domains, from, is_allowed) in [
+            (Some(vec!["shop.example"]), "a@shop.example", true),
+            (Some(vec!["shop.example"]), "a@example.com", true),
+            (Some(vec!["shop.example"]), "a@other.example", false),
+            (Some(vec![]), "a@other.example", true),
+            (None, "a@other.example", false),
+        ] {
+            let mut client = config::Client::default();
+            client.policy.sender_domains =
+                client_domains.map(|domains| domains.into_iter().map(str::to_owned).collect());
+            let mut settings = Settings::default();
+            settings.policy.sender_domains = vec!["example.com".to_owned()];
+            settings.clients.insert("shop".to_owned(), client);
+            let addresses = TestAddresses { from: from.to_owned(), to: "ops@example.org".to_owned() };
+            let message = test_message(&settings, "relay", &addresses, OffsetDateTime::now_utc());
+            assert_eq!(message.is_ok(), is_allowed, "{from}");
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! Builds the target of an audit entry: the messages or suppressions that an operator's call applies to. Personal data
+//! is kept out of the description, and goes into separate fields.
+
+use std::fmt::Display;
+
+use time::OffsetDateTime;
+
+use crate::{
+    email::message::{ClientId, EmailAddress, MessageId, may_hold_address},
+    primitives::{plural::counted, rfc3339},
+    store::{AuditTarget, Filter, LastProvider, SuppressionFilter},
+};
+
+/// A target without personal data.
+pub(in crate::operations::operator) fn described(description: impl Into<String>) -> AuditTarget {
+    AuditTarget { description: description.into(), ..AuditTarget::default() }
+}
+
+pub(in crate::operations::operator) fn ids(ids: &[MessageId]) -> AuditTarget {
+    AuditTarget { messages: ids.to_vec(), ..described(counted(ids.len() as u64, "message", "messages")) }
+}
+
+/// Describes the messages that match a filter.
+pub(in crate::operations::operator) fn messages(filter: &Filter) -> AuditTarget {
+    // All fields are named, so that the compiler reports one that is missing here.
+    let Filter {
+        statuses,
+        client,
+        provider,
+        failed_provider,
+        recipient,
+        tag,
+        correlation_id,
+        document_type,
+        accepted_after,
+        accepted_before,
+        includes_sent_later: _,
+        last_outcome,
+        lane,
+        recipient_domain,
+        delivery,
+        cause,
+    } = filter;
+    let statuses: Vec<&str> = statuses.iter().map(|status| status.as_str()).collect();
+    let lane = lane.as_ref().map(|lane| format!("{}/{}/{}", lane.chain, lane.priority.as_str(), lane.client));
+    Conditions::default()
+        .public("lane", lane)
+        .public("status", (!statuses.is_empty()).then(|| statuses.join(" or ")))
+        .public("client", client.as_ref())
+        .free_text("provider", provider.as_ref().map(LastProvider::label))
+        .free_text("failed provider", failed_provider.as_ref().map(|name| name.as_str()))
+        .address("recipient", recipient.as_deref().and_then(|text| EmailAddress::parse(text).ok()))
+        .private("recipient domain", recipient_domain.as_deref())
+        .private("tag", tag.as_deref())
+        .free_text("correlation ID", correlation_id.as_deref())
+        .free_text("document type", document_type.as_deref())
+        .public("last outcome", last_outcome.map(|class| class.as_str()))
+        .public("delivery", delivery.map(|value| value.as_str()))
+        .public("cause", cause.map(|cause| cause.as_str()))
+        .time("accepted since", *accepted_after)
+        .time("accepted before", *accepted_before)
+        .into_target("messages")
+}
+
+/// Describes the entries of the suppression list that match a filter.
+pub(in crate::operations::operator) fn suppressions(filter: &SuppressionFilter) -> AuditTarget {
+    // All fields are named, so that the compiler reports one that is missing here.
+    let SuppressionFilter {
+        address,
+        domain,
+        client,
+        reason,
+        since,
+        before,
+        added_since,
+        added_before,
+        import_id,
+        addresses,
+        owner,
+    } = filter;
+    Conditions::default()
+        .address("address", address.clone())
+        .public("named addresses", addresses.as_ref().map(Vec::len))
+        .private("domain", domain.as_deref())
+        .public("client", client.as_ref())
+        .public("only for", owner.as_deref().map(|name| if name.is_empty() { "all clients" } else { name }))
+        .public("reason", reason.map(|reason| reason.as_str()))
+        .time("created since", *since)
+        .time("created before", *before)
+        .time("added since", *added_since)
+        .time("added before", *added_before)
+        .private("import", import_id.as_deref())
+        .into_target("suppressions")
+}
+
+/// Describes one address on the suppression list.
+pub(in crate::operations::operator) fn suppression(address: &EmailAddress, client: Option<&ClientId>) -> AuditTarget {
+    let clients = client.map_or("all clients".to_owned(), |client| format!("client {client}"));
+    AuditTarget { address: Some(address.clone()), ..described(format!("an address, for {clients}")) }
+}
+
+/// Builds the description of a filter. Each method does nothing for a condition that is not set.
+#[derive(Default)]
+struct Conditions {
+    parts: Vec<String>,
+    address: Option<EmailAddress>,
+    /// The values of the conditions that may contain personal data. The description leaves them out.
+    private_values: Vec<String>,
+}
+
+impl Conditions {
+    fn public(mut self, name: &str, value: Option<impl Display>) -> Self {
+        if let Some(value) = value {
+            self.parts.push(format!("{name} {value}"));
+        }
+        self
+    }
+
+    fn private(mut self, name: &str, value: Option<&str>) -> Self {
+        if let Some(value) = value {
+            self.private_values.push(format!("{name} {value}"));
+            self.parts.push(format!("one {name}"));
+        }
+        self
+    }
+
+    /// Adds a caller-supplied value, which is treated as private if it may contain an address.
+    fn free_text(self, name: &str, value: Option<&str>) -> Self {
+        if value.is_some_and(may_hold_address) { self.private(name, value) } else { self.public(name, value) }
+    }
+
+    fn address(mut self, name: &str, address: Option<EmailAddress>) -> Self {
+        if address.is_some() {
+            self.parts.push(format!("one {name}"));
+        }
+        Self { address, ..self }
+    }
+
+    fn time(self, name: &str, time: Option<OffsetDateTime>) -> Self {
+        self.public(name, time.and_then(|time| rfc3339::exact(time).ok()))
+    }
+
+    fn into_target(self, noun: &str) -> AuditTarget {
+        let description =
+            if self.parts.is_empty() { format!("all {noun}") } else { format!("{noun}: {}", self.parts.join(", ")) };
+        // `terms` holds the filter's private values, which are stored apart from the description.
+        let terms = (!self.private_values.is_empty()).then(|| self.private_values.join(", "));
+        AuditTarget { description, address: self.address, terms, messages: Vec::new() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn free_text_with_an_escaped_address_stays_out_of_the_description() {
+        for value in ["ada@example.com", "ada%40example.com", "ada&#64;example.com"] {
+            let target = Conditions::default().free_text("document type", Some(value)).into_target("messages");
+            assert_eq!(target.description, "messages: one document type");
+            assert_eq!(target.terms, Some(format!("document type {value}")));
+        }
+    }
+}

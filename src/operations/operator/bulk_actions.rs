@@ -1,0 +1,342 @@
+//! Erases, retries and cancels many messages, a batch at a time.
+//!
+//! A call that ends early has handled some of the messages, and can be retried. No address is logged.
+
+use std::collections::BTreeSet;
+
+use super::{
+    Error, Operator,
+    audit::{counts, target},
+};
+use crate::{
+    email::{
+        delivery,
+        message::{EmailAddress, MessageId},
+    },
+    monitoring::telemetry::log,
+    store::{Actor, AuditAction, AuditTarget, ErasureMode, Filter, PageCursor, RetryOptions},
+};
+
+/// How many of the messages that match a filter are handled in one batch.
+const BATCH_SIZE: usize = 1_000;
+
+/// A request to retry or to cancel.
+pub(crate) struct BulkRequest {
+    pub selection: Selection,
+    pub dry_run: bool,
+    /// Whether to retry messages whose outcome is unknown. Canceling ignores it.
+    pub include_outcome_unknown: bool,
+    /// The maximum number of messages to change. More messages can start to match the filter during the action.
+    pub limit: Option<u64>,
+}
+
+/// How many messages a request has changed, or would change.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct BulkCounts {
+    pub messages: u64,
+    /// How many of the messages may have been sent. Only canceling sets it.
+    pub may_have_been_sent: u64,
+    /// How many have a `send_at` in the future. Only a dry run of canceling by a filter sets it.
+    pub scheduled: u64,
+}
+
+/// The messages that a request applies to.
+#[derive(Clone)]
+pub(crate) enum Selection {
+    Ids(Vec<MessageId>),
+    Filter(Box<Filter>),
+}
+
+/// A message that the request names by ID and that cannot be retried.
+pub(crate) struct NotRetryable {
+    pub id: MessageId,
+    /// `None` if there is no such message.
+    pub status: Option<delivery::Status>,
+    pub reason: &'static str,
+}
+
+/// The result of one page of an erasure. In a dry run, the counts say how many messages would be erased.
+pub(crate) struct ErasedPage {
+    pub count: u64,
+    /// How many of the erased messages have the address as their sender.
+    pub as_sender: u64,
+    /// Messages that name the address, and are still to be sent.
+    pub still_on_their_way: u64,
+    /// How many refused emails were erased. The first page has them all.
+    pub refused_emails: u64,
+    /// Where to continue; `None` at the end.
+    pub next: Option<PageCursor>,
+}
+
+/// The messages that are still to be handled.
+enum SelectedMessages {
+    Ids(Vec<MessageId>),
+    Matching { filter: Box<Filter>, from: Option<PageCursor> },
+    Nothing,
+}
+
+impl Operator {
+    /// Erases the content of messages that name an address. One call handles one page: it starts at `from`, and
+    /// examines about `page_size` messages, or all messages if that is `None`.
+    pub(crate) async fn erase(
+        &self,
+        actor: &Actor,
+        address: &EmailAddress,
+        from: Option<PageCursor>,
+        page_size: Option<usize>,
+        erasure: ErasureMode,
+    ) -> Result<ErasedPage, Error> {
+        let limit = page_size.unwrap_or(usize::MAX);
+        if erasure == ErasureMode::DryRun {
+            return self.erase_page(address, from, limit, erasure).await;
+        }
+        let description = if from.is_none() { "messages of one address" } else { "messages of one address, continued" };
+        let entry = self.begin_audit(actor, AuditAction::EraseMessages, target::described(description)).await?;
+        let erased = self.erase_page(address, from, limit, erasure).await;
+        // Keep no audit entry for a later page that found nothing. An erasure in a large outbox has thousands of pages,
+        // and most of them find nothing.
+        if from.is_some() && erased.as_ref().is_ok_and(|page| page.count + page.still_on_their_way == 0) {
+            entry.discard().await;
+            return erased;
+        }
+        entry.close(erased, ErasedPage::describe).await
+    }
+
+    async fn erase_page(
+        &self,
+        address: &EmailAddress,
+        mut from: Option<PageCursor>,
+        limit: usize,
+        erasure: ErasureMode,
+    ) -> Result<ErasedPage, Error> {
+        if erasure == ErasureMode::Erase && from.is_none() {
+            self.store.suppressions.erase_suppression_details(address).await?;
+            self.store.checks.erase_test_emails(address).await?;
+            self.store.audit.erase_from_audit_log(address).await?;
+        }
+
+        let refused_emails = match from {
+            None => self.store.outbox.refused_emails().erase(address, erasure).await?,
+            Some(_) => 0,
+        };
+
+        let (mut count, mut as_sender, mut still_on_their_way, mut examined) = (0, 0, 0, 0);
+        loop {
+            let erased = self.store.outbox.erase(address, from, erasure).await?;
+            count += erased.count;
+            as_sender += erased.as_sender;
+            still_on_their_way += erased.to_be_sent;
+            examined += erased.examined;
+            from = erased.next;
+            if from.is_none() || examined >= limit {
+                break;
+            }
+        }
+        if erasure == ErasureMode::Erase {
+            log::info!(count, still_on_their_way, "messages that name an address were erased");
+        }
+        Ok(ErasedPage { count, as_sender, still_on_their_way, refused_emails, next: from })
+    }
+
+    /// Retries messages. A dry run only counts them.
+    pub(crate) async fn retry(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
+        let BulkRequest { selection, dry_run, include_outcome_unknown, limit } = request;
+        let (selected, mut target) = self.select(selection, delivery::Status::is_failed).await?;
+        let retry = RetryOptions { include_outcome_unknown, longest_wait: self.longest_wait, dry_run, limit };
+        if dry_run && let Some(filter) = selected.countable_filter() {
+            let counts = self.store.outbox.count_matching(filter).await?;
+            let messages = if include_outcome_unknown { counts.retryable_with_unknown } else { counts.retryable };
+            return Ok(BulkCounts { messages, ..BulkCounts::default() });
+        }
+        if dry_run {
+            return self.retry_selected(selected, retry).await;
+        }
+        if include_outcome_unknown {
+            target.description += ", including unknown outcomes";
+        }
+        let entry = self.begin_audit(actor, AuditAction::RetryMessages, target).await?;
+        let retried = self.retry_selected(selected, retry).await;
+        entry.close(retried, |counts| format!("{} retried", counts.messages)).await
+    }
+
+    /// The messages that a request names by ID and that cannot be retried, each with the cause.
+    pub(crate) async fn not_retryable(&self, request: &BulkRequest) -> Result<Vec<NotRetryable>, Error> {
+        let Selection::Ids(ids) = &request.selection else { return Ok(Vec::new()) };
+        let found = self.statuses.find_all(ids, None).await?;
+        let include_outcome_unknown = request.include_outcome_unknown;
+        let longest_wait = self.longest_wait;
+        let dry_run = RetryOptions { include_outcome_unknown, longest_wait, dry_run: true, limit: None };
+
+        let mut skipped = Vec::new();
+        for id in ids {
+            let message = found.get(id).cloned().transpose()?;
+            let reason = match message.as_ref().map(|message| (message.id, message.status)) {
+                None => "there is no such message",
+                Some((_, delivery::Status::SuccessSent)) => "it was sent",
+                Some((_, delivery::Status::Canceled)) => "it was canceled",
+                Some((_, delivery::Status::Expired)) => "it has expired",
+                Some((_, status)) if !status.is_failed() => "it has not failed, and is still to be sent",
+                Some((_, delivery::Status::FailedOutcomeUnknown)) if !include_outcome_unknown => {
+                    "it may have been sent; set include_outcome_unknown (--include-outcome-unknown) to risk a duplicate"
+                }
+                Some((id, _)) if self.store.outbox.retry(&[id], dry_run).await?.is_empty() => {
+                    "it was canceled or erased, or its expire_at has passed"
+                }
+                Some(_) => continue,
+            };
+            skipped.push(NotRetryable { id: *id, status: message.map(|message| message.status), reason });
+        }
+        Ok(skipped)
+    }
+
+    async fn retry_selected(&self, mut selected: SelectedMessages, retry: RetryOptions) -> Result<BulkCounts, Error> {
+        let RetryOptions { include_outcome_unknown, dry_run, limit, .. } = retry;
+        let mut count = 0;
+        // The SQL statement enforces the limit. Shrinking the batch would not be exact, because a batch may hold
+        // messages that cannot be retried.
+        while limit != Some(count)
+            && let Some(ids) = self.next_batch(&mut selected, BATCH_SIZE).await?
+        {
+            let limit = limit.map(|limit| limit - count);
+            let lanes = self.store.outbox.retry(&ids, RetryOptions { limit, ..retry }).await?;
+            count += lanes.iter().map(|(_, count)| count).sum::<u64>();
+            if !dry_run {
+                let now = self.store.outbox.clock().now();
+                for (lane, _) in &lanes {
+                    // Tell the dispatchers that the lane has due messages.
+                    self.notifier.accepted(*lane, now);
+                }
+            }
+        }
+        if !dry_run {
+            log::info!(count, include_outcome_unknown, "messages are tried again");
+        }
+        Ok(BulkCounts { messages: count, ..BulkCounts::default() })
+    }
+
+    /// Cancels messages. A dry run only counts them.
+    pub(crate) async fn cancel(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
+        let BulkRequest { selection, dry_run, limit, .. } = request;
+        let (selected, target) = self.select(selection, is_cancelable).await?;
+        if dry_run && let Some(filter) = selected.countable_filter() {
+            let counts = self.store.outbox.count_matching(filter).await?;
+            return Ok(BulkCounts {
+                messages: counts.cancelable,
+                may_have_been_sent: counts.cancelable_maybe_sent,
+                scheduled: counts.scheduled,
+            });
+        }
+        if dry_run {
+            return self.cancel_selected(selected, dry_run, limit).await;
+        }
+        let entry = self.begin_audit(actor, AuditAction::CancelMessages, target).await?;
+        let canceled = self.cancel_selected(selected, dry_run, limit).await;
+        if let Ok(total) = &canceled {
+            log::info!(count = total.messages, "messages were canceled");
+        }
+        entry.close(canceled, describe_canceled).await
+    }
+
+    async fn cancel_selected(
+        &self,
+        mut selected: SelectedMessages,
+        dry_run: bool,
+        limit: Option<u64>,
+    ) -> Result<BulkCounts, Error> {
+        let outbox = &self.store.outbox;
+        let mut total = BulkCounts::default();
+        while let size @ 1.. = batch_size(limit, total.messages)
+            && let Some(ids) = self.next_batch(&mut selected, size).await?
+        {
+            let canceled = if dry_run { outbox.preview_cancel(&ids).await } else { outbox.cancel_many(&ids).await };
+            for status in canceled? {
+                total.messages += 1;
+                // A message that does not end as `Canceled` may already have reached a provider.
+                total.may_have_been_sent += u64::from(status != delivery::Status::Canceled);
+            }
+        }
+        Ok(total)
+    }
+
+    /// Replaces each alias (a second ID for a message) with the message's own ID, and describes the selection for the
+    /// audit log. A filter is narrowed to the statuses for which `is_eligible` holds.
+    async fn select(
+        &self,
+        selection: Selection,
+        is_eligible: fn(delivery::Status) -> bool,
+    ) -> Result<(SelectedMessages, AuditTarget), Error> {
+        match selection {
+            Selection::Ids(ids) => {
+                let originals = self.store.outbox.originals_of(&ids).await?;
+                let ids: BTreeSet<MessageId> = ids.iter().map(|id| *originals.get(id).unwrap_or(id)).collect();
+                let ids = Vec::from_iter(ids);
+                let target = target::ids(&ids);
+                Ok((SelectedMessages::Ids(ids), target))
+            }
+            Selection::Filter(filter) => {
+                let target = target::messages(&filter);
+                Ok((SelectedMessages::matching(filter, is_eligible), target))
+            }
+        }
+    }
+
+    /// Returns the next batch: all IDs of a selection by ID, or the next `size` messages that match the filter. Returns
+    /// `None` when no messages are left.
+    async fn next_batch(&self, selected: &mut SelectedMessages, size: usize) -> Result<Option<Vec<MessageId>>, Error> {
+        match std::mem::replace(selected, SelectedMessages::Nothing) {
+            SelectedMessages::Nothing => Ok(None),
+            SelectedMessages::Ids(ids) => Ok(Some(ids)),
+            SelectedMessages::Matching { filter, from } => {
+                let (ids, next) = self.store.outbox.list_ids(&filter, from, size).await?;
+                if next.is_some() {
+                    *selected = SelectedMessages::Matching { filter, from: next };
+                }
+                Ok(Some(ids))
+            }
+        }
+    }
+}
+
+impl ErasedPage {
+    fn describe(&self) -> String {
+        counts(&[(self.count, "erased"), (self.still_on_their_way, "still to be sent")])
+    }
+}
+
+impl SelectedMessages {
+    /// Returns the filter if one SQL statement can count its messages. Other selections are counted in batches.
+    fn countable_filter(&self) -> Option<&Filter> {
+        match self {
+            Self::Matching { filter, .. } if !filter.needs_events() => Some(filter),
+            _ => None,
+        }
+    }
+
+    /// The messages that match a filter and have a status for which `is_eligible` holds.
+    fn matching(mut filter: Box<Filter>, is_eligible: fn(delivery::Status) -> bool) -> Self {
+        let mut statuses = Vec::new();
+        for status in delivery::Status::ALL {
+            if is_eligible(status) && (filter.statuses.is_empty() || filter.statuses.contains(&status)) {
+                statuses.push(status);
+            }
+        }
+        filter.statuses = statuses;
+        if filter.statuses.is_empty() { Self::Nothing } else { Self::Matching { filter, from: None } }
+    }
+}
+
+fn is_cancelable(status: delivery::Status) -> bool {
+    !status.is_finished() && status != delivery::Status::FailedOutcomeUnknown
+}
+
+/// The size of the next batch; 0 once `changed` messages have reached the limit.
+fn batch_size(limit: Option<u64>, changed: u64) -> usize {
+    match limit {
+        Some(limit) => limit.saturating_sub(changed).min(BATCH_SIZE as u64) as usize,
+        None => BATCH_SIZE,
+    }
+}
+
+fn describe_canceled(total: &BulkCounts) -> String {
+    counts(&[(total.messages, "canceled"), (total.may_have_been_sent, "may have been sent")])
+}

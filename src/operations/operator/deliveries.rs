@@ -1,0 +1,82 @@
+//! The deliveries, bounces and complaints of the last 7 days, with their rates.
+
+use std::collections::BTreeMap;
+
+use super::{Error, Operator};
+use crate::{
+    config,
+    email::delivery::DeliveryEventKind,
+    store::{DeliveryCounts, DeliveryStatistics},
+};
+
+/// The delivery events that providers have reported in the last 7 days.
+pub(crate) struct Deliveries {
+    pub statistics: DeliveryStatistics,
+    /// Deliveries, bounces and complaints.
+    pub figures: [DeliveryFigure; 3],
+    /// `false` if no event was counted and no configured provider has an `events` section in its settings. It is `true`
+    /// in a process that has no providers in its settings.
+    pub events_are_set_up: bool,
+}
+
+/// The number of events of one kind, and the number of recipients that it is compared with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct DeliveryFigure {
+    pub kind: DeliveryEventKind,
+    pub count: u64,
+    /// The denominator of the rate: the recipients at providers that report such events. Including other providers
+    /// would only lower the rate.
+    pub recipients: u64,
+}
+
+impl Deliveries {
+    /// Whether any event was counted.
+    pub(crate) fn has_events(&self) -> bool {
+        self.figures.iter().any(|figure| figure.count > 0)
+    }
+}
+
+impl DeliveryFigure {
+    /// The rate, from 0 to 1; `None` if no provider that reports such events has sent anything.
+    pub(crate) fn rate(self) -> Option<f64> {
+        (self.recipients > 0).then(|| self.count as f64 / self.recipients as f64)
+    }
+}
+
+impl Operator {
+    /// Reads the delivery statistics of the last 7 days. The cost does not depend on the number of events.
+    pub(crate) async fn deliveries(&self) -> Result<Deliveries, Error> {
+        let statistics = self.store.statistics.deliveries().await?;
+        let settings = self.settings();
+        let figures = figures(&statistics.providers, |name| settings.providers.get(name));
+        let is_in_settings =
+            settings.providers.is_empty() || settings.providers.values().any(|provider| provider.events.is_some());
+        let events_are_set_up = is_in_settings || figures.iter().any(|figure| figure.count > 0);
+        Ok(Deliveries { statistics, figures, events_are_set_up })
+    }
+}
+
+/// Sums the events of all providers. A provider counts as reporting a kind of event if its settings say so. It also
+/// counts if it has reported such an event, because this process may not have the settings of every provider.
+fn figures<'a>(
+    providers: &BTreeMap<String, DeliveryCounts>,
+    settings_of: impl Fn(&str) -> Option<&'a config::Provider>,
+) -> [DeliveryFigure; 3] {
+    let mut figures = [DeliveryEventKind::Delivered, DeliveryEventKind::Bounced, DeliveryEventKind::Complained]
+        .map(|kind| DeliveryFigure { kind, count: 0, recipients: 0 });
+    for (name, &DeliveryCounts { sent, delivered, bounced, complained }) in providers {
+        let settings = settings_of(name);
+        let reports_deliveries = delivered > 0 || settings.is_some_and(config::Provider::reports_deliveries);
+        let has_event_settings = settings.is_some_and(|provider| provider.events.is_some());
+        let reports_any = delivered + bounced + complained > 0 || has_event_settings;
+        // Events also arrive for emails that were sent before the period, or by an older version of Postrider that did
+        // not count sent emails. So `sent` can be too low, and is raised to keep the rates at or below 100%.
+        let recipients = sent.max(delivered + bounced).max(complained);
+        let counts = [(delivered, reports_deliveries), (bounced, reports_any), (complained, reports_any)];
+        for (figure, (count, is_reported)) in figures.iter_mut().zip(counts) {
+            figure.count += count;
+            figure.recipients += if is_reported { recipients } else { 0 };
+        }
+    }
+    figures
+}

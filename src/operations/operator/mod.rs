@@ -1,0 +1,153 @@
+//! Implements the actions of operators. They can list and read messages; retry, resend, cancel and erase them; turn
+//! providers on and off; pause and resume lanes; test providers; manage suppressions and failed webhooks. gRPC and the
+//! console both call this module, so they share its rules and its audit log. gRPC and the console each check the
+//! caller's permission scopes before they call it.
+//!
+//! To add an action:
+//!
+//! 1. Write a method of [`Operator`] that takes an [`Actor`](crate::store::Actor) and domain types. The module docs of
+//!    `audit/mod.rs` say how to record it. Text that needs validation is parsed in `input.rs`.
+//! 2. Call it from `server/api/operator_service/`, from a page in `server/console/pages/`, or from both.
+
+mod alert_tests;
+mod audit;
+mod availability;
+mod bulk_actions;
+mod chain_effects;
+mod deliveries;
+mod delivery_watch;
+mod error;
+pub(crate) mod input;
+mod messages;
+mod modes;
+mod problems;
+mod provider_tests;
+mod providers;
+mod resend;
+mod suppressed_recipients;
+mod suppressions;
+mod webhooks;
+
+use std::{sync::Arc, time::Duration};
+
+use crate::{
+    config::{Reloadable, Settings},
+    intake::Intake,
+    monitoring::readiness::SharedProcessState,
+    net::MemoryBudget,
+    operations::{checks::Checker, notice::NoticeSender, status::StatusLookup},
+    provider::ProviderLists,
+    store::{BacklogCache, Notifier, Store},
+};
+pub(crate) use availability::{Availability, ProviderView};
+pub(crate) use bulk_actions::{BulkCounts, BulkRequest, NotRetryable, Selection};
+pub(crate) use chain_effects::{Fallback, TrafficEffect};
+pub(crate) use deliveries::{Deliveries, DeliveryFigure};
+pub(crate) use error::Error;
+pub(crate) use messages::{FilterText, MessageContent};
+pub(crate) use modes::LaneName;
+pub(crate) use problems::database_problem;
+pub(crate) use provider_tests::ProviderTest;
+pub(crate) use providers::ProviderSummary;
+pub(crate) use resend::{
+    BulkResendPage, BulkResendRequest, ResendPlan, ResendRefusal, ResendRequest, ResendResult, resending_clients,
+};
+pub(crate) use suppressed_recipients::SuppressedOnRetry;
+pub(crate) use suppressions::{AddressRemoval, EntryRemoval, ImportRequest, RemovedAddress};
+
+const DEFAULT_PAGE_SIZE: usize = 50;
+
+/// The maximum page size. Even with the largest entries, a page stays below the 4 MB that gRPC clients accept.
+pub(crate) const MAX_PAGE_SIZE: usize = 1_000;
+
+/// Carries out the requests of operators. Cheap to clone.
+#[derive(Clone)]
+pub struct Operator {
+    /// Callers also use the store directly, for reads that need no validation or audit entry, such as counts.
+    pub(crate) store: Store,
+    pub(crate) statuses: StatusLookup,
+    /// The cached counts of unfinished messages, shared by gRPC calls and console pages.
+    pub(crate) backlog: BacklogCache,
+    intake: Intake,
+    provider_lists: Reloadable<ProviderLists>,
+    notifier: Notifier,
+    memory: MemoryBudget,
+    settings: Reloadable<Settings>,
+    /// Set only if this process has the dispatch role.
+    checker: Option<Checker>,
+    notice_sender: Option<NoticeSender>,
+    process: SharedProcessState,
+    /// Remembers which ended demotions have left emails to send again.
+    demotion_searches: problems::DemotionSearches,
+    /// Logs why the list of problems could not be read, at most once a minute.
+    read_failures: problems::ReadFailureLog,
+    /// The longest time that a retried message may wait (`retry.longest_wait`).
+    longest_wait: Duration,
+}
+
+/// One page of a paginated list.
+pub(crate) struct ListPage<T> {
+    pub entries: Vec<T>,
+    /// The token for the next page; `None` on the last page.
+    pub next_token: Option<String>,
+}
+
+impl Operator {
+    /// `provider_lists` are the suppression lists that providers keep. `notifier` tells dispatchers about changes.
+    /// Email content that operators read counts against the budget `memory`.
+    pub fn new(
+        settings: &Reloadable<Settings>,
+        store: Store,
+        statuses: StatusLookup,
+        intake: Intake,
+        provider_lists: Reloadable<ProviderLists>,
+        notifier: Notifier,
+        memory: MemoryBudget,
+    ) -> Self {
+        Self {
+            backlog: BacklogCache::new(store.outbox.clone()),
+            store,
+            statuses,
+            intake,
+            provider_lists,
+            notifier,
+            memory,
+            longest_wait: settings.get().retry.longest_wait,
+            settings: settings.clone(),
+            checker: None,
+            notice_sender: None,
+            process: SharedProcessState::default(),
+            demotion_searches: problems::DemotionSearches::default(),
+            read_failures: problems::ReadFailureLog::default(),
+        }
+    }
+
+    /// Sets the checker that tests this process's providers. Without one, tests are passed to a dispatcher process.
+    pub(crate) fn with_checker(self, checker: Option<Checker>) -> Self {
+        Self { checker, ..self }
+    }
+
+    /// Sets the process state, so that the list of problems includes a database outage that this process's readiness
+    /// check has found.
+    pub(crate) fn with_process_state(self, process: SharedProcessState) -> Self {
+        Self { process, ..self }
+    }
+
+    pub(crate) fn settings(&self) -> Arc<Settings> {
+        self.settings.get()
+    }
+}
+
+impl<T> ListPage<T> {
+    /// Builds a page from up to `limit + 1` entries. The extra entry shows that there is another page.
+    fn new(mut entries: Vec<T>, limit: usize, token: fn(&T) -> String) -> Self {
+        let has_more = entries.len() > limit;
+        entries.truncate(limit);
+        let next_token = if has_more { entries.last().map(token) } else { None };
+        Self { entries, next_token }
+    }
+}
+
+fn page_limit(page_size: Option<usize>) -> usize {
+    page_size.unwrap_or(DEFAULT_PAGE_SIZE).min(MAX_PAGE_SIZE)
+}

@@ -1,0 +1,82 @@
+//! Turns providers on and off, and pauses and resumes lanes.
+
+use super::{Error, Operator, ProviderSummary, audit::target};
+use crate::{
+    email::{
+        delivery::ProviderName,
+        message::{ClientId, Priority},
+    },
+    monitoring::telemetry::log,
+    provider::health::ProviderMode,
+    store::{Actor, AuditAction, LaneMode},
+};
+
+/// Names a lane, which need not exist yet.
+pub(crate) struct LaneName {
+    pub chain: String,
+    pub priority: Priority,
+    pub client: ClientId,
+}
+
+impl Operator {
+    /// Sets a provider's mode in all processes: on, off, or drain (no new messages). `On` also clears the provider's
+    /// recorded problems.
+    pub(crate) async fn set_provider_mode(
+        &self,
+        actor: &Actor,
+        provider: &str,
+        mode: ProviderMode,
+    ) -> Result<ProviderSummary, Error> {
+        let name = ProviderName::new(provider);
+        let states = self.store.cluster.provider_states().await?;
+        let before = states.into_iter().find(|state| state.provider == name).ok_or_else(unknown_provider)?;
+        let target = target::described(format!("provider {provider}: {}", mode.as_str()));
+        let entry = self.begin_audit(actor, AuditAction::SetProviderMode, target).await?;
+        let update = async {
+            let state = self.store.cluster.set_provider_mode(&name, mode).await?.ok_or_else(unknown_provider)?;
+            if mode == ProviderMode::On {
+                self.store.checks.clear_failures(&name).await?;
+            }
+            log::info!(provider, mode = mode.as_str(), "a provider's mode was set");
+            self.notifier.provider_modes_changed();
+            Ok::<_, Error>(state)
+        };
+        let result = match (before.mode, mode) {
+            (ProviderMode::On, ProviderMode::On) => "was on; recorded problems cleared".to_owned(),
+            (before, mode) => format!("{}, was {}", mode.as_str(), before.as_str()),
+        };
+        let state = entry.close(update.await, |_| result).await?;
+        self.summaries(&[state]).await?.pop().ok_or_else(unknown_provider)
+    }
+
+    /// Pauses or resumes a lane in all processes. Fails if the chain has no lane and is in no process's settings.
+    pub(crate) async fn set_lane_mode(&self, actor: &Actor, lane: LaneName, mode: LaneMode) -> Result<(), Error> {
+        let LaneName { chain, priority, client } = lane;
+        let outbox = &self.store.outbox;
+        if chain.contains('\0') || !outbox.knows_chain(&chain).await? {
+            return Err(unknown_chain());
+        }
+
+        let paused = mode == LaneMode::Paused;
+        let (verb, result) = if paused { ("pause", "paused") } else { ("resume", "resumed") };
+        let description = format!("chain {chain}, priority {}, client {client}: {verb}", priority.as_str());
+        let entry = self.begin_audit(actor, AuditAction::SetLaneMode, target::described(description)).await?;
+        let update = async {
+            if !outbox.set_lane_mode(&chain, priority, &client, mode).await? {
+                return Err(unknown_chain());
+            }
+            log::info!(chain, priority = priority.as_str(), client = client.as_str(), paused, "a lane's mode was set");
+            self.notifier.lanes_changed();
+            Ok(())
+        };
+        entry.close(update.await, |()| result.to_owned()).await
+    }
+}
+
+fn unknown_provider() -> Error {
+    Error::invalid("provider", "is not a provider of any process")
+}
+
+fn unknown_chain() -> Error {
+    Error::invalid("chain", "is not the chain of any message or process")
+}

@@ -1,0 +1,37 @@
+//! Finds the channels on which notices cannot be sent.
+
+use super::ReadError;
+use crate::{
+    monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity},
+    operations::{
+        notice::{Channel, NoticeSender},
+        operator::Operator,
+    },
+};
+
+/// Returns a problem for each channel of the settings on which the last notice has failed.
+///
+/// The failing channel is told of its problem too, so it is retried until it works.
+pub(super) async fn find(operator: &Operator) -> Result<Vec<Problem>, ReadError> {
+    let channels = operator.notice_sender.as_ref().map(NoticeSender::channels).unwrap_or_default();
+    let mut problems = Vec::new();
+    if channels.is_empty() {
+        return Ok(problems);
+    }
+    for failing in operator.store.cluster.failing_channels().await? {
+        let (way, causes) = match Channel::parse(&failing.channel).filter(|channel| channels.contains(channel)) {
+            Some(Channel::Email) => ("by email", "that a provider works, and then alerts.from and alerts.to"),
+            Some(Channel::Webhook) => ("to the webhook", "alerts.webhook_url and alerts.webhook_format"),
+            None => continue,
+        };
+        let summary = format!("Notices about problems could not be sent {way}");
+        let next_step = format!("Check {causes}. Try the channel: `postrider problems --test`.");
+        problems.push(Problem {
+            subject: ProblemSubject { name: Some(failing.channel), ..ProblemSubject::default() },
+            since: Some(failing.since),
+            reply: failing.error,
+            ..Problem::new(ProblemCode::AlertChannelFailing, Severity::Warning, summary, next_step)
+        });
+    }
+    Ok(problems)
+}

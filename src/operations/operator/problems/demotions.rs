@@ -1,0 +1,424 @@
+//! Finds providers that accept emails and do not deliver them, or do not report on them, and the emails that are still
+//! undelivered after a demotion has ended.
+//!
+//! Only a confirmed demotion suggests a resend, and only a confirmed outage is critical.
+
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use parking_lot::Mutex;
+use time::OffsetDateTime;
+use tokio::time::Instant;
+
+use super::{ReadError, Snapshot, command, filter_time};
+use crate::{
+    email::delivery::{EventCause, ProviderName},
+    monitoring::{
+        problem::{self, AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
+        wording,
+    },
+    operations::operator::{Error, Operator, ProviderView, TrafficEffect},
+    provider::health::{Demotion, DemotionReason, DemotionStrength},
+    store::{DeliveryFilter, EndedDemotion, Filter, LastProvider, ListQuery},
+};
+
+/// One list starts no further search of an ended demotion after this time. The next list continues with the others.
+const ALL_SEARCHES_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The time limit and the page size of each search for an undelivered email that has not been resent.
+const SEARCH_TIMEOUT: Duration = Duration::from_millis(300);
+const SEARCH_PAGE_SIZE: usize = 200;
+
+/// A search ends once it has found this many emails.
+const MAX_COUNTED: u64 = 1_000;
+
+/// How long to remember that a search found no email to resend. The result expires because a copy can be canceled
+/// later, and its email then needs to be resent after all.
+const RESOLVED_CACHE_TTL: Duration = Duration::from_mins(1);
+
+/// The last search of each ended demotion, by the key of its problem.
+pub(crate) type DemotionSearches = Arc<Mutex<HashMap<String, DemotionSearch>>>;
+
+#[derive(Clone, Copy)]
+pub(crate) struct DemotionSearch {
+    at: Instant,
+    unsent: EmailCount,
+}
+
+#[derive(Clone, Copy)]
+struct EmailCount {
+    count: u64,
+    /// Whether the search has stopped early, so that there may be more.
+    is_partial: bool,
+}
+
+const REFUSED_POSTS: &str = "Postrider refuses the posts to its event endpoint, so the emails may have arrived.";
+const REPAIR_WEBHOOK: &str = "Compare the provider's webhook with its settings for events. The log has the reason, \
+    under \"delivery events were not recorded\". Send nothing again.";
+
+/// Returns a problem for each current demotion, the oldest first. The demotions of all providers for one slow receiver
+/// make one problem.
+pub(super) fn current(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for view in &snapshot.providers {
+        for demotion in &view.provider.demotions {
+            let others = demotions_of_others(operator, snapshot, view, demotion);
+            let is_slow = |demotion: &Demotion| demotion.strength() == DemotionStrength::Slow;
+            let is_slow_everywhere = is_slow(demotion)
+                && !others.is_empty()
+                && others
+                    .iter()
+                    .all(|other| other.is_some_and(|other| is_slow(other) && other.scope == demotion.scope));
+            problems.push(match &demotion.scope.recipient_domain {
+                Some(domain) if is_slow_everywhere => slow_receiver(domain, demotion),
+                // A copy would fail in the same way.
+                _ if !others.is_empty() && others.iter().all(Option::is_some) => {
+                    demotion_problem(operator, snapshot, view, demotion, false)
+                }
+                _ => demotion_problem(operator, snapshot, view, demotion, is_confirmed(demotion)),
+            });
+        }
+    }
+    let mut problems = problem::merge(problems);
+    problems.sort_by_key(|problem| problem.since);
+    problems
+}
+
+/// Returns a problem for each provider that takes emails and reports on none.
+pub(super) fn missing_events(snapshot: &Snapshot) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for ProviderView { provider, .. } in &snapshot.providers {
+        let Some(since) = provider.watch.events_missing_since else { continue };
+        let name = &provider.name;
+        let (detail, next_step) = if provider.watch.posts_refused_at.is_some_and(|at| at >= since) {
+            (REFUSED_POSTS, REPAIR_WEBHOOK)
+        } else {
+            (
+                "Its webhook may be missing or broken, or its account may be paused.",
+                "Look up one of the emails at the provider. Its webhook must report deliveries too.",
+            )
+        };
+        let summary = format!("Provider {name} takes emails and reports nothing");
+        let filter = [("provider", name.as_str()), ("delivery", DeliveryFilter::None.as_str())];
+        problems.push(Problem {
+            subject: ProblemSubject::provider(name),
+            since: Some(since),
+            detail: detail.to_owned(),
+            messages: Some(AffectedMessages::matching(&filter)),
+            ..Problem::new(ProblemCode::EventsMissing, Severity::Warning, summary, next_step)
+        });
+    }
+    problems
+}
+
+/// Returns the problem of a provider whose event posts Postrider refuses.
+pub(super) fn refused_events(view: &ProviderView) -> Option<Problem> {
+    let name = view.provider.watch.are_events_refused.then_some(view.provider.name.as_str())?;
+    let messages = AffectedMessages::matching(&[("provider", name), ("delivery", DeliveryFilter::None.as_str())]);
+    let summary = format!("Postrider refuses the event posts of provider {name}");
+    let next_step = format!("{REPAIR_WEBHOOK} {} shows the emails without an event.", command("list", &messages));
+    Some(Problem {
+        subject: ProblemSubject::provider(name),
+        detail: "Its emails may be arriving, but their deliveries, bounces and complaints are not recorded.".to_owned(),
+        messages: Some(messages),
+        ..Problem::new(ProblemCode::EventsRefused, Severity::Warning, summary, next_step)
+    })
+}
+
+/// Finds the ended demotions that have left undelivered emails behind. If there are too many to search them all, those
+/// that have waited longest are searched, and the others keep their last result.
+pub(super) async fn ended(operator: &Operator, snapshot: &Snapshot) -> Result<Vec<Problem>, ReadError> {
+    let searches = &operator.demotion_searches;
+    let mut candidates = Vec::new();
+    for ended in operator.store.cluster.ended_demotions().await? {
+        if !is_covered_by_current_demotion(&ended, &snapshot.providers) {
+            candidates.push((undelivered_problem(&ended, snapshot), ended));
+        }
+    }
+    let keys: HashSet<String> = candidates.iter().map(|(problem, _)| problem.key()).collect();
+    searches.lock().retain(|key, _| keys.contains(key));
+    let last_search = |problem: &Problem| searches.lock().get(&problem.key()).copied();
+
+    let is_resolved = |search: DemotionSearch| search.unsent.count == 0 && search.at.elapsed() < RESOLVED_CACHE_TTL;
+    let mut due: Vec<_> = candidates.iter().collect();
+    due.retain(|(problem, _)| !last_search(problem).is_some_and(is_resolved));
+    // Those that were never searched sort first.
+    due.sort_by_cached_key(|(problem, _)| last_search(problem).map(|search| search.at));
+    let started_at = Instant::now();
+    for (problem, ended) in due {
+        let unsent = emails_to_resend(operator, ended).await?;
+        searches.lock().insert(problem.key(), DemotionSearch { at: Instant::now(), unsent });
+        if started_at.elapsed() > ALL_SEARCHES_TIMEOUT {
+            break;
+        }
+    }
+    let mut problems = Vec::new();
+    for (mut problem, _) in candidates {
+        let Some(search) = last_search(&problem).filter(|search| search.unsent.count > 0) else { continue };
+        let bound = if search.unsent.is_partial { "At least " } else { "" };
+        problem.detail = format!("{bound}{} left. {}", wording::count(search.unsent.count, "email"), problem.detail);
+        problems.push(problem);
+    }
+    Ok(problems)
+}
+
+/// For each other provider that shares a chain with this one and is not off: its demotion for the same emails, if it
+/// has one that is as strong.
+fn demotions_of_others<'a>(
+    operator: &Operator,
+    snapshot: &'a Snapshot,
+    view: &ProviderView,
+    demotion: &Demotion,
+) -> Vec<Option<&'a Demotion>> {
+    let name = &view.provider.name;
+    let chains = operator.chains(snapshot.providers.iter().map(|view| &view.provider));
+    let mut members = Vec::new();
+    for chain in &chains {
+        let in_use = Vec::from_iter([&chain.working, &chain.failing, &chain.unknown].into_iter().flatten());
+        if in_use.contains(&name) {
+            members.extend(in_use.into_iter().filter(|member| *member != name));
+        }
+    }
+    let others = snapshot.providers.iter().filter(|other| members.contains(&&other.provider.name));
+    let is_as_bad = |other: &&Demotion| {
+        other.scope.includes(&demotion.scope) && other.spared.is_none() && other.strength() >= demotion.strength()
+    };
+    others.map(|other| other.provider.demotions.iter().find(is_as_bad)).collect()
+}
+
+fn slow_receiver(domain: &str, demotion: &Demotion) -> Problem {
+    let summary = format!("{domain} is slow for all providers");
+    let next_step = "Wait, or ask the receiver. Send nothing again: the providers keep trying.";
+    Problem {
+        subject: ProblemSubject { recipient_domain: Some(domain.to_owned()), ..ProblemSubject::default() },
+        since: Some(demotion.since),
+        detail: "The receiver is the cause, so its emails go through the providers in their usual order.".to_owned(),
+        ..Problem::new(ProblemCode::ReceiverSlow, Severity::Warning, summary, next_step)
+    }
+}
+
+fn demotion_problem(
+    operator: &Operator,
+    snapshot: &Snapshot,
+    view: &ProviderView,
+    demotion: &Demotion,
+    should_resend: bool,
+) -> Problem {
+    let (name, watch) = (view.provider.name.as_str(), &view.provider.watch);
+    let is_unheard = demotion.is_unheard(watch.posts_refused_at);
+    let mut detail = format!("It is demoted for {}: {}.", demotion.emails(), demotion.evidence());
+    if is_unheard {
+        detail += &format!(" {REFUSED_POSTS}");
+    } else if demotion.is_silence() {
+        detail += " If events are still missing, it may be holding the emails, or only its webhooks may be down.";
+    }
+    for effect in operator.chain_effects(&snapshot.providers, name, TrafficEffect::Demoted(&demotion.scope)) {
+        detail += &format!(" {}", effect.text);
+        if effect.fallback.is_likely_to_fail() {
+            detail += &snapshot.affected_clients(&effect.chain);
+        }
+    }
+    // The emails of a sender domain without a webhook have no event either.
+    if should_resend && demotion.is_silence() && watch.has_unwatched_senders {
+        detail +=
+            " Some sender domains have no reported deliveries. Their emails are listed too, and may have arrived.";
+    }
+
+    if demotion.scope.sender_domain.is_some() {
+        detail += " The list of emails includes those from other sender domains.";
+    }
+
+    let messages = affected_messages(name, demotion, None, should_resend && !is_unheard);
+    let next_step = if is_unheard {
+        REPAIR_WEBHOOK.to_owned()
+    } else {
+        format!("{} {}", cause_step(name, demotion, operator.settings().checks.to.is_some()), emails_step(&messages))
+    };
+    let severity = if demotion.is_outage() { Severity::Critical } else { Severity::Warning };
+    Problem {
+        subject: subject(name, demotion),
+        since: Some(demotion.since),
+        detail,
+        messages: Some(messages),
+        ..Problem::new(ProblemCode::ProviderDemoted, severity, title(name, demotion), next_step)
+    }
+}
+
+/// The problem's summary. It is in the past tense, because a demotion can outlast its cause: it ends only when trial
+/// emails are delivered.
+fn title(name: &str, demotion: &Demotion) -> String {
+    let emails = describe_emails(demotion);
+    match demotion.reason {
+        _ if demotion.is_suspension() => format!("The account at provider {name} was suspended"),
+        _ if demotion.is_deferral => format!("{emails} were deferred at provider {name}"),
+        DemotionReason::Silent if demotion.scope.is_all() => {
+            format!("Provider {name} accepted emails and reported nothing")
+        }
+        DemotionReason::Silent => format!("Provider {name} reported nothing about {}", demotion.scope),
+        DemotionReason::Cause(_) => format!("{emails} bounced at provider {name}"),
+    }
+}
+
+fn undelivered_problem(ended: &EndedDemotion, snapshot: &Snapshot) -> Problem {
+    let EndedDemotion { provider, demotion, ended_at } = ended;
+    let messages = affected_messages(provider, demotion, Some(*ended_at), is_confirmed(demotion));
+    let view = snapshot.providers.iter().find(|view| view.provider.name == *provider);
+    let refused_at = view.and_then(|view| view.provider.watch.last_refusal_at);
+    let may_have_arrived =
+        demotion.reason == DemotionReason::Silent && refused_at.is_some_and(|at| at >= demotion.since);
+    let is_certain = !may_have_arrived && (messages.should_resend || demotion.strength() == DemotionStrength::Blocked);
+    let verb = if is_certain { "were not delivered" } else { "were not reported as delivered" };
+    let summary = format!("{} {verb} by provider {provider}", describe_emails(demotion));
+    let next_step = emails_step(&messages);
+    let mut detail = format!(
+        "It was demoted until {} ago: {}. Some emails of that time were neither reported as delivered nor sent again. \
+         Sensitive and expired emails, and those to suppressed addresses, cannot be sent again.",
+        wording::age(*ended_at, snapshot.now),
+        demotion.evidence()
+    );
+    if may_have_arrived {
+        detail += " Postrider has refused posts to the provider's event endpoint, so the emails may have arrived. Look \
+            some of them up at the provider first.";
+    }
+    Problem {
+        // The end time keeps the key unique: a provider can be demoted for the same scope several times a day.
+        subject: ProblemSubject { name: Some(filter_time(*ended_at)), ..subject(provider, demotion) },
+        since: Some(demotion.since),
+        detail,
+        messages: Some(messages),
+        ..Problem::new(ProblemCode::EmailsNotDelivered, Severity::Warning, summary, next_step)
+    }
+}
+
+fn subject(provider: &str, demotion: &Demotion) -> ProblemSubject {
+    ProblemSubject {
+        recipient_domain: demotion.scope.recipient_domain.clone(),
+        sender_domain: demotion.scope.sender_domain.clone(),
+        ..ProblemSubject::provider(provider)
+    }
+}
+
+/// What to do about the cause.
+fn cause_step(name: &str, demotion: &Demotion, has_test_emails: bool) -> String {
+    if demotion.is_suspension() {
+        let risk =
+            if has_test_emails { "" } else { " Without checks.to, a few emails are its trials, and may be lost." };
+        format!("Ask the provider. Once the account sends again, run `postrider providers set {name} on`.{risk}")
+    } else if let Some(domain) = &demotion.scope.recipient_domain {
+        format!("If only {domain} is affected, its mail server may be the cause.")
+    } else if demotion.reason == DemotionReason::Cause(EventCause::Authentication) {
+        "Check the SPF, DKIM and DMARC records of the sender domain.".to_owned()
+    } else {
+        "Check the account and the provider's status page.".to_owned()
+    }
+}
+
+/// What to do about the affected emails.
+fn emails_step(messages: &AffectedMessages) -> String {
+    if messages.should_resend {
+        format!("Decide whether to send the emails again. {} counts them.", command("resend --dry-run", messages))
+    } else {
+        format!("Look up some of the emails at the provider. {} shows them.", command("list", messages))
+    }
+}
+
+/// Names the affected emails at the start of a sentence: "Emails", or "Emails to outlook.com".
+fn describe_emails(demotion: &Demotion) -> String {
+    if demotion.scope.is_all() { "Emails".to_owned() } else { wording::capitalized(&demotion.scope.to_string()) }
+}
+
+fn is_confirmed(demotion: &Demotion) -> bool {
+    demotion.is_confirmed || demotion.is_suspension()
+}
+
+/// The provider's fault that the bounce or deferral events of the affected emails name. `None` if they name none.
+fn reported_cause(demotion: &Demotion) -> Option<EventCause> {
+    match demotion.reason {
+        DemotionReason::Cause(cause) if !demotion.is_suspension() => Some(cause),
+        _ => None,
+    }
+}
+
+/// What the affected emails have for events, if those have no cause.
+fn delivery_filter(demotion: &Demotion) -> DeliveryFilter {
+    if demotion.is_deferral { DeliveryFilter::Delayed } else { DeliveryFilter::None }
+}
+
+/// The recipient domain of the affected emails. A filter has no subdomains, so it names none if several were hit.
+fn domain_filter(demotion: &Demotion) -> Option<&str> {
+    let domain = demotion.scope.recipient_domain.as_deref()?;
+    let mut hit = demotion.witnesses.iter().map(|email| email.recipient_domain.as_str());
+    let first = hit.next().unwrap_or(domain);
+    hit.all(|other| other == first).then_some(first)
+}
+
+fn affected_messages(
+    provider: &str,
+    demotion: &Demotion,
+    ended_at: Option<OffsetDateTime>,
+    should_resend: bool,
+) -> AffectedMessages {
+    let without_cause = ("delivery", delivery_filter(demotion).as_str());
+    let messages = AffectedMessages::matching(&[
+        ("provider", provider),
+        reported_cause(demotion).map_or(without_cause, |cause| ("cause", cause.as_str())),
+        ("recipient_domain", domain_filter(demotion).unwrap_or_default()),
+        ("accepted_after", &filter_time(demotion.since)),
+        ("accepted_before", &ended_at.map(filter_time).unwrap_or_default()),
+    ]);
+    AffectedMessages { should_resend, ..messages }
+}
+
+/// Whether a current demotion covers the ended demotion. The current demotion's problem then lists the same emails.
+fn is_covered_by_current_demotion(ended: &EndedDemotion, providers: &[ProviderView]) -> bool {
+    let Some(view) = providers.iter().find(|view| view.provider.name == ended.provider) else { return false };
+    view.provider.demotions.iter().any(|current| {
+        current.reason == ended.demotion.reason
+            && current.since <= ended.demotion.since
+            && current.scope.includes(&ended.demotion.scope)
+    })
+}
+
+/// Counts the affected emails that have no copy, in a time-limited search.
+async fn emails_to_resend(operator: &Operator, ended: &EndedDemotion) -> Result<EmailCount, Error> {
+    let cause = reported_cause(&ended.demotion);
+    let filter = Filter {
+        provider: Some(LastProvider::Named(ProviderName::new(&ended.provider))),
+        recipient_domain: domain_filter(&ended.demotion).map(str::to_owned),
+        delivery: cause.is_none().then(|| delivery_filter(&ended.demotion)),
+        cause,
+        includes_sent_later: true,
+        ..Filter::default()
+    };
+    let query = ListQuery { filter, search: None };
+    // Most affected emails were accepted between the start of the fault (`since`) and the demotion (`demoted_at`), so
+    // search that period first. A single search, newest first, might run out of time before it gets there.
+    let Demotion { since, demoted_at, .. } = ended.demotion;
+    let first = count_without_copy(operator, query.clone(), since, demoted_at).await?;
+    let later = count_without_copy(operator, query, demoted_at, ended.ended_at).await?;
+    Ok(EmailCount { count: first.count + later.count, is_partial: first.is_partial || later.is_partial })
+}
+
+async fn count_without_copy(
+    operator: &Operator,
+    mut query: ListQuery,
+    after: OffsetDateTime,
+    before: OffsetDateTime,
+) -> Result<EmailCount, Error> {
+    query.filter.accepted_after = Some(after);
+    query.filter.accepted_before = Some(before);
+    let started_at = Instant::now();
+    let mut from = None;
+    let mut count = 0;
+    loop {
+        let page = operator.list_messages(&query, from, Some(SEARCH_PAGE_SIZE)).await?;
+        count += page.messages.iter().filter(|message| !message.has_copy).count() as u64;
+        from = page.next;
+        if from.is_none() || count >= MAX_COUNTED || started_at.elapsed() > SEARCH_TIMEOUT {
+            return Ok(EmailCount { count, is_partial: from.is_some() });
+        }
+    }
+}

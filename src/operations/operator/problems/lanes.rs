@@ -1,0 +1,126 @@
+//! Finds lanes that are paused or delayed.
+
+use std::cmp::Reverse;
+
+use time::{Duration, OffsetDateTime};
+
+use super::Snapshot;
+use crate::{
+    email::message::{MessageId, Priority},
+    monitoring::{
+        problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
+        wording,
+    },
+    store::{Backlog, Lane, LaneBacklog, LaneDue},
+};
+
+/// A lane needs attention if a message has waited in it for longer than this.
+const LONG_WAIT: Duration = Duration::minutes(5);
+
+/// The wait limit for a message that a provider has deferred. It is longer than `LONG_WAIT` because greylisting delays
+/// some emails by minutes every day.
+const LONG_DEFERRAL: Duration = Duration::HOUR;
+
+/// The wait limit for a message with the priority `BULK`. A newsletter can take hours.
+const LONG_BULK_WAIT: Duration = Duration::hours(4);
+
+/// Sorts lanes: the paused ones first, then by client, chain and priority.
+pub(super) fn sorted(mut lanes: Vec<LaneDue>) -> Vec<LaneDue> {
+    lanes.sort_by_cached_key(|LaneDue { lane, .. }| {
+        (Reverse(lane.paused), lane.client.to_string(), lane.chain.clone(), lane.priority)
+    });
+    lanes
+}
+
+pub(super) fn find(snapshot: &Snapshot, backlog: &Backlog) -> Vec<Problem> {
+    snapshot.lanes.iter().filter_map(|due| lane_problem(due, backlog.lane(due.lane.id), snapshot.now)).collect()
+}
+
+fn lane_problem(due: &LaneDue, backlog: LaneBacklog, now: OffsetDateTime) -> Option<Problem> {
+    let lane = &due.lane;
+    let problem = if lane.paused {
+        paused_problem(lane)
+    } else {
+        delayed_problem(lane, delay_severity(due, backlog, now)?, backlog.oldest?.id)
+    };
+    let subject = ProblemSubject {
+        chain: Some(lane.chain.clone()),
+        client: Some(lane.client.to_string()),
+        priority: Some(lane.priority.as_str().to_owned()),
+        ..ProblemSubject::default()
+    };
+    let wait = backlog.oldest.map(|oldest| format!(", the oldest for {}", wording::age(oldest.since, now)));
+    let messages = AffectedMessages::matching(&[("status", "QUEUED"), ("lane", &lane.id.to_string())]);
+    Some(Problem {
+        subject,
+        since: if lane.paused { lane.paused_since } else { backlog.oldest.map(|oldest| oldest.since) },
+        detail: format!("{} waiting{}.", wording::count(backlog.waiting, "message"), wait.unwrap_or_default()),
+        example: backlog.oldest.map(|oldest| oldest.id),
+        messages: Some(AffectedMessages { count: backlog.waiting, ..messages }),
+        ..problem
+    })
+}
+
+/// Returns `None` if the lane is not delayed. `backlog` describes the lane's waiting messages, and `due.earliest` is
+/// their earliest due time. A delay is critical if a due message stays unclaimed. It is only a warning if a message
+/// waits for its next attempt, since that holds up no others.
+fn delay_severity(due: &LaneDue, backlog: LaneBacklog, now: OffsetDateTime) -> Option<Severity> {
+    let oldest = backlog.oldest.map(|message| message.since);
+    let oldest_not_deferred = backlog.oldest_not_deferred.map(|message| message.since);
+    if due.lane.priority == Priority::Bulk {
+        return is_older(oldest, LONG_BULK_WAIT, now).then_some(Severity::Warning);
+    }
+    if !is_older(oldest_not_deferred, LONG_WAIT, now) && !is_older(oldest, LONG_DEFERRAL, now) {
+        return None;
+    }
+    Some(if is_older(due.earliest, LONG_WAIT, now) { Severity::Critical } else { Severity::Warning })
+}
+
+fn is_older(time: Option<OffsetDateTime>, age: Duration, now: OffsetDateTime) -> bool {
+    time.is_some_and(|time| now - time >= age)
+}
+
+fn paused_problem(lane: &Lane) -> Problem {
+    let Lane { chain, client, .. } = lane;
+    let priority = lane.priority.as_str().to_lowercase();
+    let next_step = format!("Resume it when it may send again: `postrider lanes resume {chain} {priority} {client}`.");
+    Problem::new(ProblemCode::LanePaused, Severity::Warning, format!("The lane of {lane} is paused"), next_step)
+}
+
+fn delayed_problem(lane: &Lane, severity: Severity, oldest: MessageId) -> Problem {
+    let next_step = format!("`postrider show {oldest}` says what the oldest message waits for.");
+    Problem::new(ProblemCode::LaneDelayed, severity, format!("The lane of {lane} is delayed"), next_step)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        email::message::ClientId,
+        store::{LaneId, OldestWaiting},
+    };
+
+    #[test]
+    fn a_delay_is_critical_only_if_an_urgent_message_is_overdue() {
+        let now = OffsetDateTime::UNIX_EPOCH + Duration::days(20_000);
+        let id: MessageId = "01a296c6-25d8-7e95-b8f5-851fce1cfec6".parse().unwrap();
+        // The minutes for which a message has waited, and for which it has been due.
+        for (priority, is_deferred, waited, overdue, expected) in [
+            (Priority::Normal, false, 4, 4, None),
+            (Priority::Normal, false, 5, 5, Some(Severity::Critical)),
+            (Priority::High, false, 3_000, -10, Some(Severity::Warning)),
+            (Priority::Normal, true, 59, -10, None),
+            (Priority::Normal, true, 60, -10, Some(Severity::Warning)),
+            (Priority::Bulk, false, 239, 239, None),
+            (Priority::Bulk, false, 240, 240, Some(Severity::Warning)),
+        ] {
+            let (chain, client) = ("default".to_owned(), ClientId::new("shop"));
+            let lane = Lane { id: LaneId::new(1), chain, priority, client, paused: false, paused_since: None };
+            let due = LaneDue { lane, earliest: Some(now - Duration::minutes(overdue)) };
+            let oldest = Some(OldestWaiting { id, since: now - Duration::minutes(waited) });
+            let oldest_not_deferred = oldest.filter(|_| !is_deferred);
+            let backlog = LaneBacklog { oldest, oldest_not_deferred, ..LaneBacklog::default() };
+            assert_eq!(delay_severity(&due, backlog, now), expected, "{priority:?} {waited} {overdue}");
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! Finds messages that have failed or expired, and failed webhooks. Messages that failed because their recipients were
+//! rejected or suppressed ("wrong addresses") are a problem only above a certain rate.
+//!
+//! None of these problems is critical: they describe past failures, and stay until somebody deals with them.
+
+use time::{Date, Duration, OffsetDateTime};
+
+use super::{client_names, command, filter_time};
+use crate::{
+    email::delivery::{OutcomeClass, Status},
+    monitoring::{
+        problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
+        wording,
+    },
+    operations::operator::Operator,
+    primitives::plural,
+    store::{Backlog, FailedGroup, FailedWebhookCount, LastProvider, Statistics, StoreError, WrongAddresses},
+};
+
+/// The statuses of failed messages, ordered by how likely a retry is to help.
+const FAILED_STATUSES: [Status; 3] =
+    [Status::FailedRetriesExhausted, Status::FailedOutcomeUnknown, Status::FailedNotRetryable];
+
+/// How long messages with an unknown outcome are listed as a problem. The time is limited because they cannot be
+/// canceled: an operator who has found that they arrived has no way to remove them.
+const UNKNOWN_OUTCOME_MAX_AGE: Duration = Duration::days(3);
+
+/// Wrong addresses are a problem if there are at least this many, and they also reach `WRONG_ADDRESS_PERCENT`.
+const MANY_WRONG_ADDRESSES: u64 = 20;
+/// The threshold for wrong addresses per 100 sent messages.
+const WRONG_ADDRESS_PERCENT: u64 = 5;
+
+/// Expired messages need attention if they are at least this percentage of the messages accepted today and yesterday.
+const EXPIRED_PERCENT: u64 = 1;
+
+pub(super) async fn find(
+    operator: &Operator,
+    now: OffsetDateTime,
+    backlog: &Backlog,
+    last_hour: &Statistics,
+) -> Result<Vec<Problem>, StoreError> {
+    let yesterday = (now - Duration::DAY).to_utc().date();
+    let counts = operator.store.outbox.counts_since(Some(yesterday)).await?;
+    let mut problems: Vec<Problem> =
+        FAILED_STATUSES.into_iter().flat_map(|status| failed_groups(backlog, status, now)).collect();
+
+    let sent_in_hour = last_hour.providers.values().flatten().map(|minute| minute.sent).sum();
+    let sent_since_yesterday = status_count(&counts, Status::SuccessSent);
+    let wrong_addresses = many_wrong_addresses(backlog, |group| group.last_hour, sent_in_hour, "In the last hour")
+        .or_else(|| {
+            many_wrong_addresses(backlog, |group| group.since_yesterday, sent_since_yesterday, "Today and yesterday")
+        });
+    problems.extend(wrong_addresses);
+
+    problems.extend(expired_messages(&counts, yesterday));
+    Ok(problems)
+}
+
+pub(super) fn failed_webhooks(failed: &FailedWebhookCount) -> Problem {
+    let count = wording::count(failed.count, "webhook");
+    let at_least = if failed.has_more { "At least " } else { "" };
+    let noun = plural::form(failed.clients.len() as u64, "client", "clients");
+    let summary =
+        format!("{at_least}{count} of {noun} {} failed", client_names(failed.clients.iter().map(String::as_str)));
+    let next_step = match failed.clients.as_slice() {
+        [client] => format!(
+            "See their errors with `postrider webhooks --of-client {client}`. Once the endpoint is repaired, run \
+             `postrider webhooks retry {client}`."
+        ),
+        _ => "See their errors with `postrider webhooks`. Repair the endpoints, and retry them.".to_owned(),
+    };
+    let given_up = wording::number(failed.given_up);
+    let retried = wording::number(failed.count - failed.given_up);
+    Problem {
+        since: Some(failed.since),
+        detail: format!("{given_up} given up, {retried} still being retried."),
+        ..Problem::new(ProblemCode::WebhooksFailed, Severity::Warning, summary, next_step)
+    }
+}
+
+fn status_count(counts: &[(Status, u64)], wanted: Status) -> u64 {
+    counts.iter().find(|(status, _)| *status == wanted).map_or(0, |(_, count)| *count)
+}
+
+/// Returns a problem for each group of failed messages with this status, the largest group first. The messages of a
+/// group have the same client, status, last provider and last outcome.
+fn failed_groups(backlog: &Backlog, status: Status, now: OffsetDateTime) -> Vec<Problem> {
+    let groups = backlog.failed.iter().filter(|group| group.status == status && needs_attention(group, now));
+    groups.map(failed_group).collect()
+}
+
+fn needs_attention(group: &FailedGroup, now: OffsetDateTime) -> bool {
+    if group.status != Status::FailedOutcomeUnknown {
+        return true;
+    }
+    group.retryable > 0 && now - group.latest <= UNKNOWN_OUTCOME_MAX_AGE
+}
+
+fn failed_group(group: &FailedGroup) -> Problem {
+    let provider = group.last_provider.clone().map_or(LastProvider::NotCalled, LastProvider::Named);
+    let status = group.status.as_str();
+    let outcome = group.last_outcome.map(OutcomeClass::as_str);
+    let messages = AffectedMessages::matching(&[
+        ("status", status),
+        ("client", &group.client),
+        ("provider", provider.label()),
+        ("last_outcome", outcome.unwrap_or_default()),
+    ]);
+    let subject = ProblemSubject {
+        provider: group.last_provider.as_ref().map(|name| name.as_str().to_owned()),
+        client: Some(group.client.clone()),
+        status: Some(status.to_owned()),
+        outcome: outcome.map(str::to_owned),
+        ..ProblemSubject::default()
+    };
+    let count = wording::count(group.count, "message");
+    let status_label = wording::label(status).to_lowercase();
+    let summary = format!("{count} of client {} {status_label}", group.client);
+    let advice = match group.status {
+        Status::FailedOutcomeUnknown => "Look them up at the provider, and retry those that it does not have",
+        _ if group.retryable == 0 => "Cancel them",
+        _ => "Retry them once the cause is gone, or cancel them",
+    };
+    let next_step = format!("{advice}. {} lists them.", command("list", &messages));
+    Problem {
+        subject,
+        since: Some(group.since),
+        detail: failure_cause(group),
+        messages: Some(AffectedMessages { count: group.count, retryable: group.retryable, ..messages }),
+        ..Problem::new(ProblemCode::MessagesFailed, Severity::Warning, summary, next_step)
+    }
+}
+
+fn failure_cause(group: &FailedGroup) -> String {
+    let cause = match (&group.last_provider, group.last_outcome) {
+        (_, None) => "No provider was tried.".to_owned(),
+        (None, Some(OutcomeClass::Declined)) => "No provider can send such an email.".to_owned(),
+        (Some(last), Some(OutcomeClass::Declined)) => format!("No provider took them. The last one tried was {last}."),
+        (None, Some(outcome)) => format!("Last outcome: {}, before any provider was called.", outcome_label(outcome)),
+        (Some(provider), Some(outcome)) => format!("Last outcome: {}, at provider {provider}.", outcome_label(outcome)),
+    };
+    match group.count - group.retryable {
+        0 => cause,
+        count => format!("{cause} {} cannot be retried: expired, canceled or erased.", wording::number(count)),
+    }
+}
+
+fn outcome_label(outcome: OutcomeClass) -> String {
+    wording::label(outcome.as_str()).to_lowercase()
+}
+
+/// Returns a problem if many addresses were wrong in one period. The backlog counts wrong addresses in groups, by
+/// client and provider. `in_period` returns a group's count in that period, and `sent` is the number of messages sent
+/// in the same period.
+fn many_wrong_addresses(
+    backlog: &Backlog,
+    in_period: fn(&WrongAddresses) -> u64,
+    sent: u64,
+    period: &str,
+) -> Option<Problem> {
+    let count: u64 = backlog.wrong_addresses.iter().map(in_period).sum();
+    if count < MANY_WRONG_ADDRESSES || count * 100 < sent * WRONG_ADDRESS_PERCENT {
+        return None;
+    }
+    let largest = backlog.wrong_addresses.iter().max_by_key(|group| in_period(group))?;
+    let (provider, cause) = match &largest.provider {
+        Some(name) => (LastProvider::Named(name.clone()), format!("rejected by provider {name}")),
+        None => (LastProvider::NotCalled, "on the suppression list".to_owned()),
+    };
+    let messages = AffectedMessages::matching(&[
+        ("status", Status::FailedNotRetryable.as_str()),
+        ("last_outcome", OutcomeClass::RecipientRejected.as_str()),
+        ("client", &largest.client),
+        ("provider", provider.label()),
+    ]);
+    let next_step = format!("Find out where the client gets these addresses: {}.", command("list", &messages));
+    Some(Problem {
+        detail: format!(
+            "{period}: {}, against {} sent. The largest group is {} of client {}, {cause}.",
+            wording::count(count, "message"),
+            wording::number(sent),
+            wording::number(in_period(largest)),
+            largest.client
+        ),
+        messages: Some(messages),
+        ..Problem::new(ProblemCode::ManyWrongAddresses, Severity::Warning, "Many addresses are wrong", next_step)
+    })
+}
+
+/// Returns a problem if many messages have expired. The backlog counts only waiting and failed messages, not expired
+/// ones, so `counts` comes from the tally. The tally counts messages by the day on which they were accepted.
+fn expired_messages(counts: &[(Status, u64)], yesterday: Date) -> Option<Problem> {
+    let expired = status_count(counts, Status::Expired);
+    let total: u64 = counts.iter().map(|(_, count)| count).sum();
+    if expired == 0 || expired * 100 < total * EXPIRED_PERCENT {
+        return None;
+    }
+    let since = filter_time(yesterday.midnight().assume_utc());
+    let messages = AffectedMessages::matching(&[("status", Status::Expired.as_str()), ("accepted_after", &since)]);
+    let summary = "Messages have expired before they could be sent";
+    let next_step = format!("Read in their history what they waited for: {}.", command("list", &messages));
+    Some(Problem {
+        detail: format!("{} of {} accepted today and yesterday.", wording::number(expired), wording::number(total)),
+        messages: Some(AffectedMessages { count: expired, ..messages }),
+        ..Problem::new(ProblemCode::MessagesExpired, Severity::Warning, summary, next_step)
+    })
+}

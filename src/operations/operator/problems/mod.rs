@@ -1,0 +1,270 @@
+//! Builds the list of problems that need an operator's attention. The console, the API, `/problems` and the alerts all
+//! show it.
+//!
+//! To add a problem, give it a [`ProblemCode`], and detect it in the submodule for its topic. If only one process can
+//! see the problem, detect it in a [`ProblemSource`](crate::monitoring::problem::ProblemSource) instead. Make it
+//! critical only if email is not being accepted, sent or delivered at present: a single message or a past failure must
+//! not page anybody. If it replaces another problem, add the pair to `Problem::replacement`.
+
+mod alert_channels;
+mod chains;
+mod complaints;
+mod demotions;
+mod lanes;
+mod messages;
+mod process;
+mod providers;
+mod refusals;
+mod rejections;
+mod routes;
+mod stalls;
+mod suppressions;
+
+use std::{
+    collections::{BTreeSet, HashSet},
+    num::NonZeroU32,
+    sync::Arc,
+    time::Duration,
+};
+
+use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
+use time::OffsetDateTime;
+use tokio::time::timeout;
+
+use super::{Operator, ProviderView};
+use crate::{
+    monitoring::{
+        problem::{AffectedMessages, Problem, ProblemCode, merge, without_replaced},
+        readiness::DatabaseState,
+        telemetry::log,
+    },
+    primitives::rfc3339,
+    store::{Dispatchers, FaultKind, LaneDue, LastProvider},
+};
+pub(super) use demotions::DemotionSearches;
+pub(crate) use process::database_problem;
+
+/// The database counts as unavailable if it does not answer the first query in this time.
+const FIRST_QUERY_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// The time limit for all other queries together. Problems found before it expires are still listed.
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How many affected clients a problem lists by name. For the rest, it gives only their number.
+const MAX_NAMED_CLIENTS: usize = 5;
+
+const RELOAD: &str = "To reload the settings, send SIGHUP to each process.";
+
+/// An error that keeps the text of a store error for the log. `operator::Error` is not used, because it drops that text
+/// to hide it from callers.
+type ReadError = Box<dyn std::error::Error + Send + Sync>;
+
+/// Logs why the list could not be read, at most once a minute. Clones share the limit.
+#[derive(Clone)]
+pub(super) struct ReadFailureLog(Arc<DefaultDirectRateLimiter>);
+
+/// The state that is read once and shared by the functions that find problems.
+struct Snapshot {
+    now: OffsetDateTime,
+    /// Sorted by name, since not every process knows the order of the chains.
+    providers: Vec<ProviderView>,
+    /// Sorted with the paused lanes first.
+    lanes: Vec<LaneDue>,
+    has_dispatcher: bool,
+}
+
+impl Operator {
+    /// All problems of the cluster: the critical ones first, and then causes before their effects.
+    ///
+    /// A failure to read the list is reported as a problem too: see [`ProblemCode::makes_list_incomplete`].
+    pub async fn problems(&self) -> Vec<Problem> {
+        let mut problems: Vec<Problem> = self.process.get().and_then(process::find).into_iter().collect();
+        let result = Box::pin(self.read_problems(&mut problems)).await;
+        // If the list already has a database problem, the database monitor has logged the outage, so it is not
+        // repeated.
+        if let Err((read_problem, error)) = result
+            && !has_database_problem(&problems)
+        {
+            self.read_failures.log(&error);
+            problems.push(*read_problem);
+        }
+        problems.sort_by_key(|problem| (problem.severity, problem.code));
+        let mut keys = HashSet::new();
+        problems.retain(|problem| keys.insert(problem.key()));
+        without_replaced(&problems)
+    }
+
+    /// Adds the problems found in the database. On failure, returns a problem that says why the list is incomplete, and
+    /// the error text for the log.
+    async fn read_problems(&self, problems: &mut Vec<Problem>) -> Result<(), (Box<Problem>, String)> {
+        let dispatchers = match timeout(FIRST_QUERY_TIMEOUT, self.store.cluster.dispatchers()).await {
+            Ok(result) => result.map_err(|error| (error.database_fault(), error.to_string())),
+            Err(_) => {
+                Err((Some(FaultKind::TimedOut), format!("the database did not answer within {FIRST_QUERY_TIMEOUT:?}")))
+            }
+        };
+        let dispatchers = match dispatchers {
+            Ok(dispatchers) => dispatchers,
+            Err((fault, error)) => {
+                let is_unexplained = fault == Some(FaultKind::TimedOut) && !has_database_problem(problems);
+                let is_locked = is_unexplained && self.store.database.has_locked_table().await;
+                let state = if is_locked { DatabaseState::Locked } else { DatabaseState::Unreachable };
+                return Err((Box::new(process::problem_for_state(state)), error));
+            }
+        };
+
+        let (cause, error) = match timeout(READ_TIMEOUT, self.find_problems(dispatchers, problems)).await {
+            Ok(Ok(())) => return Ok(()),
+            Ok(Err(error)) => ("A query has failed.", error.to_string()),
+            Err(_) => ("The database took too long.", format!("the queries took longer than {READ_TIMEOUT:?}")),
+        };
+        Err((Box::new(process::list_incomplete(cause)), error))
+    }
+
+    /// Runs the fast queries first, so that a slow count does not hide an outage.
+    async fn find_problems(&self, dispatchers: Dispatchers, problems: &mut Vec<Problem>) -> Result<(), ReadError> {
+        let store = &self.store;
+        let mut has_dispatcher = true;
+        // Dispatchers cannot record their heartbeats while the database refuses writes, so during a database problem a
+        // missing heartbeat does not mean that they have stopped.
+        if let Dispatchers::Stopped { since } = dispatchers
+            && !has_database_problem(problems)
+        {
+            has_dispatcher = false;
+            problems.push(process::no_dispatcher(since));
+        }
+
+        // Each process stores the problems that only it can see. `merge` combines those that several processes report.
+        let reports = store.cluster.process_reports().await?;
+        problems.extend(merge(reports.problems));
+        problems.extend(process::reload_failed(reports.reload_failures));
+        // Only a process with the role `maintain` deletes unused objects from the content store.
+        if reports.without_maintainer_since.is_some() && self.settings().content_store.bucket.is_some() {
+            problems.push(process::no_sweeper());
+        }
+        if !has_database_problem(problems) {
+            let now = store.outbox.clock().now();
+            problems.extend(reports.without_api_since.map(process::no_api));
+            problems.extend(reports.without_maintainer_since.and_then(|since| process::no_maintainer(since, now)));
+        }
+
+        let mut providers = self.provider_views().await?;
+        providers.sort_by(|one, other| one.provider.name.cmp(&other.provider.name));
+        let snapshot = Snapshot {
+            providers,
+            lanes: lanes::sorted(store.outbox.list_lanes().await?),
+            now: store.outbox.clock().now(),
+            has_dispatcher,
+        };
+        problems.extend(chains::find(self, &snapshot));
+        problems.extend(demotions::current(self, &snapshot));
+        problems.extend(snapshot.providers.iter().filter_map(demotions::refused_events));
+        problems.extend(demotions::missing_events(&snapshot));
+        problems.extend(providers::impaired(self, &snapshot));
+        problems.extend(snapshot.providers.iter().filter_map(providers::near_daily_limit));
+        problems.extend(store.webhooks.count_failed(None).await?.as_ref().map(messages::failed_webhooks));
+
+        // The statistics of one hour, and the cached counts of waiting and failed messages.
+        let last_hour = store.statistics.read(1).await?;
+        let backlog = self.backlog.get().await?;
+        problems.extend(providers::slow_or_failing_often(&snapshot, &last_hour));
+        let mut lanes = lanes::find(&snapshot, &backlog);
+        let stalls = stalls::find(self, &snapshot, &backlog, &last_hour, problems);
+        problems.extend(stalls);
+        providers::advise_on_slow(self, &snapshot, problems);
+        if has_dispatcher {
+            chains::merge_delayed_lanes(problems, &mut lanes);
+        }
+        chains::count_waiting(problems, &snapshot, &backlog);
+        problems.extend(lanes);
+        problems.extend(messages::find(self, snapshot.now, &backlog, &last_hour).await?);
+        problems.extend(providers::many_bounces(self, &last_hour).await?);
+        problems.extend(complaints::find(self).await?);
+        problems.extend(suppressions::find(self).await?);
+        problems.extend(alert_channels::find(self).await?);
+        problems.extend(demotions::ended(self, &snapshot).await?);
+        problems.extend(refusals::find(store.outbox.refused_emails(), snapshot.now).await?);
+        Ok(())
+    }
+}
+
+impl Default for ReadFailureLog {
+    fn default() -> Self {
+        Self(Arc::new(RateLimiter::direct(Quota::per_minute(NonZeroU32::MIN))))
+    }
+}
+
+impl ReadFailureLog {
+    fn log(&self, error: &str) {
+        if self.0.check().is_ok() {
+            log::warn!(error, "the list of problems could not be read completely");
+        }
+    }
+}
+
+impl Snapshot {
+    fn clients(&self, chain: &str) -> BTreeSet<&str> {
+        let lanes = self.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == chain);
+        lanes.map(|lane| lane.client.as_str()).collect()
+    }
+
+    /// A sentence that names the clients of a chain, with a leading space. Empty if the chain has no clients.
+    fn affected_clients(&self, chain: &str) -> String {
+        let clients = self.clients(chain);
+        if clients.is_empty() {
+            String::new()
+        } else {
+            format!(" Affected clients: {}.", client_names(clients.into_iter()))
+        }
+    }
+}
+
+/// The first few clients by name, and the number of the others.
+fn client_names<'a>(mut clients: impl Iterator<Item = &'a str>) -> String {
+    let names = clients.by_ref().take(MAX_NAMED_CLIENTS).collect::<Vec<_>>().join(", ");
+    match clients.count() {
+        0 => names,
+        others => format!("{names} and {others} more"),
+    }
+}
+
+fn has_database_problem(problems: &[Problem]) -> bool {
+    problems.iter().any(|problem| problem.code == ProblemCode::DatabaseUnavailable)
+}
+
+/// The CLI command that selects these messages, in backticks. Conditions without a CLI option are left out.
+fn command(verb: &str, messages: &AffectedMessages) -> String {
+    let mut options = String::new();
+    for (name, value) in &messages.filter {
+        let option = match *name {
+            "lane" => continue,
+            "provider" if value == LastProvider::NotCalled.label() => continue,
+            "client" => "of-client",
+            "failed_provider" => "failed-provider",
+            "last_outcome" => "outcome",
+            "recipient_domain" => "recipient-domain",
+            "accepted_after" => "since",
+            "accepted_before" => "before",
+            name => name,
+        };
+        options += &format!(" --{option} {value}");
+    }
+    format!("`postrider {verb}{options}`")
+}
+
+/// Formats a time for a message filter.
+fn filter_time(time: OffsetDateTime) -> String {
+    rfc3339::milliseconds(time).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_has_the_options_of_its_filter() {
+        let filter = [("status", "EXPIRED"), ("client", "shop"), ("provider", "(none)"), ("last_outcome", "")];
+        let messages = AffectedMessages::matching(&filter);
+        assert_eq!(command("list", &messages), "`postrider list --status EXPIRED --of-client shop`");
+    }
+}

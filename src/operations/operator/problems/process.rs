@@ -1,0 +1,114 @@
+//! Describes the problems of the database and of the processes.
+
+use std::collections::HashSet;
+
+use time::{Duration, OffsetDateTime};
+
+use super::RELOAD;
+use crate::{
+    config::Role,
+    monitoring::{
+        problem::{Problem, ProblemCode, ProblemSubject, Severity},
+        readiness::{DatabaseState, ProcessState},
+        wording::capitalized,
+    },
+    store::ReloadFailure,
+};
+
+/// The role `maintain` may be missing for this long, as it is during a restart.
+const MAINTAINER_GRACE_PERIOD: Duration = Duration::MINUTE;
+
+/// Returns the database problem that this process's readiness check has found, if any. It runs no query.
+pub(super) fn find(process: ProcessState) -> Option<Problem> {
+    database_problem(process.readiness.database, process.database_since)
+}
+
+/// The problem for a database that has been in `state` since `since`; `None` if it is healthy.
+pub(crate) fn database_problem(state: DatabaseState, since: OffsetDateTime) -> Option<Problem> {
+    (state != DatabaseState::Healthy).then(|| Problem { since: Some(since), ..problem_for_state(state) })
+}
+
+/// Has no start, so it also serves if the first query for the list fails before the readiness check notices an outage.
+pub(super) fn problem_for_state(state: DatabaseState) -> Problem {
+    let next_step = match state {
+        DatabaseState::OutOfConnections => "Close other connections to PostgreSQL, or raise its max_connections.",
+        DatabaseState::Locked => {
+            "PostgreSQL is running, and a transaction holds the lock. Find it among the oldest, in psql: `select pid, \
+             xact_start, query from pg_stat_activity where datname = current_database() order by xact_start limit 5`. \
+             Let it finish, or end it with pg_terminate_backend."
+        }
+        DatabaseState::ReadOnly => "Promote the standby, or point database.url at the primary.",
+        DatabaseState::DiskFull => "Give the database more disk space.",
+        DatabaseState::Refuses => "Look for the database's error in the log.",
+        DatabaseState::Healthy | DatabaseState::Unreachable => {
+            "Check that PostgreSQL is running, and that Postrider can reach it. The log has the error."
+        }
+    };
+    Problem::new(ProblemCode::DatabaseUnavailable, Severity::Critical, capitalized(&state.to_string()), next_step)
+}
+
+pub(super) fn list_incomplete(cause: &str) -> Problem {
+    let summary = "Some problems may be missing from this list";
+    let next_step = "If this lasts, check the load of the database, and look for errors in the log.";
+    Problem {
+        detail: cause.to_owned(),
+        ..Problem::new(ProblemCode::ListIncomplete, Severity::Warning, summary, next_step)
+    }
+}
+
+pub(super) fn no_dispatcher(since: Option<OffsetDateTime>) -> Problem {
+    let summary = "Nothing is sent: no process with the role dispatch is running";
+    Problem { since, ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, start_step(Role::Dispatch)) }
+}
+
+fn start_step(role: Role) -> String {
+    format!("Start one: `postrider serve --roles {}`. If one has stopped, its log says why.", role.as_str())
+}
+
+pub(super) fn no_api(since: OffsetDateTime) -> Problem {
+    let detail = "If it was stopped on purpose, this problem ends a day later.";
+    missing_role(Role::Api, Severity::Critical, since, "No email is accepted", detail)
+}
+
+pub(super) fn no_maintainer(since: OffsetDateTime, now: OffsetDateTime) -> Option<Problem> {
+    let detail = "A provider that stops delivering is not demoted. Old data and the bodies of sensitive emails are not \
+        removed. No tables are created, so emails are refused once the last one is used.";
+    (now - since >= MAINTAINER_GRACE_PERIOD)
+        .then(|| missing_role(Role::Maintain, Severity::Warning, since, "Demotion and cleanup are off", detail))
+}
+
+fn missing_role(role: Role, severity: Severity, since: OffsetDateTime, effect: &str, detail: &str) -> Problem {
+    let next_step = start_step(role);
+    let role = role.as_str();
+    let summary = format!("{effect}: no process with the role {role} is running");
+    Problem {
+        subject: ProblemSubject { name: Some(role.to_owned()), ..ProblemSubject::default() },
+        since: Some(since),
+        detail: detail.to_owned(),
+        ..Problem::new(ProblemCode::RoleMissing, severity, summary, next_step)
+    }
+}
+
+/// The problem to report if no process deletes unused objects from the content store, which is called sweeping.
+pub(super) fn no_sweeper() -> Problem {
+    let summary = "The content store is not swept: no process with the role maintain is running";
+    Problem::new(ProblemCode::ContentStoreNotSwept, Severity::Warning, summary, start_step(Role::Maintain))
+}
+
+/// `failures` has one entry for each process. The detail has each error once, the oldest first.
+pub(super) fn reload_failed(mut failures: Vec<ReloadFailure>) -> Option<Problem> {
+    failures.sort_by_key(|failure| failure.at);
+    let oldest = failures.first()?;
+    let mut seen = HashSet::new();
+    let errors = failures.iter().map(|failure| failure.error.as_str()).filter(|error| seen.insert(*error));
+    let summary = match failures.len() {
+        1 => "A process could not reload its settings, and keeps the previous ones".to_owned(),
+        processes => format!("{processes} processes could not reload their settings, and keep the previous ones"),
+    };
+    let next_step = format!("Correct the settings until `postrider check-config` passes. {RELOAD}");
+    Some(Problem {
+        detail: errors.collect::<Vec<_>>().join("; "),
+        since: Some(oldest.at),
+        ..Problem::new(ProblemCode::ReloadFailed, Severity::Warning, summary, next_step)
+    })
+}

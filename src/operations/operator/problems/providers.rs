@@ -1,0 +1,345 @@
+//! Finds providers that are unavailable, near their daily limit, slow, fail often, or report many bounces.
+
+use time::{Duration, OffsetDateTime};
+
+use super::{RELOAD, Snapshot, command};
+use crate::{
+    email::delivery::{Status, StepResult},
+    monitoring::{
+        problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
+        wording,
+    },
+    operations::operator::{Availability, Fallback, Operator, ProviderView, TrafficEffect},
+    primitives::rfc3339,
+    provider::health::{Assessment, Condition, ProblemOrigin},
+    store::{RecentBounces, Statistics, StoreError},
+};
+
+/// A provider is slow if its median attempt takes longer than this.
+const SLOW_MEDIAN: Duration = Duration::seconds(10);
+/// A slow median is reported only if it is based on at least this many attempts.
+const MIN_ATTEMPTS_FOR_MEDIAN: u64 = 5;
+
+/// The window for the failure rate, in minutes. A slow median must also be this recent.
+const RECENT_MINUTES: usize = 5;
+/// A failure rate is reported only if at least this many attempts have failed in the window.
+const MANY_FAILURES: u64 = 20;
+/// An available provider is reported if at least this percentage of its attempts has failed.
+const FAILURE_PERCENT: u64 = 20;
+
+/// A client's bounces are reported only if there are at least this many in an hour.
+const MANY_BOUNCES: u32 = 20;
+/// A client is reported if its bounces reach this percentage of its delivery events. If the provider reports only
+/// bounces, the percentage refers to the number of emails that the provider has sent.
+const BOUNCE_PERCENT: u64 = 5;
+
+const HALF_OPEN_REASON: &str =
+    "its circuit is half-open: calls have failed or were slow, and the next ones will show whether it has recovered";
+
+/// Returns a problem for each provider that is off or does not work.
+pub(super) fn impaired(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
+    // Demotions are reported separately, in `demotions.rs`.
+    let not_reported =
+        [Availability::Available, Availability::Untested, Availability::Demoted, Availability::PartlyDemoted];
+    let impaired = snapshot.providers.iter().filter(|view| !not_reported.contains(&view.state));
+    let impaired =
+        impaired.filter(|view| !has_recovered(view.state, &view.provider.assessment, view.provider.check, view.since));
+    impaired.map(|view| impaired_provider(operator, snapshot, view)).collect()
+}
+
+/// Whether a provider with a half-open circuit (`Probing`) has accepted an email or had a check that did not fail since
+/// it became unavailable. A backup provider gets no emails that would close its circuit, so otherwise its problem would
+/// never end. The check of some accounts is always inconclusive.
+fn has_recovered(
+    state: Availability,
+    assessment: &Assessment,
+    check: Option<(OffsetDateTime, StepResult)>,
+    unavailable_since: Option<OffsetDateTime>,
+) -> bool {
+    let answered_at = check.filter(|(_, result)| *result != StepResult::Failed).map(|(at, _)| at);
+    let mut good_signs = assessment.worked_at.into_iter().chain(answered_at);
+    let has_good_sign = unavailable_since.is_some_and(|since| good_signs.any(|at| at > since));
+    state == Availability::Probing && assessment.condition != Condition::Failing && has_good_sign
+}
+
+/// One warning from the point where `BULK` stops until the day ends. Reaching the limit changes only its text, so that
+/// there is no second notice.
+pub(super) fn near_daily_limit(view: &ProviderView) -> Option<Problem> {
+    let name = &view.provider.name;
+    let usage = view.provider.daily_usage.filter(|usage| usage.stops_bulk())?;
+    let [used, limit] = [usage.recipients, usage.limit].map(wording::number);
+    let summary = format!("Provider {name} has used {used} of its daily limit of {limit}");
+    let stopped = if usage.is_reached() { "emails" } else { "BULK emails" };
+    let reset = rfc3339::rounded_up(usage.resets_at());
+    let next_step = format!("If its plan allows more, raise `providers.{name}.messages_per_day`. {RELOAD}");
+    Some(Problem {
+        subject: ProblemSubject::provider(name),
+        detail: format!("It gets no {stopped} until {reset}. They go to the next provider, or wait."),
+        ..Problem::new(ProblemCode::ProviderDailyLimit, Severity::Warning, summary, next_step)
+    })
+}
+
+pub(super) fn slow_or_failing_often(snapshot: &Snapshot, last_hour: &Statistics) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for view in &snapshot.providers {
+        let name = &view.provider.name;
+        if let Some((since, median)) = slow_since(name, last_hour).filter(|_| view.problem().is_none()) {
+            let detail = format!("The median attempt takes {}.", wording::duration(median));
+            problems.push(Problem::slow_provider(name, since, detail));
+        }
+        problems.extend(high_failure_rate(name, last_hour).filter(|_| view.state.takes_messages()));
+    }
+    problems
+}
+
+/// Completes the problems of slow providers. Draining is suggested only if each of the provider's chains has another
+/// one that works and is not slow, and still sends. Otherwise it would stop or delay the emails.
+pub(super) fn advise_on_slow(operator: &Operator, snapshot: &Snapshot, problems: &mut [Problem]) {
+    let stopped = problems.iter().filter(|problem| problem.code == ProblemCode::NothingSent);
+    let stopped = Vec::from_iter(stopped.map(|problem| problem.subject.chain.clone()));
+    let slow = Vec::from_iter(problems.iter_mut().filter(|problem| problem.code == ProblemCode::ProviderSlow));
+    let slow_names = Vec::from_iter(slow.iter().filter_map(|problem| problem.subject.provider.clone()));
+    let available = snapshot.providers.iter().filter(|view| view.state == Availability::Available);
+    let fast = Vec::from_iter(available.map(|view| &view.provider.name).filter(|name| !slow_names.contains(name)));
+    let chains = operator.chains(snapshot.providers.iter().map(|view| &view.provider));
+    for problem in slow {
+        let Some(name) = &problem.subject.provider else { continue };
+        let mut own_chains = chains.iter().filter(|chain| {
+            chain.working.contains(name) || chain.failing.contains(name) || chain.unknown.contains(name)
+        });
+        let can_be_drained = own_chains.all(|chain| {
+            let is_stopped = stopped.iter().any(|name| name.as_ref().is_none_or(|name| *name == chain.chain));
+            !is_stopped && chain.working.iter().any(|other| fast.contains(&other))
+        });
+        problem.next_step += &if can_be_drained {
+            format!(" `postrider providers set {name} drain` moves emails away.")
+        } else {
+            " Leave it on: no other provider is known to be faster.".to_owned()
+        };
+        problem.messages = Some(AffectedMessages::matching(&[("status", Status::InProcess.as_str())]));
+    }
+}
+
+pub(super) async fn many_bounces(operator: &Operator, last_hour: &Statistics) -> Result<Vec<Problem>, StoreError> {
+    let bounces = operator.store.events.recent_bounces(MANY_BOUNCES).await?;
+    Ok(bounces.iter().filter_map(|bounces| high_bounce_rate(bounces, last_hour)).collect())
+}
+
+fn impaired_provider(operator: &Operator, snapshot: &Snapshot, view: &ProviderView) -> Problem {
+    let provider = &view.provider;
+    let name = &provider.name;
+    let mut severity = Severity::Warning;
+    let mut detail = cause(view);
+    if view.state == Availability::PartlyAvailable {
+        detail += " For those senders:";
+    }
+    let chains = operator.chains(snapshot.providers.iter().map(|view| &view.provider));
+    for effect in operator.chain_effects(&snapshot.providers, name, TrafficEffect::from_view(view)) {
+        let lacks_second_provider =
+            chains.iter().any(|chain| chain.chain == effect.chain && !chain.has_second_provider());
+        detail += &format!(" {}", effect.text);
+        if effect.fallback != Fallback::Working {
+            detail += &snapshot.affected_clients(&effect.chain);
+        } else if lacks_second_provider {
+            detail += " If that fails too, emails have to wait.";
+        }
+        if stops_chain(view.state, provider.assessment.condition, effect.fallback) {
+            severity = Severity::Critical;
+        }
+    }
+
+    let turn_on = format!("`postrider providers set {name} on`");
+    let (code, next_step) = if matches!(view.state, Availability::Off | Availability::Draining) {
+        (ProblemCode::ProviderOff, format!("Turn it on when it may send again: {turn_on}."))
+    } else {
+        let remedy = if provider.is_misconfigured || view.state == Availability::PartlyAvailable {
+            format!(
+                "Waiting will not help: correct its account, or its key or settings in `providers.{name}`. {RELOAD}"
+            )
+        } else {
+            "If it is down, wait: Postrider keeps trying it. If it refuses the login, correct the settings.".to_owned()
+        };
+        let test = format!("Test it: `postrider providers test {name}`.");
+        (
+            ProblemCode::ProviderFailing,
+            format!("{remedy} {test} Once the cause is gone, use it without delay: {turn_on}."),
+        )
+    };
+    // A provider that keeps failing is tested again and again.
+    let is_still_failing = view.state == Availability::Probing && view.problem().is_some();
+    let state = if is_still_failing { Availability::Failing } else { view.state };
+    Problem {
+        subject: ProblemSubject::provider(name),
+        since: view.since,
+        detail,
+        reply: view.problem().map(|problem| problem.reply.clone()).unwrap_or_default(),
+        ..Problem::new(code, severity, format!("Provider {name} is {}", state.label()), next_step)
+    }
+}
+
+/// Why a provider is not fully available, in sentences.
+fn cause(view: &ProviderView) -> String {
+    let is_out_of_use = matches!(view.state, Availability::Unavailable | Availability::Probing);
+    let reason = match view.provider.reason.as_str() {
+        // The state of the circuit or the cooldown would only repeat the failure.
+        _ if is_out_of_use && view.problem().is_some_and(|problem| problem.origin == ProblemOrigin::Emails) => None,
+        "" if view.state == Availability::Failing => None,
+        "" => Some(HALF_OPEN_REASON),
+        reason => Some(reason),
+    };
+    let causes = reason.into_iter().chain(view.problem().map(|problem| problem.summary.as_str()));
+    causes.map(|cause| format!("{}.", wording::capitalized(cause))).collect::<Vec<_>>().join(" ")
+}
+
+/// Whether this provider's state leaves a chain unable to send. `fallback` says how likely the chain's other providers
+/// are to deliver. A provider does not count as failed if it only throttles us, or is only waiting for the call that
+/// shows whether it has recovered. `PartlyAvailable` (it refuses some sender domains) never stops a chain, since a
+/// single email with a wrong sender can put a provider into that state.
+fn stops_chain(state: Availability, condition: Condition, fallback: Fallback) -> bool {
+    match state {
+        Availability::Off | Availability::Draining => fallback == Fallback::None,
+        Availability::PartlyAvailable => false,
+        _ => condition == Condition::Failing && fallback.is_likely_to_fail(),
+    }
+}
+
+/// Returns when the provider's current run of slow minutes began, and the median attempt duration in the latest slow
+/// minute. Minutes without attempts are skipped, and so are those in which most failed: a timeout is no slow answer.
+fn slow_since(provider: &str, last_hour: &Statistics) -> Option<(OffsetDateTime, std::time::Duration)> {
+    let minutes = last_hour.providers.get(provider)?;
+    // The index and the median of each slow minute, the latest first.
+    let mut slow = Vec::new();
+    for (index, minute) in minutes.iter().enumerate().rev() {
+        let Some(median) = minute.percentile(50).filter(|_| minute.sent >= minute.failures) else { continue };
+        // Fast calls end first, so a low median in the unfinished minute does not prove that the provider has
+        // recovered.
+        let is_complete = index + 1 < minutes.len();
+        if median > SLOW_MEDIAN {
+            slow.push((index, median));
+        } else if is_complete {
+            break;
+        }
+    }
+
+    let &(latest, median) = slow.first()?;
+    let &(first, _) = slow.last()?;
+    let attempts: u64 = minutes[first..].iter().map(|minute| minute.sent + minute.failures).sum();
+    let is_slow = latest + RECENT_MINUTES >= minutes.len() && attempts >= MIN_ATTEMPTS_FOR_MEDIAN;
+    is_slow.then(|| (last_hour.start + last_hour.step * first as u32, median))
+}
+
+/// Reports a high bounce rate. Bounced messages keep the status `SUCCESS_SENT`, so no other problem shows them.
+fn high_bounce_rate(bounces: &RecentBounces, last_hour: &Statistics) -> Option<Problem> {
+    let RecentBounces { client, provider, count, events, reason, since, example } = bounces;
+    let totals = last_hour.provider_totals(provider);
+    if count * 100 < events.unwrap_or(totals.attempts - totals.failures) * BOUNCE_PERCENT {
+        return None;
+    }
+    let period = match events {
+        Some(events) => format!("among its last {} from this provider", wording::count(*events, "delivery event")),
+        None => "in the last hour".to_owned(),
+    };
+    let reason = wording::label(reason.as_str()).to_lowercase();
+    let filter = [("client", client.as_str()), ("provider", provider.as_str()), ("delivery", "BOUNCED")];
+    let next_step = format!("Find out why they bounce: {}.", command("list", &AffectedMessages::matching(&filter)));
+    let summary = format!("Many emails of client {client} bounce at provider {provider}");
+    Some(Problem {
+        subject: ProblemSubject { client: Some(client.clone()), ..ProblemSubject::provider(provider) },
+        since: Some(*since),
+        detail: format!("{} {period}. Most frequent reason: {reason}.", wording::count(*count, "bounce")),
+        example: Some(*example),
+        ..Problem::new(ProblemCode::ManyBounces, Severity::Warning, summary, next_step)
+    })
+}
+
+/// Reports a high failure rate. The circuit breaker does not cover this: rejections and deferrals never open it.
+fn high_failure_rate(provider: &str, last_hour: &Statistics) -> Option<Problem> {
+    let recent = last_hour.providers.get(provider)?.iter().rev().take(RECENT_MINUTES);
+    let failures: u64 = recent.clone().map(|minute| minute.failures).sum();
+    let attempts: u64 = recent.map(|minute| minute.failures + minute.sent).sum();
+    if failures < MANY_FAILURES || failures * 100 < attempts * FAILURE_PERCENT {
+        return None;
+    }
+    let messages = AffectedMessages::matching(&[("failed_provider", provider)]);
+    let summary = format!("Many attempts have failed at provider {provider}");
+    let next_step = format!("Read its replies in the history of the messages: {}.", command("list", &messages));
+    let [failures, attempts] = [failures, attempts].map(wording::number);
+    Some(Problem {
+        subject: ProblemSubject::provider(provider),
+        detail: format!("{failures} of {attempts} in the last {RECENT_MINUTES} minutes."),
+        messages: Some(messages),
+        ..Problem::new(ProblemCode::ManyAttemptsFailed, Severity::Warning, summary, next_step)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::AttemptCounts;
+
+    /// The first slow minute. Each minute has a number of attempts, and their duration in seconds.
+    fn first_slow_minute(minutes: &[(usize, u64)]) -> Option<i64> {
+        let counts = minutes.iter().map(|&(attempts, seconds)| {
+            let mut counts = AttemptCounts::default();
+            (0..attempts).for_each(|_| counts.count_sent(std::time::Duration::from_secs(seconds)));
+            counts
+        });
+        let statistics = Statistics {
+            start: OffsetDateTime::UNIX_EPOCH,
+            step: std::time::Duration::from_mins(1),
+            now: OffsetDateTime::UNIX_EPOCH,
+            accepted: Vec::new(),
+            unfinished: Vec::new(),
+            providers: [("relay".to_owned(), counts.collect())].into(),
+        };
+        slow_since("relay", &statistics).map(|(since, _)| since.unix_timestamp() / 60)
+    }
+
+    #[test]
+    fn a_provider_is_slow_until_a_whole_minute_was_fast() {
+        assert_eq!(first_slow_minute(&[(9, 1), (5, 18)]), Some(1));
+        assert_eq!(first_slow_minute(&[(9, 1), (4, 18)]), None);
+        assert_eq!(first_slow_minute(&[(3, 18), (0, 0), (2, 18), (1, 1)]), Some(0));
+        assert_eq!(first_slow_minute(&[(9, 18), (1, 1), (0, 0)]), None);
+    }
+
+    #[test]
+    fn a_half_open_provider_has_recovered_once_it_has_worked_again() {
+        let since = OffsetDateTime::UNIX_EPOCH;
+        for (state, condition, worked_at, expected) in [
+            (Availability::Probing, Condition::Working, since + Duration::MINUTE, true),
+            (Availability::Probing, Condition::Working, since - Duration::MINUTE, false),
+            (Availability::Probing, Condition::Failing, since + Duration::MINUTE, false),
+            (Availability::Unavailable, Condition::Working, since + Duration::MINUTE, false),
+        ] {
+            let assessment = Assessment { condition, worked_at: Some(worked_at), problem: None };
+            assert_eq!(
+                has_recovered(state, &assessment, None, Some(since)),
+                expected,
+                "{state:?} {condition:?} {worked_at}"
+            );
+        }
+        let unknown = Assessment { condition: Condition::Unknown, worked_at: None, problem: None };
+        for (result, expected) in [(StepResult::Inconclusive, true), (StepResult::Failed, false)] {
+            let check = Some((since + Duration::MINUTE, result));
+            assert_eq!(has_recovered(Availability::Probing, &unknown, check, Some(since)), expected);
+        }
+    }
+
+    #[test]
+    fn a_provider_is_critical_only_if_its_chain_sends_nothing() {
+        for (state, condition, fallback, expected) in [
+            (Availability::Unavailable, Condition::Failing, Fallback::None, true),
+            (Availability::Failing, Condition::Failing, Fallback::Failing, true),
+            (Availability::Unavailable, Condition::Failing, Fallback::Working, false),
+            (Availability::Unavailable, Condition::Failing, Fallback::Uncertain, false),
+            (Availability::Unavailable, Condition::Working, Fallback::None, false),
+            (Availability::Probing, Condition::Working, Fallback::None, false),
+            (Availability::PartlyAvailable, Condition::Failing, Fallback::None, false),
+            (Availability::Off, Condition::Working, Fallback::None, true),
+            (Availability::Draining, Condition::Working, Fallback::Working, false),
+        ] {
+            assert_eq!(stops_chain(state, condition, fallback), expected, "{state:?} {condition:?} {fallback:?}");
+        }
+    }
+}

@@ -1,0 +1,44 @@
+//! Finds the clients with a recently refused email that was not accepted afterwards.
+
+use std::collections::BTreeMap;
+
+use time::{Duration, OffsetDateTime};
+
+use crate::{
+    intake::Protocol,
+    monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity},
+    store::{RefusedEmail, RefusedEmails, StoreError},
+};
+
+/// How long a refusal is listed. An operator has no way to dismiss it.
+const MAX_AGE: Duration = Duration::DAY;
+
+/// Returns a problem for each such client.
+pub(super) async fn find(emails: &RefusedEmails, now: OffsetDateTime) -> Result<Vec<Problem>, StoreError> {
+    let refusals = emails.newest(now - MAX_AGE).await?;
+    let mut latest = BTreeMap::new();
+    for refusal in refusals.iter().filter(|refusal| may_be_lost(refusal)) {
+        latest.entry(&refusal.client).or_insert(refusal);
+    }
+    Ok(latest.into_values().map(problem).collect())
+}
+
+/// A temporary refusal without recipients is left out, because its retry could never be recognized. So is a
+/// request by SQL, which is listed as a failed message.
+fn may_be_lost(refusal: &RefusedEmail) -> bool {
+    let is_unrecognizable = refusal.is_temporary && refusal.recipients.is_empty();
+    refusal.accepted_as.is_none() && !is_unrecognizable && refusal.protocol != Protocol::Sql.as_str()
+}
+
+fn problem(refusal: &RefusedEmail) -> Problem {
+    let RefusedEmail { client, reason, .. } = refusal;
+    let summary = format!("An email of client {client} was refused in the last 24 hours, the last one as {reason}");
+    let next_step = format!(
+        "See which with `postrider list --refused --of-client {client}`. Have those sent again that were not accepted \
+         later, unless the application still retries them."
+    );
+    Problem {
+        subject: ProblemSubject { client: Some(client.clone()), ..ProblemSubject::default() },
+        ..Problem::new(ProblemCode::RecentRefusals, Severity::Warning, summary, next_step)
+    }
+}

@@ -1,0 +1,77 @@
+//! Finds chains whose providers reject every email. Such providers count as working, and no email waits.
+//!
+//! A few bad emails look the same, until a good one is accepted. So it takes many rejections, spread over some time.
+
+use time::{Duration, OffsetDateTime};
+
+use super::{Snapshot, command};
+use crate::{
+    email::delivery::{OutcomeClass, Status},
+    monitoring::problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
+    provider::health::ChainCondition,
+    store::{Backlog, Statistics},
+};
+
+/// At least this many emails must have been rejected since the last one was accepted.
+const MIN_REJECTED: u64 = 10;
+
+/// Their rejections must be spread over this time, so that one bad batch is no outage.
+const MIN_SPAN: Duration = Duration::seconds(20);
+
+/// If only one of several clients is hit, or emails were accepted after earlier such rejections, the emails are the
+/// likely cause. Then attempts must have failed in this many minutes since the last accepted email.
+const MIN_MINUTES_IN_DOUBT: usize = 5;
+
+/// Returns the problem of a chain that rejects every email. `key` is the chain's name in the problem's subject.
+pub(super) fn find(
+    chain: &ChainCondition,
+    key: Option<&str>,
+    snapshot: &Snapshot,
+    backlog: &Backlog,
+    last_hour: &Statistics,
+) -> Option<Problem> {
+    let names = Vec::from_iter([&chain.working, &chain.failing, &chain.unknown].into_iter().flatten());
+    let views = snapshot.providers.iter().filter(|view| names.contains(&&view.provider.name));
+    let accepted_at = views.filter_map(|view| view.provider.accepted_at).max().unwrap_or(OffsetDateTime::UNIX_EPOCH);
+    let clients = snapshot.clients(&chain.chain);
+
+    let mut groups = Vec::from_iter(&backlog.failed);
+    groups.retain(|group| matches!(group.last_outcome, Some(OutcomeClass::Declined | OutcomeClass::MessageRejected)));
+    groups.retain(|group| group.latest > accepted_at && clients.contains(group.client.as_str()));
+    groups.retain(|group| names.iter().any(|name| group.last_provider.as_ref().is_some_and(|at| at.as_str() == *name)));
+    let largest = groups.first()?;
+    let provider = largest.last_provider.as_ref()?.as_str();
+    let is_widespread = clients.len() == 1 || groups.iter().any(|group| group.client != largest.client);
+
+    let recent = groups.iter().filter(|group| group.since > accepted_at && group.latest - group.since >= MIN_SPAN);
+    let is_evident = is_widespread && recent.map(|group| group.count).sum::<u64>() >= MIN_REJECTED;
+    let failures = failures_by_minute(provider, accepted_at, last_hour);
+    let has_lasted =
+        failures.len() >= MIN_MINUTES_IN_DOUBT && largest.count.min(failures.iter().sum::<u64>()) >= MIN_REJECTED;
+    (is_evident || has_lasted).then(|| problem(key, provider, largest.since.max(accepted_at)))
+}
+
+/// The number of failed attempts in each minute that began after `time` and had any.
+fn failures_by_minute(provider: &str, time: OffsetDateTime, last_hour: &Statistics) -> Vec<u64> {
+    let minutes = last_hour.providers.get(provider).into_iter().flatten().zip(0_u32..);
+    let later = minutes.filter(|(_, index)| last_hour.start + last_hour.step * *index > time);
+    later.map(|(minute, _)| minute.failures).filter(|failures| *failures > 0).collect()
+}
+
+fn problem(chain: Option<&str>, provider: &str, since: OffsetDateTime) -> Problem {
+    let summary = match chain {
+        Some(chain) => format!("Chain {chain} sends no email: its providers reject every email"),
+        None => "No email is being sent: the providers reject every email".to_owned(),
+    };
+    let filter = [("status", Status::FailedNotRetryable.as_str()), ("provider", provider)];
+    let messages = AffectedMessages::matching(&filter);
+    let list = command("list", &messages);
+    let next_step = format!("Read the replies: {list}. Correct the account or the application, and retry the emails.");
+    Problem {
+        subject: ProblemSubject { chain: chain.map(str::to_owned), ..ProblemSubject::default() },
+        since: Some(since),
+        detail: "Rejected emails are not tried again by themselves.".to_owned(),
+        messages: Some(messages),
+        ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, next_step)
+    }
+}

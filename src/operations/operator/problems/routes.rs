@@ -1,0 +1,116 @@
+//! Finds the providers through which each chain sends at present, for the headline above the problems.
+
+use tokio::time::timeout;
+
+use super::{FIRST_QUERY_TIMEOUT, chains::SendingState, has_database_problem};
+use crate::{
+    monitoring::problem::{Problem, Route, Situation},
+    operations::operator::{Availability, Operator, ProviderView, chain_effects},
+    provider::health::Demotion,
+};
+
+impl Operator {
+    /// Judges whether email is going out. `problems` must be the whole list.
+    pub(crate) async fn situation(&self, problems: &[Problem]) -> Situation {
+        if has_database_problem(problems) {
+            return Situation::new(problems, Vec::new());
+        }
+        // If the providers cannot be read, the headline says that it is not known.
+        let Ok(Ok(views)) = timeout(FIRST_QUERY_TIMEOUT, Box::pin(self.provider_views())).await else {
+            return Situation::new(problems, Vec::new());
+        };
+        self.situation_with(problems, &views)
+    }
+
+    /// Like [`Self::situation`], for a caller that has read the providers.
+    pub(crate) fn situation_with(&self, problems: &[Problem], views: &[ProviderView]) -> Situation {
+        let settings = self.settings();
+        let mut routes = Vec::new();
+        for (chain, positions) in chain_effects::chains(&settings, views) {
+            let positions: Vec<_> = positions.iter().map(|names| members(names, views)).collect();
+            routes.push(route(chain, &positions));
+        }
+        Situation::new(problems, routes)
+    }
+}
+
+/// What becomes of the emails that reach a provider in a chain.
+#[derive(Clone, Copy)]
+enum Handling {
+    /// It sends them all.
+    All,
+    /// It sends some, and passes on the others for this reason.
+    Part(&'static str),
+    /// It passes them on for this reason, but gets them if no other provider can.
+    LastResort(&'static str),
+    /// It may accept and lose them, and then no other provider is tried.
+    Suspect,
+    Nothing,
+}
+
+impl Handling {
+    fn of(view: &ProviderView) -> Self {
+        let is_demoted = view.provider.demotions.iter().any(Demotion::covers_all);
+        let stops_bulk = view.provider.daily_usage.is_some_and(|usage| usage.stops_bulk());
+        match (SendingState::from_view(view), view.state) {
+            (SendingState::Stopped | SendingState::Withheld, _) => Self::Nothing,
+            _ if is_demoted => Self::LastResort("may not deliver what it accepts"),
+            (SendingState::Suspect, _) => Self::Suspect,
+            (_, Availability::Unavailable) => Self::LastResort("is in a cooldown"),
+            (_, Availability::PartlyAvailable) => Self::Part("refuses some sender domains"),
+            (_, Availability::PartlyDemoted) => Self::Part("may not deliver for some domains"),
+            _ if stops_bulk => Self::Part("gets no more BULK emails today"),
+            _ => Self::All,
+        }
+    }
+}
+
+fn members<'a>(names: &[&str], views: &'a [ProviderView]) -> Vec<(&'a str, Handling)> {
+    let members = views.iter().filter(|view| names.contains(&view.provider.name.as_str()));
+    members.map(|view| (view.provider.name.as_str(), Handling::of(view))).collect()
+}
+
+/// Follows a chain up to the first position at which a provider takes all emails.
+fn route(chain: &str, positions: &[Vec<(&str, Handling)>]) -> Route {
+    let providers = positions.iter().flatten().map(|(name, _)| (*name).to_owned()).collect();
+    let mut route = Route { chain: chain.to_owned(), providers, ..Route::default() };
+    // These matter only if no provider takes the emails that are passed on.
+    let mut passed_on = Vec::new();
+    for members in positions {
+        for &(name, handling) in members {
+            if matches!(handling, Handling::All | Handling::Part(_)) {
+                route.senders.push(name.to_owned());
+            }
+            match handling {
+                Handling::Part(why) | Handling::LastResort(why) => passed_on.push(format!("provider {name} {why}")),
+                Handling::Suspect => route.doubts.push(format!("the last test email of provider {name} has failed")),
+                Handling::All | Handling::Nothing => {}
+            }
+        }
+        if members.iter().any(|(_, handling)| matches!(handling, Handling::All)) {
+            return route;
+        }
+    }
+    route.doubts.extend(passed_on);
+    route
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_working_backup_ends_only_the_doubts_about_emails_that_reach_it() {
+        for (first, second, senders, doubts) in [
+            (Handling::All, Handling::Suspect, "p", 0),
+            (Handling::Nothing, Handling::All, "q", 0),
+            (Handling::LastResort("is demoted"), Handling::All, "q", 0),
+            (Handling::Part("refuses some"), Handling::All, "p q", 0),
+            (Handling::Part("refuses some"), Handling::Nothing, "p", 1),
+            (Handling::Suspect, Handling::All, "q", 1),
+        ] {
+            let route = route("default", &[vec![("p", first)], vec![("q", second)]]);
+            assert_eq!((route.senders.join(" ").as_str(), route.doubts.len()), (senders, doubts), "{route:?}");
+        }
+    }
+}

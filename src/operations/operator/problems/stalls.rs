@@ -1,0 +1,152 @@
+//! Finds chains whose emails wait while no provider accepts any.
+//!
+//! The state of the providers does not always show that. A relay that hangs has not failed until its timeout, the
+//! backup is not tried before then, and a check can pass while every email fails. So a stall ends only with an accepted
+//! email, or when none waits.
+
+use time::{Duration, OffsetDateTime};
+
+use super::{Snapshot, rejections};
+use crate::{
+    email::message::MessageId,
+    monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity},
+    operations::operator::{Operator, ProviderView},
+    provider::health::{ChainCondition, FailureKind},
+    store::{Backlog, Statistics},
+};
+
+/// For this long, an email must have waited and none must have been accepted.
+const MIN_STALL: Duration = Duration::seconds(30);
+
+/// One email that hangs or fails at one provider may be the cause itself.
+const MIN_WAITING: u64 = 2;
+
+/// A few emails with a wrong sender are refused by every provider, and are no outage.
+const MIN_WAITING_AFTER_REFUSALS: u64 = 5;
+
+/// The waiting emails of a chain, and what its providers last did.
+struct Progress {
+    waiting: u64,
+    waiting_since: OffsetDateTime,
+    /// The message that has waited since then.
+    oldest: MessageId,
+    /// When any of the providers last accepted an email.
+    accepted_at: Option<OffsetDateTime>,
+    /// The last failed email of each provider.
+    failures: Vec<Option<(FailureKind, OffsetDateTime)>>,
+    has_slow_provider: bool,
+}
+
+/// Returns a problem for each chain that is stalled or rejects every email, unless `listed` already says that it sends
+/// nothing. `listed` must have the slow providers.
+pub(super) fn find(
+    operator: &Operator,
+    snapshot: &Snapshot,
+    backlog: &Backlog,
+    last_hour: &Statistics,
+    listed: &[Problem],
+) -> Vec<Problem> {
+    let chains = operator.chains(snapshot.providers.iter().map(|view| &view.provider));
+    let mut problems = Vec::new();
+    for chain in &chains {
+        // The key is the one that `chains.rs` gives to the same outage, so that it stays one problem.
+        let key = (chains.len() > 1).then_some(chain.chain.as_str());
+        let problem = match Progress::read(chain, snapshot, backlog, listed) {
+            Some(progress) if progress.is_stalled(snapshot.now) => Some(progress.problem(key)),
+            _ => rejections::find(chain, key, snapshot, backlog, last_hour),
+        };
+        problems.extend(problem.filter(|problem| !listed.iter().any(|other| other.supersedes(problem))));
+    }
+    problems
+}
+
+impl Progress {
+    /// Returns `None` if no email waits, other than those that are paused or that a receiver has deferred.
+    fn read(chain: &ChainCondition, snapshot: &Snapshot, backlog: &Backlog, listed: &[Problem]) -> Option<Self> {
+        let lanes = snapshot.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == chain.chain && !lane.paused);
+        let lanes: Vec<_> = lanes.map(|lane| backlog.lane(lane.id)).collect();
+        let names: Vec<&String> = [&chain.working, &chain.failing, &chain.unknown].into_iter().flatten().collect();
+        let views: Vec<&ProviderView> =
+            snapshot.providers.iter().filter(|view| names.contains(&&view.provider.name)).collect();
+        let slow = listed.iter().filter(|problem| problem.code == ProblemCode::ProviderSlow);
+        let oldest = lanes.iter().filter_map(|lane| lane.oldest_not_deferred).min_by_key(|oldest| oldest.since)?;
+        Some(Self {
+            waiting: lanes.iter().map(|lane| lane.waiting).sum(),
+            waiting_since: oldest.since,
+            oldest: oldest.id,
+            accepted_at: views.iter().filter_map(|view| view.provider.accepted_at).max(),
+            failures: views.iter().map(|view| view.provider.failed_email).collect(),
+            has_slow_provider: slow.filter_map(|slow| slow.subject.provider.as_ref()).any(|name| names.contains(&name)),
+        })
+    }
+
+    fn since(&self) -> OffsetDateTime {
+        self.accepted_at.map_or(self.waiting_since, |at| at.max(self.waiting_since))
+    }
+
+    fn has_accepted_since(&self, time: OffsetDateTime) -> bool {
+        self.accepted_at.is_some_and(|at| at >= time)
+    }
+
+    /// Emails that only wait for a rate limit or a cooldown are no stall.
+    fn is_stalled(&self, now: OffsetDateTime) -> bool {
+        if now - self.since() < MIN_STALL {
+            return false;
+        }
+        let failures = self.failures.iter().flatten().filter(|(_, at)| !self.has_accepted_since(*at));
+        let outages = failures.clone().filter(|(kind, _)| *kind != FailureKind::Refusal).count();
+        let all_have_failed = failures.count() == self.failures.len();
+        if outages > 0 || self.has_slow_provider {
+            return self.waiting >= MIN_WAITING || all_have_failed;
+        }
+        all_have_failed && self.waiting >= MIN_WAITING_AFTER_REFUSALS && !self.has_accepted_since(self.waiting_since)
+    }
+
+    fn problem(&self, chain: Option<&str>) -> Problem {
+        let summary = match chain {
+            Some(chain) => format!("Chain {chain} sends no email: the calls to its providers hang or fail"),
+            None => "No email is being sent: the calls to providers hang or fail".to_owned(),
+        };
+        // A test of the providers sends no email, so it may pass.
+        let next_step = format!(
+            "`postrider show {}` says at which provider the oldest email hangs or fails. Repair that provider, or turn \
+             it off if another one works.",
+            self.oldest
+        );
+        Problem {
+            subject: ProblemSubject { chain: chain.map(str::to_owned), ..ProblemSubject::default() },
+            since: Some(self.since()),
+            detail: "Emails are accepted, and go out as soon as a provider can send.".to_owned(),
+            ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, next_step)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_chain_is_stalled_if_emails_wait_behind_a_fault_and_none_is_accepted() {
+        let ago = |seconds| OffsetDateTime::UNIX_EPOCH - Duration::seconds(seconds);
+        let (outage, refusal) = (Some((FailureKind::Outage, ago(50))), Some((FailureKind::Refusal, ago(50))));
+        for (name, waiting, accepted_ago, failures, has_slow_provider, expected) in [
+            ("a relay hangs", 2, 99, [None, None], true, true),
+            ("one email hangs", 1, 99, [None, None], true, false),
+            ("others are accepted", 9, 20, [None, None], true, false),
+            ("the backup is not reached", 2, 99, [outage, None], false, true),
+            ("the backup has taken over", 2, 40, [outage, None], false, false),
+            ("one email fails everywhere", 1, 99, [outage, outage], false, true),
+            ("a rate limit", 99, 99, [None, None], false, false),
+            ("a few wrong senders", 4, 99, [refusal, refusal], false, false),
+            ("every sender is refused", 5, 99, [refusal, refusal], false, true),
+            ("another sender was accepted", 5, 55, [refusal, refusal], false, false),
+        ] {
+            let (accepted_at, failures) = (Some(ago(accepted_ago)), failures.to_vec());
+            let oldest = MessageId::new_at(OffsetDateTime::UNIX_EPOCH);
+            let progress =
+                Progress { waiting, waiting_since: ago(60), oldest, accepted_at, failures, has_slow_provider };
+            assert_eq!(progress.is_stalled(ago(0)), expected, "{name}");
+        }
+    }
+}

@@ -1,0 +1,251 @@
+//! Describes the state of providers. The state is read from the database, since the process that serves the request may
+//! not have the dispatch role.
+
+use std::collections::BTreeMap;
+
+use time::OffsetDateTime;
+
+use super::{Error, Operator, delivery_watch::DeliveryWatch};
+use crate::{
+    email::delivery::StepResult,
+    primitives::rfc3339,
+    provider::health::{
+        Assessment, ChainCondition, CircuitState, Condition, DailyUsage, Demotion, FailureKind, ProblemOrigin,
+        ProviderMode, ProviderStatus, UnavailableReason, with_cause,
+    },
+    store::ProviderRecord,
+};
+
+/// The state of a provider at one moment.
+pub(crate) struct ProviderSummary {
+    pub name: String,
+    pub kind: String,
+    pub mode: ProviderMode,
+    pub circuit: CircuitState,
+    /// The end of its cooldown, open circuit or other unavailability, if that is known.
+    pub unavailable_until: Option<OffsetDateTime>,
+    /// All reasons why the provider is not used, joined by semicolons; empty if there is no reason.
+    pub reason: String,
+    /// Whether it has refused our credentials or settings.
+    pub is_misconfigured: bool,
+    /// Its current demotions. `reason` leaves them out.
+    pub demotions: Vec<Demotion>,
+    /// Whether it is known to work, judged by its checks, test emails and real emails, and its problem if it has one.
+    pub assessment: Assessment,
+    /// Whether a check has shown that the provider's account is in sandbox (test) mode.
+    pub is_sandbox: bool,
+    /// When it last accepted an email or a test email.
+    pub accepted_at: Option<OffsetDateTime>,
+    /// Why and when an email last failed through its fault, even if that is over.
+    pub failed_email: Option<(FailureKind, OffsetDateTime)>,
+    /// When its last delivery event arrived.
+    pub last_event_at: Option<OffsetDateTime>,
+    /// Whether a failure to deliver would be noticed.
+    pub watch: DeliveryWatch,
+    /// How much of its daily limit is used today, if it has one.
+    pub daily_usage: Option<DailyUsage>,
+    /// The start time and the result of the provider's last check.
+    pub check: Option<(OffsetDateTime, StepResult)>,
+    /// The names of the chains that include it, as the dispatchers have stored them.
+    pub(super) chains: Vec<String>,
+}
+
+impl Operator {
+    /// The providers of all processes.
+    pub(crate) async fn providers(&self) -> Result<Vec<ProviderSummary>, Error> {
+        self.summaries(&self.store.cluster.provider_states().await?).await
+    }
+
+    /// Returns, for each chain in the settings, which of its providers are working, failing, untested or off. If this
+    /// process has no chains, it uses the chains that the dispatchers have stored.
+    pub(crate) fn chains<'a>(&self, providers: impl IntoIterator<Item = &'a ProviderSummary>) -> Vec<ChainCondition> {
+        let settings = self.settings();
+        let providers: Vec<_> = providers.into_iter().collect();
+        let mut chains: BTreeMap<&str, Vec<&str>> =
+            settings.chains.iter().map(|(name, chain)| (name.as_str(), chain.providers().collect())).collect();
+        if settings.chains.is_empty() {
+            for provider in &providers {
+                for chain in &provider.chains {
+                    chains.entry(chain).or_default().push(&provider.name);
+                }
+            }
+        }
+
+        let state = |name: &str| {
+            let provider = providers.iter().find(|provider| provider.name == name)?;
+            // A provider at its daily limit cannot take over from another one.
+            let is_at_limit = provider.daily_usage.is_some_and(|usage| usage.is_reached());
+            Some((provider.mode, if is_at_limit { Condition::Failing } else { provider.assessment.condition }))
+        };
+        chains.into_iter().map(|(chain, members)| ChainCondition::new(chain, members, state)).collect()
+    }
+
+    pub(super) async fn summaries(&self, states: &[ProviderStatus]) -> Result<Vec<ProviderSummary>, Error> {
+        let names: Vec<&str> = states.iter().map(|state| state.provider.as_str()).collect();
+        let mut records = self.store.checks.records(&names).await?;
+        let histories = self.store.events.delivery_histories().await?;
+        let (settings, now) = (self.settings(), self.store.outbox.clock().now());
+        let mut summaries = Vec::new();
+        for (state, name) in states.iter().zip(names) {
+            let record = records.remove(name).unwrap_or_default();
+            let watch = DeliveryWatch::new(name, histories.get(name), &record, &settings, now);
+            let mut summary = ProviderSummary { watch, ..ProviderSummary::new(state, record, now) };
+            // If the problem was found through clients' emails, show the provider's reply to the latest failed attempt.
+            if let Some(problem) = &mut summary.assessment.problem
+                && problem.origin == ProblemOrigin::Emails
+                && let Some(latest) = self.store.checks.failed_attempts(name).await?.into_iter().next()
+            {
+                problem.reply = latest.reply;
+            }
+            summaries.push(summary);
+        }
+        Ok(summaries)
+    }
+}
+
+impl ProviderSummary {
+    fn new(state: &ProviderStatus, record: ProviderRecord, now: OffsetDateTime) -> Self {
+        // A provider that is off has no end time: it stays off until an operator turns it on.
+        // `known` is the health that all processes share: circuit breaker, cooldown and misconfigurations.
+        let unavailable = state.known.unavailable(now).filter(|_| state.mode != ProviderMode::Off);
+        Self {
+            name: state.provider.as_str().to_owned(),
+            kind: state.kind.clone(),
+            mode: state.mode,
+            circuit: state.known.circuit_state(now),
+            unavailable_until: unavailable.map(|(_, until)| until),
+            reason: reasons(state, now).join("; "),
+            is_misconfigured: state.known.misconfigured_until.is_some(),
+            demotions: state.demotions.clone(),
+            assessment: record.evidence.assess(&state.known, &state.demotions, now),
+            is_sandbox: record.evidence.sandbox_finding().is_some_and(|(is_sandbox, _)| is_sandbox),
+            accepted_at: record.evidence.accepted_at,
+            failed_email: record.evidence.failed_email.as_ref().map(|(kind, failure)| (*kind, failure.at)),
+            last_event_at: record.last_event_at,
+            watch: DeliveryWatch::default(),
+            daily_usage: record.daily_usage,
+            check: record.evidence.check,
+            chains: record.chains,
+        }
+    }
+}
+
+/// All reasons why the provider is not used.
+fn reasons(state: &ProviderStatus, now: OffsetDateTime) -> Vec<String> {
+    let health = &state.known;
+    let mut reasons = Vec::new();
+    if let Some(reason) = state.mode.unavailable_reason() {
+        reasons.push(reason.describe_for(&state.provider));
+    }
+    if let Some(circuit) = health.circuit
+        && circuit.until > now
+    {
+        reasons.push(describe_reason(state, UnavailableReason::CircuitOpen, circuit.until, now));
+    }
+    if let Some(cooldown) = &health.cooldown
+        && cooldown.until > now
+    {
+        reasons.push(describe_reason(state, cooldown.reason.clone(), cooldown.until, now));
+    }
+    if let Some(until) = health.misconfigured_until {
+        reasons.push(describe_reason(state, UnavailableReason::Misconfigured, until, now));
+    }
+    for (domain, until) in &health.domains {
+        let reason = UnavailableReason::MisconfiguredForSenderDomain(domain.clone());
+        reasons.push(describe_reason(state, reason, *until, now));
+    }
+    reasons
+}
+
+fn describe_reason(
+    state: &ProviderStatus,
+    reason: UnavailableReason,
+    until: OffsetDateTime,
+    now: OffsetDateTime,
+) -> String {
+    let text = reason.describe_for(&state.provider);
+    let cause = state.known.causes.get(&reason);
+    if until > now {
+        with_cause(format!("{text} until {}", rfc3339::rounded_up(until)), cause)
+    } else {
+        format!("{}, and is tried again", with_cause(text, cause))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use time::{Duration, macros::datetime};
+
+    use super::*;
+    use crate::{
+        email::delivery::{HealthCause, ProviderName},
+        provider::health::{Cooldown, OpenCircuit, ProviderHealth},
+    };
+
+    const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
+
+    fn state(mode: ProviderMode, known: ProviderHealth) -> ProviderStatus {
+        ProviderStatus {
+            provider: ProviderName::new("primary"),
+            kind: "http".into(),
+            mode,
+            known,
+            version: 1,
+            reenabled_at_version: 0,
+            demotions: Vec::new(),
+        }
+    }
+
+    #[test]
+    fn an_available_provider_has_no_reason() {
+        let summary =
+            ProviderSummary::new(&state(ProviderMode::On, ProviderHealth::default()), ProviderRecord::default(), NOW);
+        assert_eq!((summary.mode, summary.circuit), (ProviderMode::On, CircuitState::Closed));
+        assert_eq!((summary.unavailable_until, summary.reason.as_str()), (None, ""));
+    }
+
+    #[test]
+    fn every_reason_is_named_with_the_latest_end_unless_the_provider_is_off() {
+        let known = ProviderHealth {
+            circuit: Some(OpenCircuit { until: NOW + Duration::SECOND, reopened: 0 }),
+            cooldown: Some(Cooldown { reason: UnavailableReason::QuotaUsedUp, until: NOW + Duration::HOUR }),
+            misconfigured_until: Some(NOW),
+            domains: BTreeMap::from([("shop.example".to_owned(), NOW + Duration::MINUTE)]),
+            causes: BTreeMap::from([
+                (UnavailableReason::CircuitOpen, HealthCause::SLOW),
+                (UnavailableReason::Misconfigured, HealthCause::CERTIFICATE_EXPIRED),
+            ]),
+        };
+        let end = Some(NOW + Duration::HOUR);
+        for (mode, until) in [(ProviderMode::On, end), (ProviderMode::Drain, end), (ProviderMode::Off, None)] {
+            assert_eq!(
+                ProviderSummary::new(&state(mode, known.clone()), ProviderRecord::default(), NOW).unavailable_until,
+                until,
+                "{mode:?}"
+            );
+        }
+        let summary = ProviderSummary::new(&state(ProviderMode::Off, known), ProviderRecord::default(), NOW);
+        assert_eq!((summary.mode, summary.circuit), (ProviderMode::Off, CircuitState::Open));
+        assert_eq!(
+            summary.reason,
+            "provider primary is turned off by an operator; \
+             circuit of provider primary is open until 2026-12-01T12:00:01Z (slow answers); \
+             quota of provider primary is used up until 2026-12-01T13:00:00Z; \
+             provider primary is misconfigured (certificate expired), and is tried again; \
+             provider primary is misconfigured for sender domain shop.example until 2026-12-01T12:01:00Z"
+        );
+    }
+
+    #[test]
+    fn expired_reasons_are_left_out() {
+        let known = ProviderHealth {
+            circuit: Some(OpenCircuit { until: NOW, reopened: 2 }),
+            cooldown: Some(Cooldown { reason: UnavailableReason::Throttled, until: NOW }),
+            ..ProviderHealth::default()
+        };
+        let summary = ProviderSummary::new(&state(ProviderMode::Drain, known), ProviderRecord::default(), NOW);
+        assert_eq!(summary.circuit, CircuitState::HalfOpen);
+        assert_eq!(summary.reason, "provider primary is being drained for an operator");
+        assert_eq!(summary.unavailable_until, None);
+    }
+}

@@ -1,0 +1,183 @@
+//! The job behind `policy.resend_blocked`. After a bounce that is the provider's fault, it sends a copy through another
+//! provider. A bounce event has a `cause` only if it is the provider's fault.
+//!
+//! The bounce shows that the first provider has stopped trying, so the recipient does not get the email twice. But the
+//! receiver may be blocking the sender rather than the provider, and then the copies bounce too. So a recipient domain
+//! gets only a few copies at first, and no copies once the other providers are also demoted for that domain.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use time::OffsetDateTime;
+
+use super::exclusive::ResendSkip;
+use crate::{
+    config::Settings,
+    email::{
+        delivery::{DeliveryEventKind, ProviderName, Status, latest_event},
+        message::{MessageId, RecipientIndex},
+    },
+    monitoring::telemetry::log,
+    operations::{
+        operator::{Error, Operator},
+        status,
+    },
+    provider::health::{ProviderMode, ProviderStatus},
+    store::{BlockedMessage, MessageStatus, ResendingClients, StoreError},
+};
+
+/// The base allowance: how many copies a recipient domain may get in one run. Each recent copy to that domain raises
+/// the allowance by one, so the allowance doubles with each run, as long as no copy is refused.
+///
+/// When the domain refuses a copy, the earlier copies stop counting. A copy counts as refused if it bounced or was
+/// deferred through the provider's fault.
+const BASE_COPIES_PER_RUN: u64 = 3;
+
+/// An email gets no copy if its first attempt is older than this.
+const MAX_AGE: Duration = Duration::from_hours(24);
+
+/// The settings and state that one run of the job uses.
+struct Run<'a> {
+    settings: &'a Settings,
+    clients: ResendingClients<'a>,
+    providers: Vec<ProviderStatus>,
+    now: OffsetDateTime,
+    /// How many more copies each domain may get.
+    allowances: BTreeMap<String, u64>,
+}
+
+/// Returns the clients for which `policy.resend_blocked` is on.
+pub(crate) fn resending_clients(settings: &Settings) -> ResendingClients<'_> {
+    let resends_by_default = settings.policy.resend_blocked;
+    let exceptions = settings
+        .clients
+        .iter()
+        .filter(|(_, client)| client.policy.applied_to(&settings.policy).resend_blocked != resends_by_default);
+    ResendingClients { resends_by_default, exceptions: exceptions.map(|(name, _)| name.as_str()).collect() }
+}
+
+impl Operator {
+    /// Sends the copies that are due, unless a process has begun a run within the last `period`. Runs that overlap send
+    /// no copy twice.
+    pub(crate) async fn resend_blocked(&self, settings: &Settings, period: Duration) -> Result<(), StoreError> {
+        let events = &self.store.events;
+        let clients = resending_clients(settings);
+        if !events.claim_resend_run(period).await? {
+            return Ok(());
+        }
+        // Add the recipients of new bounces to a queue in the database, then read those that have waited longest. Here,
+        // a `BlockedMessage` is a message with such recipients.
+        events.queue_blocked(&clients).await?;
+        let blocked = events.blocked_recipients().await?;
+        if blocked.messages.is_empty() {
+            return Ok(());
+        }
+
+        let providers = self.store.cluster.provider_states().await?;
+        // `unrefused_copies` has, for each domain, the number of copies since the domain last refused one.
+        let allowances =
+            blocked.unrefused_copies.into_iter().map(|(domain, copies)| (domain, BASE_COPIES_PER_RUN + copies));
+        let now = self.store.outbox.clock().now();
+        let mut run = Run { settings, clients, providers, now, allowances: allowances.collect() };
+        for (id, mut message) in blocked.messages {
+            message.recipients.retain(|(_, domain)| run.allowances.get(domain).is_some_and(|left| *left > 0));
+            if !message.recipients.is_empty() {
+                self.resend_blocked_message(&mut run, id, &message).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn resend_blocked_message(
+        &self,
+        run: &mut Run<'_>,
+        id: MessageId,
+        message: &BlockedMessage,
+    ) -> Result<(), StoreError> {
+        let snapshot = self.store.outbox.statuses(&[id], None).await?.pop();
+        let Some(first) = snapshot.and_then(|snapshot| snapshot.status.ok()) else {
+            let all: Vec<RecipientIndex> = message.recipients.iter().map(|(index, _)| *index).collect();
+            return self.give_up(id, &all, "it is removed or cannot be read").await;
+        };
+        let mut by_provider = BTreeMap::<ProviderName, Vec<RecipientIndex>>::new();
+        for (index, domain) in &message.recipients {
+            match run.provider_to_avoid(&first, *index, &message.sender_domain, domain) {
+                Ok(provider) => by_provider.entry(provider).or_default().push(*index),
+                Err(reason) => self.give_up(id, &[*index], reason).await?,
+            }
+        }
+        for (provider, recipients) in by_provider {
+            match self.resend_to(&first, &recipients, Some(&provider)).await {
+                Ok(Ok(copy)) => {
+                    log::info!(message_id = %copy, first_message_id = %id, %provider, "a blocked email was sent again");
+                    run.count_copy(message, &recipients);
+                    self.store.events.dequeue_blocked(id, &recipients, Some(copy)).await?;
+                }
+                // The bounce arrived before the provider's response to the send was stored. The next run tries again.
+                Ok(Err(ResendSkip::NotAccepted)) if first.status == Status::InProcess => {}
+                Ok(Err(skip)) => self.give_up(id, &recipients, &skip.to_string()).await?,
+                Err(Error::DatabaseUnavailable | Error::ContentStoreUnavailable | Error::MemoryFull) => {
+                    // Use up the allowance anyway, so that a run does not try every message during an outage.
+                    run.count_copy(message, &recipients);
+                }
+                Err(error) => self.give_up(id, &recipients, &error.to_string()).await?,
+            }
+        }
+        Ok(())
+    }
+
+    async fn give_up(&self, id: MessageId, recipients: &[RecipientIndex], reason: &str) -> Result<(), StoreError> {
+        log::info!(message_id = %id, reason, "a blocked email is not sent again");
+        self.store.events.dequeue_blocked(id, recipients, None).await
+    }
+}
+
+impl Run<'_> {
+    /// Returns the provider through which the email to this recipient has bounced. The error says why the recipient
+    /// gets no copy.
+    fn provider_to_avoid(
+        &self,
+        first: &MessageStatus,
+        recipient: RecipientIndex,
+        sender_domain: &str,
+        domain: &str,
+    ) -> Result<ProviderName, &'static str> {
+        if !self.clients.contains(first.client.as_str()) {
+            return Err("policy.resend_blocked was turned off");
+        }
+        // The age counts from the first attempt, since a scheduled email may have been accepted much earlier.
+        let first_attempt_at = first.events.first().map_or(first.accepted_at, |entry| entry.at);
+        if first_attempt_at + MAX_AGE < self.now {
+            return Err("it is older than a day");
+        }
+        let mut events = first.delivery_events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
+        if events.any(|recorded| recorded.event.kind == DeliveryEventKind::Delivered) {
+            return Err("it was reported as delivered");
+        }
+        let bounce = latest_event(&first.delivery_events, recipient)
+            .filter(|event| event.kind == DeliveryEventKind::Bounced && event.cause.is_some())
+            .ok_or("a later event does not blame the provider")?;
+        let accepted_by = status::recipients(first).get(usize::from(recipient.0)).and_then(|entry| entry.provider);
+        let provider = accepted_by.unwrap_or(&bounce.provider);
+        let chain = self.settings.chains.get(&first.chain).ok_or("its chain is not in the settings")?;
+        let mut others = chain.providers().filter(|other| *other != provider.as_str());
+        if !others.any(|other| self.is_alternative(other, sender_domain, domain)) {
+            return Err("its chain has no other provider that is on and not demoted");
+        }
+        Ok(provider.clone())
+    }
+
+    /// Whether the provider takes new emails, and is not demoted for these domains.
+    fn is_alternative(&self, provider: &str, sender_domain: &str, domain: &str) -> bool {
+        let Some(state) = self.providers.iter().find(|state| state.provider.as_str() == provider) else { return true };
+        let is_demoted = state.demotions.iter().any(|demotion| demotion.covers(sender_domain, domain));
+        state.mode == ProviderMode::On && !is_demoted
+    }
+
+    fn count_copy(&mut self, message: &BlockedMessage, recipients: &[RecipientIndex]) {
+        for (_, domain) in message.recipients.iter().filter(|(index, _)| recipients.contains(index)) {
+            if let Some(left) = self.allowances.get_mut(domain) {
+                *left = left.saturating_sub(1);
+            }
+        }
+    }
+}

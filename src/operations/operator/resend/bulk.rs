@@ -1,0 +1,312 @@
+//! Sends the messages that match a filter again, a page at a time.
+//!
+//! The copies have the priority `BULK`, so that they do not wait in the lanes of new emails. Retrying a call is safe,
+//! even with another filter: each recipient gets at most one copy (see `exclusive.rs`).
+
+use std::time::{Duration, Instant};
+
+use super::{
+    exclusive::{Candidate, ResendOptions, ResendSkip, SentCopy},
+    not_through_suffix,
+};
+use crate::{
+    config::Settings,
+    email::{
+        delivery::{DeliveryEventKind, ProviderName},
+        message::{MessageId, Priority, RecipientIndex},
+    },
+    monitoring::telemetry::log,
+    operations::{
+        operator::{
+            Error, MAX_PAGE_SIZE, Operator,
+            audit::{counts, target},
+        },
+        status,
+    },
+    provider::health::{ProviderMode, ProviderStatus},
+    store::{Actor, AuditAction, Filter, MessageStatus, PageCursor},
+};
+
+/// A page is handled in groups, and each group is stored in one commit. These are the limits for a group: the number of
+/// copies, and their content in bytes. A larger message is committed alone.
+const MAX_GROUP_MESSAGES: usize = 100;
+const MAX_GROUP_BYTES: usize = 2 << 20;
+
+/// After this time, a page ends as soon as its current group is done.
+const PAGE_TIME_LIMIT: Duration = Duration::from_secs(2);
+
+const MAX_WARNINGS: usize = 10;
+
+const MAY_ARRIVE_TWICE: &str =
+    "the provider may still deliver emails that are delayed or have no event, and they then arrive twice";
+const BOUNCED_WITHOUT_CAUSE: &str =
+    "some emails have bounced for a reason that is not the provider's fault, so their copies may bounce too";
+const SAME_PROVIDER: &str = "some copies may go through the provider that had the email and fail in the same way, and a \
+                             recipient gets only one such copy";
+const NO_PROVIDER_ON: &str =
+    "some copies may have to wait, because every provider that they can use is off or draining";
+const COPIES_LEFT_OUT: &str = "messages that are copies are left out; send such a message again by its ID";
+
+/// A request to send the messages that match a filter again.
+#[derive(Clone)]
+pub(crate) struct BulkResendRequest {
+    /// Selects the messages, and also which of their recipients get a copy.
+    pub filter: Filter,
+    /// The provider to avoid. With `None`, each copy avoids the provider that accepted its first message, if the chain
+    /// has another provider.
+    pub not_through: Option<ProviderName>,
+    pub dry_run: bool,
+    /// Where to start: the `next` of the previous page.
+    pub from: Option<PageCursor>,
+    /// The maximum number of copies that this call sends.
+    pub limit: Option<u64>,
+}
+
+/// The result of resending one page of messages.
+#[derive(Default)]
+pub(crate) struct BulkResendPage {
+    pub counts: ResendCounts,
+    /// Sentences without a final full stop. The same warning can appear on several pages.
+    pub warnings: Vec<String>,
+    /// Where to continue; `None` at the end.
+    pub next: Option<PageCursor>,
+}
+
+/// How many messages got a copy, or would get one, and why the others were skipped.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ResendCounts {
+    pub sent: u64,
+    /// Messages that already have a copy. A message that is itself a copy is skipped too, but is counted neither here
+    /// nor in another field.
+    pub already_sent: u64,
+    pub delivered: u64,
+    pub expired: u64,
+    /// Sensitive emails get no copy: only their application can send another one.
+    pub sensitive: u64,
+    /// Messages skipped for other reasons, which the warnings name.
+    pub other: u64,
+}
+
+impl Operator {
+    /// Sends copies of a page of the messages that match, newest first. A page can be empty although others follow.
+    pub(crate) async fn resend_matching(
+        &self,
+        actor: &Actor,
+        request: BulkResendRequest,
+    ) -> Result<BulkResendPage, Error> {
+        self.check_not_through(request.not_through.as_ref()).await?;
+        if request.dry_run {
+            return Box::pin(self.resend_page(&request)).await;
+        }
+        let (operator, actor) = (self.clone(), actor.clone());
+        // The work runs in a separate task, so that the audit log gets the result even if the caller is interrupted.
+        let task = tokio::spawn(async move { Box::pin(operator.resend_page_with_audit(&actor, &request)).await });
+        task.await.map_err(|_| Error::panicked())?
+    }
+
+    async fn resend_page_with_audit(
+        &self,
+        actor: &Actor,
+        request: &BulkResendRequest,
+    ) -> Result<BulkResendPage, Error> {
+        let mut target = target::messages(&request.filter);
+        target.description += &not_through_suffix(request.not_through.as_ref());
+        let entry = self.begin_audit(actor, AuditAction::ResendMessages, target).await?;
+        let page = self.resend_page(request).await;
+        if let Ok(result) = &page {
+            let count = result.counts.sent;
+            // A later page that sent nothing gets no audit entry.
+            if count == 0 && request.from.is_some() {
+                entry.discard().await;
+                return page;
+            }
+            log::info!(count, "an operator sent messages again");
+        }
+        entry.close(page, |page| counts(&[(page.counts.sent, "sent again"), (page.counts.skipped(), "skipped")])).await
+    }
+
+    async fn resend_page(&self, request: &BulkResendRequest) -> Result<BulkResendPage, Error> {
+        // A provider's fault hits the emails that were sent in its time, whenever they were accepted.
+        let filter = Filter { includes_sent_later: true, ..request.filter.clone() };
+        let (ids, next) = self.store.outbox.list_ids(&filter, request.from, MAX_PAGE_SIZE).await?;
+        let sizes = self.store.outbox.content_sizes(&ids).await?;
+        let mut page = BulkResendPage { next, ..BulkResendPage::default() };
+        let started_at = Instant::now();
+        let mut handled = 0;
+        while handled < ids.len() {
+            let remaining = request.limit.map_or(u64::MAX, |limit| limit.saturating_sub(page.counts.sent));
+            if remaining == 0 || (handled > 0 && started_at.elapsed() > PAGE_TIME_LIMIT) {
+                page.next = ids[..handled].last().map(|id| PageCursor::from(*id));
+                break;
+            }
+            let end = handled + group_length(&sizes[handled..], remaining);
+            self.resend_group(&ids[handled..end], request, &mut page).await?;
+            handled = end;
+        }
+        Ok(page)
+    }
+
+    async fn resend_group(
+        &self,
+        ids: &[MessageId],
+        request: &BulkResendRequest,
+        page: &mut BulkResendPage,
+    ) -> Result<(), Error> {
+        let mut first_messages = Vec::new();
+        for snapshot in self.store.outbox.statuses(ids, None).await? {
+            match snapshot.status {
+                Ok(first) if first.copy_of.is_some() => page.warn(COPIES_LEFT_OUT),
+                Ok(first) => first_messages.push(first),
+                Err(_) => page.add_skipped(&ResendSkip::Unreadable),
+            }
+        }
+        let candidates: Vec<Candidate<'_>> =
+            first_messages.iter().filter_map(|first| candidate(first, &request.filter)).collect();
+        let options = ResendOptions {
+            not_through: request.not_through.as_ref(),
+            priority: Some(Priority::Bulk),
+            dry_run: request.dry_run,
+        };
+        let settings = self.settings();
+        let providers = self.store.cluster.provider_states().await?;
+
+        let results = Box::pin(self.send_copies(&candidates, options)).await?;
+        for (candidate, result) in candidates.iter().zip(results) {
+            match result {
+                Ok(copy) => {
+                    let sent = Candidate { first: candidate.first, recipients: copy.recipients.clone() };
+                    page.add_sent(&sent);
+                    if let Some(warning) = provider_warning(&sent, &copy, &settings, &providers) {
+                        page.warn(warning);
+                    }
+                }
+                Err(skip) => page.add_skipped(&skip),
+            }
+        }
+        Ok(())
+    }
+}
+
+impl BulkResendPage {
+    /// Adds the result of the page that follows.
+    pub(crate) fn append(&mut self, later: Self) {
+        let ResendCounts { sent, already_sent, delivered, expired, sensitive, other } = later.counts;
+        self.counts.sent += sent;
+        self.counts.already_sent += already_sent;
+        self.counts.delivered += delivered;
+        self.counts.expired += expired;
+        self.counts.sensitive += sensitive;
+        self.counts.other += other;
+        for warning in &later.warnings {
+            self.warn(warning);
+        }
+        self.next = later.next;
+    }
+
+    fn add_sent(&mut self, sent: &Candidate<'_>) {
+        self.counts.sent += 1;
+        for (_, recipient) in sent.requested_recipients() {
+            match recipient.delivery.filter(|event| event.kind == DeliveryEventKind::Bounced) {
+                None => self.warn(MAY_ARRIVE_TWICE),
+                Some(bounce) if bounce.cause.is_none() => self.warn(BOUNCED_WITHOUT_CAUSE),
+                Some(_) => {}
+            }
+        }
+    }
+
+    fn add_skipped(&mut self, skip: &ResendSkip) {
+        match skip {
+            ResendSkip::AlreadySent => self.counts.already_sent += 1,
+            ResendSkip::Delivered => self.counts.delivered += 1,
+            ResendSkip::Expired => self.counts.expired += 1,
+            ResendSkip::Sensitive => self.counts.sensitive += 1,
+            ResendSkip::NotAccepted | ResendSkip::Suppressed | ResendSkip::Unreadable | ResendSkip::Refused(_) => {
+                self.counts.other += 1;
+                self.warn(&format!("an email is skipped because {skip}"));
+            }
+        }
+    }
+
+    /// Adds a warning unless it is already there, or the page has `MAX_WARNINGS` warnings. The warnings that an email
+    /// may arrive twice, may use the same provider, or may have to wait are added even beyond that limit.
+    fn warn(&mut self, warning: &str) {
+        let has_room =
+            self.warnings.len() < MAX_WARNINGS || [MAY_ARRIVE_TWICE, SAME_PROVIDER, NO_PROVIDER_ON].contains(&warning);
+        if has_room && !self.warnings.iter().any(|existing| existing == warning) {
+            self.warnings.push(warning.to_owned());
+        }
+    }
+}
+
+impl ResendCounts {
+    /// How many messages got no copy.
+    pub(crate) fn skipped(&self) -> u64 {
+        self.already_sent + self.delivered + self.expired + self.sensitive + self.other
+    }
+}
+
+/// Pairs the message with its recipients that match the filter. Returns `None` if no recipient matches, which happens
+/// if an event has arrived since the message was listed.
+fn candidate<'a>(first: &'a MessageStatus, filter: &Filter) -> Option<Candidate<'a>> {
+    let matching = status::matching_recipients(first, filter);
+    let indexed = first.recipients.iter().zip((0..).map(RecipientIndex));
+    let recipients: Vec<RecipientIndex> =
+        indexed.filter(|(address, _)| matching.contains(address)).map(|(_, index)| index).collect();
+    (!recipients.is_empty()).then_some(Candidate { first, recipients })
+}
+
+/// Warns if the copy may go through the same provider again, or if all its providers are off or draining. A process
+/// that lacks the chain in its settings cannot tell which providers the copy can use.
+fn provider_warning(
+    sent: &Candidate<'_>,
+    copy: &SentCopy,
+    settings: &Settings,
+    providers: &[ProviderStatus],
+) -> Option<&'static str> {
+    let chain = settings.chains.get(&copy.chain);
+    let is_excluded = |name: &str| copy.not_through.as_deref() == Some(name);
+    let is_in_chain = |name: &str| chain.is_none_or(|chain| chain.providers().any(|other| other == name));
+    let recipients = sent.requested_recipients();
+    let mut accepted_by = recipients.iter().filter_map(|(_, recipient)| recipient.provider);
+    if accepted_by.any(|provider| !is_excluded(provider.as_str()) && is_in_chain(provider.as_str())) {
+        return Some(SAME_PROVIDER);
+    }
+
+    let chain = chain?;
+    let must_wait = chain.providers().all(|name| is_excluded(name) || is_off_or_draining(providers, name));
+    must_wait.then_some(NO_PROVIDER_ON)
+}
+
+fn is_off_or_draining(providers: &[ProviderStatus], name: &str) -> bool {
+    providers.iter().any(|state| state.provider.as_str() == name && state.mode != ProviderMode::On)
+}
+
+/// How many of the messages with these sizes go into the next group: at most `max`, but at least one.
+fn group_length(sizes: &[usize], max: u64) -> usize {
+    let max = usize::try_from(max).unwrap_or(usize::MAX).min(MAX_GROUP_MESSAGES);
+    let mut bytes = 0;
+    let fitting = sizes.iter().take(max).take_while(|size| {
+        bytes += **size;
+        bytes <= MAX_GROUP_BYTES
+    });
+    fitting.count().max(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_group_is_limited_by_count_and_bytes_and_is_never_empty() {
+        let half = MAX_GROUP_BYTES / 2;
+        for (sizes, max, expected) in [
+            (&[1; 300][..], u64::MAX, MAX_GROUP_MESSAGES),
+            (&[1; 300][..], 7, 7),
+            (&[half, half, 1][..], u64::MAX, 2),
+            (&[MAX_GROUP_BYTES + 1, 1][..], u64::MAX, 1),
+            (&[1, MAX_GROUP_BYTES][..], u64::MAX, 1),
+        ] {
+            assert_eq!(group_length(sizes, max), expected, "{sizes:?}");
+        }
+    }
+}

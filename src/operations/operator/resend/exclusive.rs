@@ -1,0 +1,302 @@
+//! Sends copies to recipients whose email a provider has accepted but not delivered. These copies are "exclusive": each
+//! recipient gets at most one, no matter who requests it or how often.
+//!
+//! The recipients are chosen optimistically, without a lock. If another process has sent one of them a copy in the
+//! meantime, the store refuses this copy and the recipients are chosen again.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::ResendRefusal;
+use crate::{
+    email::{
+        delivery::{ProviderName, RecipientState},
+        message::{ClientId, EmailAddress, Message, MessageId, Priority, RecipientIndex},
+    },
+    intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key},
+    operations::{
+        operator::{Error, MAX_PAGE_SIZE, Operator},
+        status::{self, Recipient},
+    },
+    store::{CopyKind, CopyLinks, CopyResult, MessageStatus, NewCopy, NewMessage, StoreError},
+};
+
+/// How many addresses one suppression query looks up. It is half a page, because each address can have two entries: the
+/// client's own, and one for all clients.
+const ADDRESSES_PER_LOOKUP: usize = MAX_PAGE_SIZE / 2;
+
+/// A first message, and the recipients for whom a copy is requested. Some of them may still be skipped.
+#[derive(Clone)]
+pub(super) struct Candidate<'a> {
+    pub first: &'a MessageStatus,
+    pub recipients: Vec<RecipientIndex>,
+}
+
+/// The options that apply to all copies of a call.
+#[derive(Clone, Copy)]
+pub(super) struct ResendOptions<'a> {
+    /// The provider to avoid. With `None`, a copy avoids the provider that accepted the first message, if the chain has
+    /// another provider.
+    pub not_through: Option<&'a ProviderName>,
+    /// `None` keeps the priority of the first message.
+    pub priority: Option<Priority>,
+    pub dry_run: bool,
+}
+
+/// A copy that was accepted, or that would be accepted if this were not a dry run.
+pub(super) struct SentCopy {
+    pub id: MessageId,
+    /// The recipients of the copy, as indexes into the first message.
+    pub recipients: Vec<RecipientIndex>,
+    pub chain: String,
+    /// The provider that the copy must not go through.
+    pub not_through: Option<String>,
+}
+
+/// Why a message gets no copy.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum ResendSkip {
+    #[error("the recipient has a copy, or the message is one")]
+    AlreadySent,
+    #[error("it is reported as delivered")]
+    Delivered,
+    #[error("its expire_at has passed")]
+    Expired,
+    #[error("it is marked as sensitive")]
+    Sensitive,
+    #[error("no provider has accepted it for the recipient; retry it if it has failed")]
+    NotAccepted,
+    #[error("the recipient is on the suppression list")]
+    Suppressed,
+    #[error("it cannot be read")]
+    Unreadable,
+    /// The text of a [`ResendRefusal`].
+    #[error("{0}")]
+    Refused(String),
+}
+
+/// The addresses on the suppression list, each with a client that it applies to.
+type Suppressed = BTreeSet<(ClientId, String)>;
+
+impl Operator {
+    /// Sends one copy of a message, at the same priority, to `recipients`. It skips each recipient that already has a
+    /// copy or is reported as delivered. Without `not_through`, the copy avoids the provider that accepted the message,
+    /// if the chain has another. Writes no audit entry. After an `Error`, the call can be retried.
+    pub(crate) async fn resend_to(
+        &self,
+        first: &MessageStatus,
+        recipients: &[RecipientIndex],
+        not_through: Option<&ProviderName>,
+    ) -> Result<Result<MessageId, ResendSkip>, Error> {
+        let candidates = [Candidate { first, recipients: recipients.to_vec() }];
+        let resend = ResendOptions { not_through, priority: None, dry_run: false };
+        let result = Box::pin(self.send_copies(&candidates, resend)).await?.pop().ok_or_else(Error::panicked)?;
+        Ok(result.map(|copy| copy.id))
+    }
+
+    /// Sends a copy of each candidate, and returns the results in the same order. The candidates must be distinct
+    /// messages. All their contents are held in memory together.
+    pub(super) async fn send_copies(
+        &self,
+        candidates: &[Candidate<'_>],
+        resend: ResendOptions<'_>,
+    ) -> Result<Vec<Result<SentCopy, ResendSkip>>, Error> {
+        let mut results = BTreeMap::new();
+        let mut pending = candidates.to_vec();
+        // The loop terminates: a candidate stays pending only if a concurrent copy has taken some of its recipients.
+        while !pending.is_empty() {
+            let chosen = self.choose_recipients(&pending, &mut results).await?;
+            if !chosen.is_empty() {
+                Box::pin(self.send_chosen(&chosen, resend, &mut results)).await?;
+            }
+            pending.retain(|candidate| !results.contains_key(&candidate.first.id));
+        }
+        Ok(candidates.iter().filter_map(|candidate| results.remove(&candidate.first.id)).collect())
+    }
+
+    /// Narrows each candidate to the recipients that may get a copy. If no recipient is left, the reason goes into
+    /// `results`.
+    async fn choose_recipients<'a>(
+        &self,
+        candidates: &[Candidate<'a>],
+        results: &mut BTreeMap<MessageId, Result<SentCopy, ResendSkip>>,
+    ) -> Result<Vec<Candidate<'a>>, Error> {
+        let ids: Vec<MessageId> = candidates.iter().map(|candidate| candidate.first.id).collect();
+        // The links record which recipients of these messages already have a copy.
+        let links = self.store.outbox.copy_links(&ids).await?;
+        let suppressed = self.suppressed_among(candidates).await?;
+        let mut chosen = Vec::new();
+        for candidate in candidates {
+            match candidate.allowed_recipients(&links, &suppressed) {
+                Ok(recipients) => chosen.push(Candidate { first: candidate.first, recipients }),
+                Err(skip) => {
+                    results.insert(candidate.first.id, Err(skip));
+                }
+            }
+        }
+        Ok(chosen)
+    }
+
+    async fn suppressed_among(&self, candidates: &[Candidate<'_>]) -> Result<Suppressed, Error> {
+        let mut by_client = BTreeMap::<ClientId, Vec<EmailAddress>>::new();
+        for Candidate { first, .. } in candidates {
+            by_client.entry(first.client.clone()).or_default().extend_from_slice(&first.recipients);
+        }
+        let mut suppressed = Suppressed::new();
+        for (client, addresses) in &by_client {
+            for addresses in addresses.chunks(ADDRESSES_PER_LOOKUP) {
+                for entry in self.find_suppressions(client, addresses).await? {
+                    suppressed.insert((client.clone(), entry.address));
+                }
+            }
+        }
+        Ok(suppressed)
+    }
+
+    /// Builds the copies, and stores them in one commit. A copy that conflicts with a concurrent one gets no entry in
+    /// `results`, so that the caller retries it.
+    async fn send_chosen(
+        &self,
+        chosen: &[Candidate<'_>],
+        resend: ResendOptions<'_>,
+        results: &mut BTreeMap<MessageId, Result<SentCopy, ResendSkip>>,
+    ) -> Result<(), Error> {
+        let ids: Vec<MessageId> = chosen.iter().map(|candidate| candidate.first.id).collect();
+        let _memory = self.reserve_content(&ids).await?;
+        let contents = self.store.outbox.contents(&ids).await?;
+        let mut copies = Vec::new();
+        let mut first_messages = Vec::new();
+        for (candidate, (first, content)) in chosen.iter().zip(contents) {
+            let copy = self.make_copy(candidate, content, resend).await?;
+            let recipients = candidate.recipients.clone();
+            let sent = copy.clone().map(|NewMessage { message, chain, .. }| SentCopy {
+                id: message.id,
+                recipients,
+                chain,
+                not_through: message.not_through.clone(),
+            });
+            results.insert(first, sent);
+            if let Ok(copy) = copy
+                && !resend.dry_run
+            {
+                // The empty string gives the copy a random idempotency key, so the key prevents no duplicate. Instead,
+                // the store refuses an `Exclusive` copy for a recipient that already has a copy.
+                let new = NewMessage { idempotency: Some(copy_idempotency_key(first, "", None)), ..copy };
+                copies.push(NewCopy {
+                    new,
+                    first,
+                    recipients: candidate.recipients.clone(),
+                    kind: CopyKind::Exclusive,
+                });
+                first_messages.push(candidate.first);
+            }
+        }
+
+        let store_results = self.intake.accept_copies(copies).await;
+        for (first, result) in first_messages.into_iter().zip(store_results) {
+            match result {
+                Ok(CopyResult::Stored { .. }) => {}
+                // Another copy was stored concurrently. Without a result, the candidate is tried again.
+                Ok(_) => {
+                    results.remove(&first.id);
+                }
+                Err(error) => {
+                    let skip = refusal_to_skip(Error::from_refused_copy(error, &first.client))?;
+                    results.insert(first.id, Err(skip));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn make_copy(
+        &self,
+        candidate: &Candidate<'_>,
+        content: Result<Message, StoreError>,
+        resend: ResendOptions<'_>,
+    ) -> Result<Result<NewMessage, ResendSkip>, Error> {
+        let message = match content {
+            Ok(message) => message,
+            Err(StoreError::Erased) => return Ok(Err(ResendSkip::Refused(ResendRefusal::ContentGone.to_string()))),
+            Err(error @ StoreError::ContentStoreUnavailable(_)) => return Err(error.into()),
+            Err(_) => return Ok(Err(ResendSkip::Unreadable)),
+        };
+        if message.sensitive {
+            return Ok(Err(ResendSkip::Sensitive));
+        }
+        if message.expire_at.is_some_and(|at| at <= self.store.outbox.clock().now()) {
+            return Ok(Err(ResendSkip::Expired));
+        }
+
+        let is_for_all = candidate.recipients.len() == candidate.first.recipients.len();
+        let recipients =
+            if is_for_all { CopyRecipients::All } else { CopyRecipients::Among(candidate.recipients.clone()) };
+        let not_through = match resend.not_through {
+            Some(provider) => Some(ProviderExclusion::Required(provider.clone())),
+            None => candidate.accepted_by().map(ProviderExclusion::IfPossible),
+        };
+        let options = CopyOptions {
+            recipients,
+            exclusion: not_through,
+            priority: resend.priority.unwrap_or(message.priority),
+            expire_at: message.expire_at,
+        };
+        match self.build_copy(message, options).await {
+            Ok(copy) => Ok(Ok(copy)),
+            Err(error) => refusal_to_skip(error).map(Err),
+        }
+    }
+}
+
+impl Candidate<'_> {
+    /// Returns the recipients that may get a copy. If there are none, returns why one of them was skipped.
+    fn allowed_recipients(
+        &self,
+        links: &CopyLinks,
+        suppressed: &Suppressed,
+    ) -> Result<Vec<RecipientIndex>, ResendSkip> {
+        if self.first.copy_of.is_some() {
+            return Err(ResendSkip::AlreadySent);
+        }
+        let (mut allowed, mut skips) = (Vec::new(), Vec::new());
+        for (index, recipient) in self.requested_recipients() {
+            if recipient.delivery.is_some_and(|event| event.kind.shows_delivery()) {
+                skips.push(ResendSkip::Delivered);
+            } else if links.conflict(self.first.id, CopyKind::Exclusive, &[index]).is_some() {
+                skips.push(ResendSkip::AlreadySent);
+            } else if recipient.state != RecipientState::Accepted {
+                // A retry may still send the first message to this recipient, so a copy could be a duplicate. Retries
+                // never go to accepted recipients.
+                skips.push(ResendSkip::NotAccepted);
+            } else if suppressed.contains(&(self.first.client.clone(), recipient.address.key())) {
+                skips.push(ResendSkip::Suppressed);
+            } else {
+                allowed.push(index);
+            }
+        }
+        if !allowed.is_empty() {
+            return Ok(allowed);
+        }
+        // Prefer any reason over `Delivered`, which would not explain why the other recipients get no copy.
+        Err(skips.into_iter().find(|skip| *skip != ResendSkip::Delivered).unwrap_or(ResendSkip::Delivered))
+    }
+
+    /// The provider that has accepted the message. If the requested recipients had different providers, the earliest
+    /// recipient in the list decides.
+    fn accepted_by(&self) -> Option<ProviderName> {
+        self.requested_recipients().into_iter().find_map(|(_, recipient)| recipient.provider.cloned())
+    }
+
+    /// The requested recipients, each with its index and delivery state.
+    pub(crate) fn requested_recipients(&self) -> Vec<(RecipientIndex, Recipient<'_>)> {
+        let all = (0..).map(RecipientIndex).zip(status::recipients(self.first));
+        all.filter(|(index, _)| self.recipients.contains(index)).collect()
+    }
+}
+
+/// Turns a refusal, which concerns one message, into a skip. Any other error ends the whole call.
+fn refusal_to_skip(error: Error) -> Result<ResendSkip, Error> {
+    match error {
+        Error::Resend(refusal) => Ok(ResendSkip::Refused(refusal.to_string())),
+        error => Err(error),
+    }
+}

@@ -1,0 +1,300 @@
+//! Sends a message again, as a copy: a separate message of the same client, linked to the first.
+//!
+//! Requests with the same idempotency key send only one copy, because the copy's own key is derived from the request's
+//! key. Bulk resends (`bulk.rs`) and automatic ones (`automatic.rs`) go through `exclusive.rs` instead, which sends
+//! each recipient at most one copy.
+
+mod automatic;
+mod bulk;
+mod exclusive;
+mod plan;
+mod refusal;
+
+use super::{Error, Operator, audit::target};
+use crate::{
+    config::ClientScope,
+    email::{
+        delivery::{ProviderName, Status, SuppressionEntry},
+        message::{ClientId, EmailAddress, Message, MessageId},
+        policy::request::{MAX_IDEMPOTENCY_KEY_BYTES, is_idempotency_key},
+    },
+    intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key},
+    monitoring::telemetry::log,
+    store::{
+        AcceptResult, Actor, AuditAction, AuditTarget, CopyResult, IdempotencyKey, MessageStatus, NewCopy, NewMessage,
+        StoreError,
+    },
+};
+pub(crate) use automatic::resending_clients;
+pub(crate) use bulk::{BulkResendPage, BulkResendRequest};
+pub(crate) use plan::ResendPlan;
+pub(crate) use refusal::ResendRefusal;
+
+/// A request to send a message again.
+pub(crate) struct ResendRequest {
+    pub id: MessageId,
+    /// The only recipient of the copy; `None` for all recipients of the first message.
+    pub to: Option<EmailAddress>,
+    /// The provider that must not get the copy. With `None`, a copy of a copy avoids the same provider as the earlier
+    /// copy.
+    pub not_through: Option<ProviderName>,
+    /// Deduplicates requests. If it is empty, each request sends a copy.
+    pub idempotency_key: String,
+    /// Remove the recipients from the suppression list, instead of refusing.
+    pub remove_suppression: bool,
+    pub dry_run: bool,
+    /// Whether the operator has the permission scope `operate`, and not only `support`. It is needed to send the copy
+    /// to another address, and to remove suppressions.
+    pub may_operate: bool,
+}
+
+/// The result of a resend request. In a dry run, it describes what would happen.
+pub(crate) struct ResendResult {
+    /// The ID of the copy. `None` in a dry run, unless an earlier request with the same key has sent one.
+    pub copy: Option<MessageId>,
+    /// Whether an earlier request with the same key has sent the copy.
+    pub is_duplicate: bool,
+    pub plan: ResendPlan,
+    /// Empty for a duplicate request.
+    pub subject: String,
+    /// The suppression entries that were removed. In a dry run, the entries that would block the copy or be removed.
+    pub suppressions: Vec<SuppressionEntry>,
+}
+
+/// A validated copy, with the suppression entries that must be removed before it can be sent.
+struct PreparedCopy {
+    copy: NewMessage,
+    subject: String,
+    suppressions: Vec<SuppressionEntry>,
+}
+
+impl Operator {
+    /// Sends a copy of a message that is finished or has failed.
+    pub(crate) async fn resend(&self, actor: &Actor, request: ResendRequest) -> Result<ResendResult, Error> {
+        if !is_idempotency_key(&request.idempotency_key) {
+            let cause = format!("is not one line of at most {MAX_IDEMPOTENCY_KEY_BYTES} bytes");
+            return Err(Error::invalid("idempotency_key", cause));
+        }
+        self.check_not_through(request.not_through.as_ref()).await?;
+        // Wait for memory before spawning the task, so that no copy is sent if the caller gives up during the wait.
+        let first_id = self.message(request.id).await?.id;
+        let memory = self.reserve_content(&[first_id]).await?;
+        let (operator, actor) = (self.clone(), actor.clone());
+        // The resend runs in a separate task, so that it finishes even if the caller stops waiting. Otherwise it could
+        // stop after storing the copy and before canceling a failed first message. A retry of that message would then
+        // send the email twice.
+        let task = tokio::spawn(async move {
+            let _memory = memory;
+            Box::pin(operator.resend_once(&actor, &request)).await
+        });
+        task.await.map_err(|_| Error::panicked())?
+    }
+
+    async fn resend_once(&self, actor: &Actor, request: &ResendRequest) -> Result<ResendResult, Error> {
+        let first = self.message(request.id).await?;
+        let plan = ResendPlan::new(&first, request.to.as_ref());
+        if !request.may_operate && (plan.is_to_another_address || request.remove_suppression) {
+            return Err(ResendRefusal::NeedsOperate.into());
+        }
+
+        let key = copy_idempotency_key(first.id, &request.idempotency_key, request.to.as_ref());
+        let prepared = self.prepare_copy(&first, request, &plan).await;
+        // Look for an earlier request with the same key after `prepare_copy`, but before using `prepared`. A concurrent
+        // request may have sent its copy meanwhile. If that copy has bounced, `prepare_copy` may have found the address
+        // on the suppression list. This request must then be reported as a duplicate, not refused.
+        if let Some(copy) = self.earlier_copy(&first.client, &key).await? {
+            // Drop the warnings: they are about sending another copy, and this request sends none.
+            let plan = ResendPlan { warnings: Vec::new(), ..plan };
+            let plan = if request.dry_run { plan } else { self.cancel_replaced(first.id, plan).await };
+            return Ok(ResendResult {
+                copy: Some(copy),
+                is_duplicate: true,
+                plan,
+                subject: String::new(),
+                suppressions: Vec::new(),
+            });
+        }
+
+        let PreparedCopy { copy, subject, suppressions } = prepared?;
+        let mut resent = ResendResult { copy: None, is_duplicate: false, plan, subject, suppressions };
+        if request.dry_run {
+            return Ok(resent);
+        }
+        if !resent.suppressions.is_empty() && !request.remove_suppression {
+            return Err(ResendRefusal::Suppressed(resent.suppressions).into());
+        }
+        self.remove_entries(actor, &first.client, &mut resent).await?;
+
+        let target = audit_target(first.id, request, &resent.plan);
+        let new = NewMessage { idempotency: Some(key), ..copy };
+        let copy = NewCopy {
+            new,
+            first: first.id,
+            recipients: resent.plan.covered_recipients.clone(),
+            kind: resent.plan.kind(),
+        };
+        self.store_copy(actor, target, &first, copy, resent).await
+    }
+
+    async fn prepare_copy(
+        &self,
+        first: &MessageStatus,
+        request: &ResendRequest,
+        plan: &ResendPlan,
+    ) -> Result<PreparedCopy, Error> {
+        let client = &first.client;
+        let message = match self.store.outbox.contents(&[first.id]).await?.pop() {
+            None | Some((_, Err(StoreError::Erased))) => return Err(ResendRefusal::ContentGone.into()),
+            Some((_, message)) => message?,
+        };
+        if message.sensitive {
+            return Err(ResendRefusal::Sensitive.into());
+        }
+        if first.status.is_queued() {
+            return Err(ResendRefusal::StillQueued.into());
+        }
+
+        let subject = message.email.subject.clone();
+        let inherited = message.not_through.as_deref().map(ProviderName::new).map(ProviderExclusion::Inherited);
+        let options = CopyOptions {
+            recipients: request.to.clone().map_or(CopyRecipients::All, CopyRecipients::Only),
+            exclusion: request.not_through.clone().map(ProviderExclusion::Required).or(inherited),
+            priority: message.priority,
+            expire_at: None,
+        };
+        let copy = self.build_copy(message, options).await?;
+        let links = self.store.outbox.copy_links(&[first.id]).await?;
+        // Refuse if a bulk or automatic resend has already sent a copy to one of these recipients.
+        if let Some(link) = links.conflict(first.id, plan.kind(), &plan.covered_recipients) {
+            return Err(ResendRefusal::AlreadySent(link.copy).into());
+        }
+        let suppressions = self.find_suppressions(client, &plan.recipients).await?;
+        Ok(PreparedCopy { copy, subject, suppressions })
+    }
+
+    /// Builds a copy, and validates it against the present settings for its client.
+    async fn build_copy(&self, first: Message, options: CopyOptions) -> Result<NewMessage, Error> {
+        let settings = self.settings();
+        let client = first.client.clone();
+        let client_settings = settings.clients.get(client.as_str());
+        let may_send = client_settings.is_some_and(|client| client.scopes.contains(&ClientScope::Send));
+        if !may_send && !settings.clients.is_empty() {
+            return Err(ResendRefusal::ClientGone(client).into());
+        }
+        self.intake.build_copy(first, options).await.map_err(|error| Error::from_refused_copy(error, &client))
+    }
+
+    /// Rejects an unknown provider. With a misspelled name, copies would go through the provider they should avoid.
+    async fn check_not_through(&self, provider: Option<&ProviderName>) -> Result<(), Error> {
+        let Some(provider) = provider else { return Ok(()) };
+        if self.settings().providers.contains_key(provider.as_str()) {
+            return Ok(());
+        }
+        let states = self.store.cluster.provider_states().await?;
+        if states.iter().any(|state| state.provider == *provider) {
+            return Ok(());
+        }
+        Err(Error::invalid("not_through", "is not a provider of any process"))
+    }
+
+    async fn earlier_copy(&self, client: &ClientId, key: &IdempotencyKey) -> Result<Option<MessageId>, Error> {
+        match self.store.outbox.find_by_key(client, &[key]).await?.pop().flatten() {
+            Some(AcceptResult::Duplicate { id, .. }) => Ok(Some(id)),
+            Some(AcceptResult::KeyReused { id }) => Err(ResendRefusal::KeyReused(id).into()),
+            Some(AcceptResult::New) | None => Ok(None),
+        }
+    }
+
+    /// Removes the recipients from the suppression list, and warns if a provider's own list may still have an address.
+    async fn remove_entries(&self, actor: &Actor, client: &ClientId, resent: &mut ResendResult) -> Result<(), Error> {
+        let ResendResult { plan: ResendPlan { recipients, warnings, .. }, suppressions, .. } = resent;
+        for address in recipients.iter() {
+            if suppressions.iter().any(|entry| entry.address == address.key()) {
+                let local_only = false;
+                let removed = self.unsuppress_for_client(actor, client, address, local_only).await?;
+                for (provider, cause) in removed.failures() {
+                    warnings.push(format!("provider {provider} may still have the address: {cause}"));
+                }
+                if removed.has_other_entries {
+                    warnings.push("the address has other entries, so the providers keep it too".to_owned());
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn store_copy(
+        &self,
+        actor: &Actor,
+        target: AuditTarget,
+        first: &MessageStatus,
+        copy: NewCopy,
+        resent: ResendResult,
+    ) -> Result<ResendResult, Error> {
+        let entry = self.begin_audit(actor, AuditAction::ResendMessage, target).await?;
+        let stored: Result<(MessageId, bool), Error> = match self.intake.accept_copies(vec![copy]).await.pop() {
+            Some(Ok(CopyResult::Stored { id, .. })) => Ok((id, false)),
+            Some(Ok(CopyResult::Duplicate(id))) => Ok((id, true)),
+            Some(Ok(CopyResult::KeyReused(id))) => Err(ResendRefusal::KeyReused(id).into()),
+            Some(Ok(CopyResult::Conflict(earlier))) => Err(ResendRefusal::AlreadySent(earlier).into()),
+            Some(Err(error)) => Err(Error::from_refused_copy(error, &first.client)),
+            None => Err(Error::panicked()),
+        };
+        let (copy, is_duplicate) = match stored {
+            Ok(stored) => stored,
+            Err(error) => return entry.close(Err(error), describe).await,
+        };
+        let plan = self.cancel_replaced(first.id, resent.plan).await;
+        let resent = ResendResult { copy: Some(copy), is_duplicate, plan, ..resent };
+        if is_duplicate {
+            // The request that has stored the copy has its own audit entry.
+            entry.discard().await;
+            return Ok(resent);
+        }
+        log::info!(message_id = %copy, first_message_id = %first.id, "an operator sent a message again");
+        entry.add_message(copy).await;
+        entry.close(Ok::<_, Error>(resent), describe).await
+    }
+
+    /// Cancels the first message if it has failed and the copy takes its place (`plan.cancels_first`). The copy is
+    /// already stored, so a failure to cancel only adds a warning.
+    async fn cancel_replaced(&self, first: MessageId, mut plan: ResendPlan) -> ResendPlan {
+        if !plan.cancels_first {
+            return plan;
+        }
+        let status = self.store.outbox.cancel(&[first], None).await.map(|mut statuses| statuses.pop().flatten());
+        let warning = match status {
+            Ok(Some(Status::Canceled)) => return plan,
+            // Canceling a partly sent message gives it the status `SuccessSent`, so this is a success too.
+            Ok(Some(Status::SuccessSent)) if plan.is_partly_sent => return plan,
+            Ok(_) => "the first message was retried meanwhile, so the email may arrive twice",
+            Err(error) => {
+                log::warn!(message_id = %first, %error, "a message that was sent again could not be canceled");
+                "the first message could not be canceled, and a retry sends it too"
+            }
+        };
+        plan.cancels_first = false;
+        plan.warnings.push(warning.to_owned());
+        plan
+    }
+}
+
+fn audit_target(first: MessageId, request: &ResendRequest, plan: &ResendPlan) -> AuditTarget {
+    let recipients = match &request.to {
+        None => "the same recipients",
+        Some(_) if plan.is_to_another_address => "another address",
+        Some(_) => "one of its recipients",
+    };
+    let described =
+        target::described(format!("1 message, to {recipients}{}", not_through_suffix(request.not_through.as_ref())));
+    AuditTarget { messages: vec![first], address: request.to.clone(), ..described }
+}
+
+/// The suffix of an audit log target that names the avoided provider; empty if there is none.
+fn not_through_suffix(provider: Option<&ProviderName>) -> String {
+    provider.map(|provider| format!(", not through {provider}")).unwrap_or_default()
+}
+
+fn describe(resent: &ResendResult) -> String {
+    if resent.plan.cancels_first { "copy accepted, first message canceled" } else { "copy accepted" }.to_owned()
+}

@@ -1,0 +1,87 @@
+//! The history and the recipients of a message, as callers and operators see them.
+
+use crate::{
+    email::{
+        delivery::{
+            DeliveryEvent, DeliveryEventKind, ProviderName, RecipientState, RecordedEvent, RecordedVerdict, SUPPRESSED,
+            Verdict, latest_event, latest_verdicts,
+        },
+        message::{EmailAddress, RecipientIndex},
+    },
+    store::{HistoryEntry, HistoryKind, MessageStatus},
+};
+
+/// One item in the history of a message.
+pub(crate) enum HistoryItem {
+    /// An action of Postrider or an operator.
+    Entry(HistoryEntry),
+    /// A delivery event that a provider reported.
+    Delivery(RecordedEvent),
+}
+
+/// A recipient with its state, latest verdict and latest delivery event.
+pub(crate) struct Recipient<'a> {
+    pub address: &'a EmailAddress,
+    pub state: RecipientState,
+    /// The verdict that determines `state`.
+    pub verdict: Option<&'a Verdict>,
+    /// The provider that gave the verdict.
+    pub provider: Option<&'a ProviderName>,
+    /// The latest delivery event for this recipient.
+    pub delivery: Option<&'a DeliveryEvent>,
+}
+
+impl Recipient<'_> {
+    /// Whether the recipient was skipped because it was on Postrider's suppression list.
+    pub(crate) fn is_suppressed(&self) -> bool {
+        self.provider.is_none() && self.verdict.is_some_and(|verdict| verdict.code == SUPPRESSED)
+    }
+}
+
+/// Returns the worst kind among the recipients' latest delivery events.
+pub(crate) fn worst_delivery(recipients: &[Recipient<'_>]) -> Option<DeliveryEventKind> {
+    use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unsubscribed};
+    let worst_first = [Bounced, Complained, Delayed, Unsubscribed, Delivered];
+    let events = recipients.iter().filter_map(|recipient| recipient.delivery);
+    worst_first.into_iter().find(|kind| events.clone().any(|event| event.kind == *kind))
+}
+
+/// Merges the two lists by time. Each keeps its own order.
+pub(crate) fn history(entries: Vec<HistoryEntry>, delivery_events: Vec<RecordedEvent>) -> Vec<HistoryItem> {
+    let mut delivery_events = delivery_events.into_iter().peekable();
+    let mut history = Vec::new();
+    for entry in entries {
+        while let Some(earlier) = delivery_events.next_if(|recorded| recorded.received_at < entry.at) {
+            history.push(HistoryItem::Delivery(earlier));
+        }
+        history.push(HistoryItem::Entry(entry));
+    }
+    history.extend(delivery_events.map(HistoryItem::Delivery));
+    history
+}
+
+/// The recipients in the order to, cc, bcc.
+pub(crate) fn recipients(message: &MessageStatus) -> Vec<Recipient<'_>> {
+    let verdicts = message.events.iter().flat_map(|entry| {
+        entry.verdicts.iter().map(|(recipient, verdict)| RecordedVerdict {
+            recipient: *recipient,
+            verdict,
+            provider: entry.provider.as_ref(),
+            is_late: entry.kind == HistoryKind::LateOutcome,
+        })
+    });
+    let latest = latest_verdicts(message.recipients.len(), verdicts);
+
+    let mut recipients = Vec::with_capacity(message.recipients.len());
+    for ((address, recorded), index) in message.recipients.iter().zip(latest).zip(0..) {
+        let verdict = recorded.map(|recorded| recorded.verdict);
+        recipients.push(Recipient {
+            address,
+            state: RecipientState::from_verdict(verdict, message.status),
+            verdict,
+            provider: recorded.and_then(|recorded| recorded.provider),
+            delivery: latest_event(&message.delivery_events, RecipientIndex(index)),
+        });
+    }
+    recipients
+}

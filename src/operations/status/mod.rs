@@ -1,0 +1,114 @@
+//! Finds a message by its ID or an alias, and describes its status. Callers and operators get the same answer. An alias
+//! is the ID of a duplicate request, which refers to the original message.
+
+mod history;
+mod matching;
+mod pending_reason;
+mod summary;
+
+use std::{collections::HashMap, time::Duration};
+
+use time::OffsetDateTime;
+
+use crate::{
+    config::Retention,
+    email::message::{ClientId, MessageId},
+    primitives::plural::counted,
+    provider::health::registry::ProviderRegistry,
+    store::{MessageStatus, Outbox, StoreError},
+};
+pub(crate) use history::{HistoryItem, Recipient, history, recipients, worst_delivery};
+pub use matching::matching_recipients;
+pub(crate) use pending_reason::SCHEDULED_TIME;
+pub(crate) use summary::Disclosure;
+
+/// Looks up the status of messages.
+#[derive(Clone)]
+pub struct StatusLookup {
+    outbox: Outbox,
+    registry: ProviderRegistry,
+    retention: Retention,
+}
+
+/// Why there is no message with an ID.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+pub(crate) enum NotFound {
+    #[error("there is no message {id} of {owner}")]
+    Unknown { id: MessageId, owner: &'static str },
+    #[error(
+        "finished messages are kept for {}, and message {id} is older",
+        counted(kept.as_secs() / 3600, "hour", "hours")
+    )]
+    RetentionPassed { id: MessageId, kept: Duration },
+}
+
+/// For each message that was found, its status or the error from reading it.
+type FoundMessages = HashMap<MessageId, Result<MessageStatus, StoreError>>;
+
+impl StatusLookup {
+    /// `registry` is used to explain which providers a message waits for, and `retention` to explain why an old message
+    /// is missing.
+    pub fn new(outbox: Outbox, registry: ProviderRegistry, retention: &Retention) -> Self {
+        Self { outbox, registry, retention: retention.clone() }
+    }
+
+    /// Finds messages by ID or alias, keyed by the ID that was asked for. If `client` is given, only its messages are
+    /// found. Aliases are looked up only for IDs that match no message.
+    pub(crate) async fn find_all(
+        &self,
+        ids: &[MessageId],
+        client: Option<&ClientId>,
+    ) -> Result<FoundMessages, StoreError> {
+        let mut found = self.read(ids, client).await?;
+        let unknown: Vec<MessageId> = ids.iter().copied().filter(|id| !found.contains_key(id)).collect();
+        let aliases = self.outbox.originals_of(&unknown).await?;
+        if aliases.is_empty() {
+            return Ok(found);
+        }
+
+        let mut target_ids: Vec<MessageId> = aliases.values().copied().collect();
+        target_ids.sort_unstable();
+        target_ids.dedup();
+        let targets = self.read(&target_ids, client).await?;
+        for (alias, id) in aliases.iter() {
+            if let Some(status) = targets.get(id) {
+                found.insert(*alias, status.clone());
+            }
+        }
+        Ok(found)
+    }
+
+    /// Like `find_all`, for one ID.
+    pub(crate) async fn find(
+        &self,
+        id: MessageId,
+        client: Option<&ClientId>,
+    ) -> Result<Option<MessageStatus>, StoreError> {
+        self.find_all(&[id], client).await?.remove(&id).transpose()
+    }
+
+    async fn read(&self, ids: &[MessageId], client: Option<&ClientId>) -> Result<FoundMessages, StoreError> {
+        let messages = self.outbox.statuses(ids, client).await?;
+        Ok(messages.into_iter().map(|message| (message.id, message.status)).collect())
+    }
+
+    /// Describes what the message is waiting for; `None` once it is finished.
+    pub(crate) fn waiting_for(&self, message: &MessageStatus, now: OffsetDateTime) -> Option<String> {
+        pending_reason::pending_reason(message, &self.registry, now)
+    }
+
+    /// Summarizes the status of the message in one sentence.
+    pub(crate) fn summary(&self, message: &MessageStatus, now: OffsetDateTime, disclosure: Disclosure) -> String {
+        let waiting_for = self.waiting_for(message, now).unwrap_or_default();
+        summary::summary(message, &waiting_for, disclosure)
+    }
+
+    /// Explains why a message was not found. `owner` says whose messages were searched: "this client" or "any client".
+    pub(crate) fn not_found(&self, id: MessageId, owner: &'static str) -> NotFound {
+        if self.outbox.is_past_retention(id, &self.retention) {
+            NotFound::RetentionPassed { id, kept: self.retention.finished }
+        } else {
+            NotFound::Unknown { id, owner }
+        }
+    }
+}

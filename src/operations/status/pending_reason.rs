@@ -1,0 +1,340 @@
+//! Describes what a message is waiting for, for people to read.
+
+use time::OffsetDateTime;
+
+use super::{Recipient, recipients};
+use crate::{
+    email::{
+        delivery::{self, OutcomeClass, ProviderName, Skip, SkipEnd, Status},
+        message::Priority,
+    },
+    intake::RefusalCode,
+    primitives::rfc3339,
+    provider::health::{registry::ProviderRegistry, with_cause},
+    store::{ContentFault, MessageStatus},
+};
+
+/// Describes what the message is waiting for; `None` once it is finished.
+pub(super) fn pending_reason(
+    message: &MessageStatus,
+    registry: &ProviderRegistry,
+    now: OffsetDateTime,
+) -> Option<String> {
+    match message.status {
+        Status::NotYetSent | Status::RequiredResend => Some(waiting_for_dispatcher(message, registry, now)),
+        Status::InProcess => Some(match &message.provider {
+            Some(provider) => format!("the answer of provider {provider}"),
+            None => "the dispatcher that claimed it".to_owned(),
+        }),
+        Status::FailedNotRetryable => Some(format!("manual action: {}", rejection_text(message))),
+        Status::FailedRetriesExhausted => {
+            let text = "manual action: the retries or the time to wait are used up";
+            Some(match message.content_fault {
+                Some(fault) => format!("{text}; its content could not be read{}", content_fault_text(fault)),
+                None if message.skipped.is_empty() => text.to_owned(),
+                None => format!("{text}; {}", skips_text(message)),
+            })
+        }
+        Status::FailedOutcomeUnknown => {
+            Some("manual action: it may have been sent, and must not be sent twice".to_owned())
+        }
+        Status::Expired | Status::Canceled | Status::SuccessSent => None,
+    }
+}
+
+/// Explains why a message is not retryable.
+fn rejection_text(message: &MessageStatus) -> String {
+    if !message.skipped.is_empty() {
+        return format!("no provider of chain {} can carry it: {}", message.chain, skips_text(message));
+    }
+    if is_refused_as(message, RefusalCode::QUOTA_USED_UP) {
+        return "its client's quota was used up; a retry sends it".to_owned();
+    }
+    if is_refused_as(message, RefusalCode::RATE_LIMITED) {
+        return "its client had reached the limit of emails to one address; a retry sends it".to_owned();
+    }
+    let recipients = recipients(message);
+    let are_suppressed = !recipients.is_empty() && recipients.iter().all(Recipient::is_suppressed);
+    let last_outcome = message.events.iter().rfind(|entry| entry.class.is_some());
+    let class = last_outcome.and_then(|entry| entry.class);
+    let provider = last_outcome.and_then(|entry| entry.provider.as_ref());
+    match (class, provider, recipients.len()) {
+        (_, _, 1) if are_suppressed => "the address is suppressed".to_owned(),
+        _ if are_suppressed => "all addresses are suppressed".to_owned(),
+        (Some(OutcomeClass::RecipientRejected), Some(provider), 1) => {
+            format!("provider {provider} rejected the recipient")
+        }
+        (Some(OutcomeClass::RecipientRejected), ..) => "all recipients were rejected".to_owned(),
+        (Some(OutcomeClass::MessageRejected | OutcomeClass::Declined), Some(provider), _) => {
+            format!("provider {provider} rejected the email")
+        }
+        (Some(OutcomeClass::MessageRejected), None, _) => "the request was refused".to_owned(),
+        _ => "it cannot be sent".to_owned(),
+    }
+}
+
+/// Whether the message came by SQL, was refused with this code, and has not been retried.
+fn is_refused_as(message: &MessageStatus, code: RefusalCode) -> bool {
+    message.events.last().is_some_and(|event| event.provider.is_none() && event.code.as_deref() == Some(code.as_str()))
+}
+
+/// Describes what keeps a queued message from being claimed, followed by its due time if that is in the future.
+fn waiting_for_dispatcher(message: &MessageStatus, registry: &ProviderRegistry, now: OffsetDateTime) -> String {
+    let future_due_at = message.due_at.filter(|due_at| *due_at > now);
+
+    let mut reasons = Vec::new();
+    if message.is_paused {
+        let priority = message.priority.map_or("", Priority::as_str);
+        reasons.push(format!(
+            "its lane, which is paused (chain {}, priority {priority}, client {})",
+            message.chain, message.client
+        ));
+    }
+    if message.lacks_dispatcher && future_due_at.is_none() {
+        reasons.push(format!("a dispatcher for chain {}: no running process that sends has this chain", message.chain));
+    }
+    reasons.extend(unavailable_providers(message, registry, now));
+    if let Some(fault) = message.content_fault {
+        reasons.push(format!("its content, which could not be read{}", content_fault_text(fault)));
+    }
+    if let Some(due_at) = future_due_at {
+        reasons.push(due_text(message, due_at));
+    }
+
+    if reasons.is_empty() { "a free dispatcher".to_owned() } else { reasons.join("; ") }
+}
+
+/// How the text begins for a message that waits for its `send_at`.
+pub(crate) const SCHEDULED_TIME: &str = "its scheduled time";
+
+fn due_text(message: &MessageStatus, due: OffsetDateTime) -> String {
+    let at = rfc3339::rounded_up(due);
+    match message.status {
+        _ if message.content_fault.is_some() => format!("the next try is at {at}"),
+        Status::NotYetSent if message.skipped.is_empty() => format!("{SCHEDULED_TIME}, {at}"),
+        _ => format!("round {} at {at}", message.rounds + 1),
+    }
+}
+
+fn content_fault_text(fault: ContentFault) -> &'static str {
+    match fault {
+        ContentFault::StoreUnavailable => " because the content store is unavailable",
+        ContentFault::Missing => " because its body is missing from the content store",
+        ContentFault::Other => "",
+    }
+}
+
+/// Explains why none of the message's providers can take it; `None` if one can. The registry has the latest state of
+/// each provider. `message.skipped` lists the providers that the last round skipped, which includes those that cannot
+/// send this particular message.
+fn unavailable_providers(message: &MessageStatus, registry: &ProviderRegistry, now: OffsetDateTime) -> Option<String> {
+    // `bound_to` is the only provider that may be tried, because it may already have the message.
+    let providers = match (&message.bound_to, registry.providers_of(&message.chain)) {
+        (Some(only), _) => vec![only.clone()],
+        (None, Some(all)) => all,
+        // The settings of this process do not have the chain, so use the providers that the last round skipped.
+        (None, None) => message.skipped.iter().map(|skip| skip.provider.clone()).collect(),
+    };
+
+    // Such a message also waits for a provider that is available and has failed only for it.
+    let waits_for_better = delivery::wait_end(&message.skipped).is_some_and(|end| end > now);
+    let mut reasons = Vec::new();
+    for provider in &providers {
+        match registry.unavailable_text(provider, now).or_else(|| current_skip_text(message, provider, now)) {
+            Some(reason) => reasons.push(reason),
+            None if waits_for_better => {}
+            None => return None,
+        }
+    }
+    if reasons.is_empty() { None } else { Some(reasons.join("; ")) }
+}
+
+/// Describes why the provider was last skipped for this message, if that reason still applies or the message is still
+/// blocked.
+fn current_skip_text(message: &MessageStatus, provider: &ProviderName, now: OffsetDateTime) -> Option<String> {
+    let skip = message.skipped.iter().rev().find(|skip| skip.provider == *provider)?;
+    let may_have_ended = match skip.until {
+        SkipEnd::At(until) | SkipEnd::AfterWait(until) => until <= now,
+        // The caller has already asked the registry, which would have reported the reason if it still applied.
+        SkipEnd::Unknown => true,
+        SkipEnd::Never => false,
+    };
+    if !may_have_ended {
+        return Some(skip_text(skip));
+    }
+
+    // A blocked message has no due time, and stays blocked even after the end time of the skip has passed.
+    let is_blocked = message.due_at.is_none() && message.content_fault.is_none();
+    is_blocked.then(|| skip_text(&Skip { until: SkipEnd::Unknown, ..skip.clone() }))
+}
+
+fn skips_text(message: &MessageStatus) -> String {
+    message.skipped.iter().map(skip_text).collect::<Vec<_>>().join("; ")
+}
+
+fn skip_text(skip: &Skip) -> String {
+    let Skip { provider, reason, until, cause } = skip;
+    let text = match until.time() {
+        Some(end) if matches!(until, SkipEnd::AfterWait(_)) => {
+            format!(
+                "a better provider than {provider} until {}, since {provider} is {reason}",
+                rfc3339::rounded_up(end)
+            )
+        }
+        Some(until) => format!("provider {provider}: {reason} until {}", rfc3339::rounded_up(until)),
+        None => format!("provider {provider}: {reason}"),
+    };
+    with_cause(text, cause.as_ref())
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use time::macros::datetime;
+
+    use super::*;
+    use crate::{
+        provider::health::{OpenCircuit, ProviderHealth, registry::ProviderState},
+        server::contract::to_proto,
+    };
+
+    const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
+    const OPEN: &str = "circuit of provider primary is open until 2026-12-01T12:00:30Z";
+    const LATER: OffsetDateTime = datetime!(2026-12-01 12:05:00.4 UTC);
+
+    pub(crate) fn message(status: Status, due_at: OffsetDateTime, provider: Option<&str>) -> MessageStatus {
+        MessageStatus {
+            due_at: Some(due_at),
+            rounds: 1,
+            priority: Some(Priority::Normal),
+            skipped: Vec::new(),
+            provider: provider.map(ProviderName::new),
+            ..to_proto::tests::message(status, Vec::new())
+        }
+    }
+
+    fn registry(until: Option<OffsetDateTime>) -> ProviderRegistry {
+        let registry = ProviderRegistry::default();
+        let primary = ProviderName::new("primary");
+        registry.set_chain("default", vec![primary.clone()]);
+        let circuit = until.map(|until| OpenCircuit { until, reopened: 0 });
+        let health = ProviderHealth { circuit, ..ProviderHealth::default() };
+        registry.set(&primary, ProviderState { health, ..ProviderState::default() });
+        registry
+    }
+
+    #[test]
+    fn a_message_says_what_it_waits_for() {
+        let ready = registry(None);
+        let broken = registry(Some(datetime!(2026-12-01 12:00:30 UTC)));
+        let cases = [
+            (Status::NotYetSent, NOW, None, &ready, Some("a free dispatcher")),
+            (Status::NotYetSent, LATER, None, &ready, Some("its scheduled time, 2026-12-01T12:05:01Z")),
+            (Status::RequiredResend, LATER, None, &ready, Some("round 2 at 2026-12-01T12:05:01Z")),
+            (Status::RequiredResend, NOW, None, &broken, Some(OPEN)),
+            (Status::RequiredResend, LATER, None, &broken, Some(&format!("{OPEN}; round 2 at 2026-12-01T12:05:01Z"))),
+            (Status::InProcess, LATER, Some("primary"), &broken, Some("the answer of provider primary")),
+            (Status::InProcess, LATER, None, &ready, Some("the dispatcher that claimed it")),
+        ];
+        for (status, due_at, provider, registry, expected) in cases {
+            let text = pending_reason(&message(status, due_at, provider), registry, NOW);
+            assert_eq!(text.as_deref(), expected, "{status}");
+        }
+    }
+
+    #[test]
+    fn a_failed_message_needs_manual_action_and_a_finished_one_nothing() {
+        for status in Status::ALL {
+            let text = pending_reason(&message(status, NOW, None), &registry(None), NOW);
+            assert_eq!(text.is_none(), status.is_finished(), "{status}");
+            assert_eq!(text.is_some_and(|text| text.starts_with("manual action: ")), status.is_failed(), "{status}");
+        }
+    }
+
+    fn skip(provider: &str, reason: &str, until: SkipEnd) -> Skip {
+        Skip { provider: ProviderName::new(provider), reason: reason.into(), until, cause: None }
+    }
+
+    #[test]
+    fn a_provider_skipped_for_this_message_is_named_if_no_other_can_take_it() {
+        let domain = "misconfigured for sender domain shop.example";
+        let until = datetime!(2026-12-01 12:01 UTC);
+        let (ready, nowhere) = (registry(None), ProviderRegistry::default());
+        let waits = |skipped: Vec<Skip>, registry: &ProviderRegistry| {
+            let message = MessageStatus { skipped, ..message(Status::RequiredResend, NOW, None) };
+            pending_reason(&message, registry, NOW).unwrap()
+        };
+        let expected = "provider primary: misconfigured for sender domain shop.example until 2026-12-01T12:01:00Z";
+        assert_eq!(waits(vec![skip("primary", domain, SkipEnd::At(until))], &ready), expected);
+        assert_eq!(waits(vec![skip("primary", domain, SkipEnd::At(until))], &nowhere), expected);
+        assert_eq!(
+            waits(vec![skip("primary", domain, SkipEnd::At(NOW))], &ready),
+            "a free dispatcher",
+            "it has passed"
+        );
+        let off = "turned off by an operator";
+        assert_eq!(waits(vec![skip("primary", off, SkipEnd::Unknown)], &ready), "a free dispatcher", "it is on again");
+        assert_eq!(waits(vec![skip("gone", "not in this chain", SkipEnd::Never)], &ready), "a free dispatcher");
+    }
+
+    #[test]
+    fn a_block_reason_is_named_even_after_its_time_has_passed() {
+        let domain = "misconfigured for sender domain shop.example";
+        let skipped = vec![skip("primary", domain, SkipEnd::At(NOW))];
+        let message = MessageStatus { skipped, due_at: None, ..message(Status::RequiredResend, NOW, None) };
+        let text = "provider primary: misconfigured for sender domain shop.example";
+        assert_eq!(pending_reason(&message, &registry(None), NOW).unwrap(), text);
+    }
+
+    #[test]
+    fn a_wait_for_a_better_provider_is_named_with_its_end() {
+        let ready = registry(None);
+        ready.set_chain("default", ["primary", "backup"].map(ProviderName::new).to_vec());
+        let demoted = skip("primary", "demoted for all emails", SkipEnd::AfterWait(LATER));
+        let wait = "a better provider than primary until 2026-12-01T12:05:01Z, since primary is demoted for all emails";
+        let waits = |skipped: Vec<Skip>, due_at| {
+            let message = MessageStatus { skipped, due_at, ..message(Status::RequiredResend, NOW, None) };
+            pending_reason(&message, &ready, NOW).unwrap()
+        };
+        let busy = skip("backup", "rate limit", SkipEnd::Unknown);
+        assert_eq!(waits(vec![busy, demoted.clone()], None), format!("{wait}; provider backup: rate limit"));
+        assert_eq!(waits(vec![demoted], Some(LATER)), format!("{wait}; round 2 at 2026-12-01T12:05:01Z"));
+    }
+
+    #[test]
+    fn a_message_bound_to_a_provider_waits_for_that_one() {
+        let broken = registry(Some(datetime!(2026-12-01 12:00:30 UTC)));
+        broken.set_chain("default", ["primary", "backup"].map(ProviderName::new).to_vec());
+        let bound = |to: Option<&str>| MessageStatus {
+            bound_to: to.map(ProviderName::new),
+            ..message(Status::RequiredResend, NOW, to)
+        };
+        assert_eq!(pending_reason(&bound(None), &broken, NOW).unwrap(), "a free dispatcher");
+        assert_eq!(pending_reason(&bound(Some("primary")), &broken, NOW).unwrap(), OPEN);
+    }
+
+    #[test]
+    fn a_paused_lane_is_named_with_chain_priority_and_client() {
+        let paused = MessageStatus { is_paused: true, ..message(Status::NotYetSent, NOW, None) };
+        let text = "its lane, which is paused (chain default, priority NORMAL, client orders)";
+        assert_eq!(pending_reason(&paused, &registry(None), NOW).unwrap(), text);
+    }
+
+    #[test]
+    fn a_chain_without_a_dispatcher_is_named_once_the_message_is_due() {
+        let waits = |due_at| {
+            let message = MessageStatus { lacks_dispatcher: true, ..message(Status::NotYetSent, due_at, None) };
+            pending_reason(&message, &registry(None), NOW).unwrap()
+        };
+        assert_eq!(waits(NOW), "a dispatcher for chain default: no running process that sends has this chain");
+        assert_eq!(waits(LATER), "its scheduled time, 2026-12-01T12:05:01Z");
+    }
+
+    #[test]
+    fn a_message_that_no_provider_can_send_says_why() {
+        let incapable = skip("primary", "does not show images inside the HTML", SkipEnd::Never);
+        let failed = MessageStatus { skipped: vec![incapable], ..message(Status::FailedNotRetryable, NOW, None) };
+        let text = "manual action: no provider of chain default can carry it: \
+                     provider primary: does not show images inside the HTML";
+        assert_eq!(pending_reason(&failed, &registry(None), NOW).unwrap(), text);
+    }
+}

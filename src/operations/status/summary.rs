@@ -1,0 +1,204 @@
+//! Says in one sentence what has become of a message.
+
+use std::collections::BTreeMap;
+
+use super::{Recipient, recipients};
+use crate::{
+    email::delivery::{
+        BounceReason, DeliveryEvent, DeliveryEventKind, RecipientState, Status, Verdict, text_after_code,
+    },
+    primitives::rfc3339,
+    store::MessageStatus,
+};
+
+/// How many characters of a provider's reply the sentence quotes. The history has all of it.
+const MAX_REPLY_CHARS: usize = 200;
+
+/// Whether the sentence may contain personal data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Disclosure {
+    /// The sentence may include addresses and the replies of providers.
+    Full,
+    /// The sentence includes neither addresses nor replies. This is for clients that have only the scope (permission)
+    /// `monitor`.
+    Anonymous,
+}
+
+/// The result for one recipient. The sentence lists results in the order of these variants.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Progress {
+    Delivered,
+    Unreported,
+    Unsubscribed,
+    Delayed,
+    Complained,
+    Bounced,
+    Rejected,
+    Suppressed,
+    Open,
+}
+
+/// Builds the sentence. `waiting_for` describes what an unfinished message is waiting for.
+pub(super) fn summary(message: &MessageStatus, waiting_for: &str, disclosure: Disclosure) -> String {
+    let recipients = recipients(message);
+    let text = match (message.status, &recipients[..]) {
+        (Status::SuccessSent, [only]) => describe_sent_to_one(only, disclosure),
+        (Status::SuccessSent, all) => format!("Results for {}", describe_results(all, disclosure)),
+        (_, all) => describe_not_sent(message, all, waiting_for, disclosure),
+    };
+    let mut unmatched = message.delivery_events.iter().filter(|recorded| recorded.recipient_index.is_none());
+    let has_unmatched_bounce = unmatched.any(|recorded| recorded.event.kind == DeliveryEventKind::Bounced);
+    let bounce = if has_unmatched_bounce { "; a bounce was reported for an unknown recipient" } else { "" };
+    let copy = if message.copies.is_empty() { "" } else { "; it was sent again as a separate message" };
+    format!("{text}{bounce}{copy}.")
+}
+
+fn describe_sent_to_one(recipient: &Recipient<'_>, disclosure: Disclosure) -> String {
+    let address = disclosure.address(recipient).unwrap_or("the recipient");
+    let Some(event) = recipient.delivery else {
+        let through = recipient.provider.map(|provider| format!(" through provider {provider}")).unwrap_or_default();
+        return format!("Sent to {address}{through}; no delivery or bounce has been reported");
+    };
+    let reply = disclosure.reply(&event.code, &event.detail);
+    match event.kind {
+        DeliveryEventKind::Delivered => {
+            format!("Delivered to {address} at {}", rfc3339::rounded_up(event.at.truncate_to_second()))
+        }
+        DeliveryEventKind::Delayed => {
+            format!("Not delivered to {address} yet: provider {} keeps trying{reply}", event.provider)
+        }
+        DeliveryEventKind::Bounced => format!("Not delivered to {address}: it bounced{}{reply}", bounce_cause(event)),
+        DeliveryEventKind::Complained => format!("Delivered to {address}, who marked it as spam"),
+        DeliveryEventKind::Unsubscribed => format!("Delivered to {address}, who then unsubscribed"),
+    }
+}
+
+fn bounce_cause(event: &DeliveryEvent) -> &'static str {
+    match event.bounce.map(|bounce| bounce.reason) {
+        Some(BounceReason::NoSuchAddress) => " because the address does not exist",
+        Some(BounceReason::MailboxFull) => " because the mailbox is full",
+        Some(BounceReason::Blocked) => " because the receiving server blocks the sender",
+        Some(BounceReason::Content) => " because the receiving server refuses its content or size",
+        Some(BounceReason::Other) | None => "",
+    }
+}
+
+/// Describes a message that has not been sent, or not to all of its recipients.
+fn describe_not_sent(
+    message: &MessageStatus,
+    all: &[Recipient<'_>],
+    waiting_for: &str,
+    disclosure: Disclosure,
+) -> String {
+    let reply = last_failure(message, all).map(|(code, detail)| disclosure.reply(code, detail));
+    let text = match (message.status, reply) {
+        (Status::Canceled, _) => "Canceled before it was sent".to_owned(),
+        (Status::Expired, _) => "Expired before it could be sent".to_owned(),
+        (Status::InProcess, _) => format!("Being sent: waiting for {waiting_for}"),
+        (status, reply) if status.is_failed() => format!("Needs {waiting_for}{}", reply.unwrap_or_default()),
+        (_, Some(reply)) => format!("The last attempt failed{reply}; waiting for {waiting_for}"),
+        (_, None) => format!("Not sent yet: waiting for {waiting_for}"),
+    };
+    match all {
+        [only] => match only.delivery {
+            // A delivery event shows that an attempt with an unknown outcome did reach the provider.
+            Some(_) => format!("{text}; a provider has reported it as {}", Progress::from_recipient(only).as_text()),
+            None => text,
+        },
+        [first, ..] if all.iter().any(|other| Progress::from_recipient(other) != Progress::from_recipient(first)) => {
+            format!("{text}; results for {}", describe_results(all, disclosure))
+        }
+        _ => text,
+    }
+}
+
+/// Returns the code and the text of the last failure. The failure of an open recipient is preferred to that of a
+/// rejected recipient.
+fn last_failure<'a>(message: &'a MessageStatus, all: &[Recipient<'a>]) -> Option<(&'a str, &'a str)> {
+    if all.is_empty() {
+        // A message without recipients is an SQL request that could not be parsed.
+        let refusal = message.events.first()?;
+        return Some((refusal.code.as_deref()?, refusal.detail.as_deref().unwrap_or_default()));
+    }
+    let verdict = first_verdict(all, RecipientState::Open).or_else(|| first_verdict(all, RecipientState::Rejected))?;
+    Some((&verdict.code, &verdict.detail))
+}
+
+/// The first verdict of a recipient in that state. Suppressed recipients do not count.
+fn first_verdict<'a>(recipients: &[Recipient<'a>], state: RecipientState) -> Option<&'a Verdict> {
+    let mut candidates = recipients.iter().filter(|recipient| recipient.state == state && !recipient.is_suppressed());
+    candidates.find_map(|recipient| recipient.verdict)
+}
+
+/// Counts the recipients by their progress, as in "3 recipients: 2 delivered, 1 bounced (ada@example.org)". A recipient
+/// is named if it is the only one with a bad result of its kind.
+fn describe_results(all: &[Recipient<'_>], disclosure: Disclosure) -> String {
+    let mut groups: BTreeMap<Progress, Vec<&Recipient<'_>>> = BTreeMap::new();
+    for recipient in all {
+        groups.entry(Progress::from_recipient(recipient)).or_default().push(recipient);
+    }
+
+    let mut parts = Vec::new();
+    for (progress, members) in groups {
+        let address = match members[..] {
+            // `Delayed` and all later variants are bad results.
+            [only] if progress >= Progress::Delayed => disclosure.address(only),
+            _ => None,
+        };
+        let suffix = address.map(|address| format!(" ({address})")).unwrap_or_default();
+        parts.push(format!("{} {}{suffix}", members.len(), progress.as_text()));
+    }
+    format!("{} recipients: {}", all.len(), parts.join(", "))
+}
+
+impl Progress {
+    fn from_recipient(recipient: &Recipient<'_>) -> Self {
+        match (recipient.delivery.map(|event| event.kind), recipient.state) {
+            (Some(DeliveryEventKind::Delivered), _) => Self::Delivered,
+            (Some(DeliveryEventKind::Delayed), _) => Self::Delayed,
+            (Some(DeliveryEventKind::Bounced), _) => Self::Bounced,
+            (Some(DeliveryEventKind::Complained), _) => Self::Complained,
+            (Some(DeliveryEventKind::Unsubscribed), _) => Self::Unsubscribed,
+            (None, RecipientState::Accepted) => Self::Unreported,
+            (None, RecipientState::Rejected) if recipient.is_suppressed() => Self::Suppressed,
+            (None, RecipientState::Rejected) => Self::Rejected,
+            (None, RecipientState::Open) => Self::Open,
+        }
+    }
+
+    fn as_text(self) -> &'static str {
+        match self {
+            Self::Delivered => "delivered",
+            Self::Unreported => "sent without a report",
+            Self::Unsubscribed => "unsubscribed",
+            Self::Delayed => "delayed",
+            Self::Complained => "marked as spam",
+            Self::Bounced => "bounced",
+            Self::Rejected => "rejected",
+            Self::Suppressed => "suppressed",
+            Self::Open => "not sent",
+        }
+    }
+}
+
+impl Disclosure {
+    fn address<'a>(self, recipient: &Recipient<'a>) -> Option<&'a str> {
+        (self == Self::Full).then(|| recipient.address.as_str())
+    }
+
+    /// A provider's code and text in parentheses, after a space; empty if there is nothing to disclose.
+    fn reply(self, code: &str, detail: &str) -> String {
+        let reply = format!("{code} {}", text_after_code(code, detail));
+        let reply = reply.trim();
+        if self == Self::Anonymous || reply.is_empty() {
+            return String::new();
+        }
+        match reply.char_indices().nth(MAX_REPLY_CHARS) {
+            Some((end, _)) => format!(" ({}…)", &reply[..end]),
+            None => format!(" ({reply})"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

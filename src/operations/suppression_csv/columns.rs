@@ -1,0 +1,164 @@
+//! Recognizes the column names in providers' exports, and the words that providers use for suppression reasons.
+
+use crate::email::delivery::SuppressionReason;
+
+/// What a column contains.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Column {
+    Address,
+    Client,
+    Reason,
+    CreatedAt,
+    Provider,
+    MessageId,
+    Code,
+    Detail,
+    Tags,
+}
+
+impl Column {
+    const ALL: [Self; 9] = [
+        Self::Address,
+        Self::Client,
+        Self::Reason,
+        Self::CreatedAt,
+        Self::Provider,
+        Self::MessageId,
+        Self::Code,
+        Self::Detail,
+        Self::Tags,
+    ];
+
+    /// The header names of the column, as [`normalize`] returns them, with the preferred one first.
+    fn names(self) -> &'static [&'static str] {
+        match self {
+            Self::Address => &["email", "emailaddress", "address", "recipient", "recipientemail", "contact"],
+            Self::Client => &["client"],
+            Self::Reason => {
+                &["suppressionreason", "reasoncode", "sttext", "event", "type", "reason", "blockedreason", "origin"]
+            }
+            Self::CreatedAt => &["createdat", "created", "lastupdatetime", "blockedat", "bouncedat", "ts", "date"],
+            Self::Provider => &["provider"],
+            Self::MessageId => &["messageid"],
+            Self::Code => &["code", "status"],
+            Self::Detail => &["detail", "error", "details", "reasonmessage", "note"],
+            Self::Tags => &["tags"],
+        }
+    }
+}
+
+/// The columns of a file.
+#[derive(PartialEq, Eq)]
+pub(super) struct Columns {
+    names: Vec<String>,
+    /// The position in the file of each of [`Column::ALL`].
+    indexes: [Option<usize>; Column::ALL.len()],
+}
+
+impl Columns {
+    fn new(names: Vec<String>) -> Self {
+        let indexes = Column::ALL.map(|column| find_column(&names, column));
+        Self { names, indexes }
+    }
+
+    /// Parses a header row. Returns `None` if it names no address column, or if it contains an address and so is data.
+    pub(super) fn from_header<'a>(cells: impl Iterator<Item = &'a str>) -> Option<Self> {
+        let mut names = Vec::new();
+        for cell in cells {
+            if cell.rfind('@').is_some_and(|at| at > 0) {
+                return None;
+            }
+            names.push(normalize(cell));
+        }
+        let columns = Self::new(names);
+        columns.index(Column::Address).is_some().then_some(columns)
+    }
+
+    /// The columns of a file without a header, in the order of Amazon SES.
+    pub(super) fn without_header() -> Self {
+        Self::new(["address", "reason", "date"].map(str::to_owned).into())
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.names.len()
+    }
+
+    pub(super) fn index(&self, column: Column) -> Option<usize> {
+        self.indexes[column as usize]
+    }
+
+    /// Whether the columns are those of a plain suppression list. Such a list has an address column. If it has an
+    /// explicit reason column, it may also have a time and a detail. A file with other columns, or with times but no
+    /// reasons, may be a list of customers, whose addresses must not all be suppressed.
+    pub(super) fn are_plain(&self) -> bool {
+        self.names.iter().enumerate().all(|(index, name)| name.is_empty() || self.is_plain(index))
+    }
+
+    fn is_plain(&self, index: usize) -> bool {
+        let explanations = [Column::Reason, Column::CreatedAt, Column::Detail];
+        let is_explanation = explanations.into_iter().any(|column| self.index(column) == Some(index));
+        self.index(Column::Address) == Some(index) || (is_explanation && self.has_explicit_reason_column())
+    }
+
+    /// Whether the reason column has "reason" in its name. A column called "type" or "origin" may mean something else.
+    pub(super) fn has_explicit_reason_column(&self) -> bool {
+        self.index(Column::Reason).is_some_and(|index| self.names[index].contains("reason"))
+    }
+
+    pub(super) fn has(&self, names: &[&str]) -> bool {
+        names.iter().all(|name| self.names.iter().any(|column_name| column_name == name))
+    }
+
+    /// Whether the file has no columns other than `names`. Columns without a name are ignored.
+    pub(super) fn are_among(&self, names: &[&str]) -> bool {
+        self.names.iter().all(|column_name| column_name.is_empty() || names.contains(&column_name.as_str()))
+    }
+}
+
+/// The position of a column among the normalized names of a header.
+fn find_column(names: &[String], column: Column) -> Option<usize> {
+    if let Some(index) = column.names().iter().find_map(|name| position(names, name)) {
+        return Some(index);
+    }
+    // In SendGrid's log, the column "event" has the suppression reason. The column "reason" has the reply of the
+    // receiving server, so it is the detail.
+    if column == Column::Detail && position(names, "event").is_some() {
+        return position(names, "reason");
+    }
+    None
+}
+
+fn position(names: &[String], wanted: &str) -> Option<usize> {
+    names.iter().position(|name| name == wanted)
+}
+
+/// What a row says about its address.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum RowAction {
+    Suppress(SuppressionReason),
+    /// The row is no reason to stop sending: it reports a block, a full mailbox, a soft bounce or a delivery, for
+    /// example.
+    Skip,
+}
+
+impl RowAction {
+    /// The meaning of a provider's word; `None` if it is unknown.
+    pub(super) fn parse(word: &str) -> Option<Self> {
+        use SuppressionReason::{Bounce, Complaint, Manual, Unsubscribe};
+        Some(match normalize(word).as_str() {
+            "bounce" | "bounced" | "hardbounce" | "invalidemail" | "bademailaddress" => Self::Suppress(Bounce),
+            "complaint" | "spam" | "spamcomplaint" | "spamreport" | "contactflaggedasspam" => Self::Suppress(Complaint),
+            "manual" | "manualsuppression" | "manuallydeactivated" | "adminblocked" => Self::Suppress(Manual),
+            word if word.starts_with("unsubscribe") => Self::Suppress(Unsubscribe),
+            "softbounce" | "transient" | "block" | "blocked" | "mailboxfull" | "deferred" | "dnserror" => Self::Skip,
+            "spamnotification" | "autoresponder" | "dmarcpolicy" | "error" | "sent" | "delivered" => Self::Skip,
+            "opened" | "firstopening" | "loadedbyproxy" | "clicked" => Self::Skip,
+            _ => return None,
+        })
+    }
+}
+
+/// A name in lower case, without spaces and punctuation: "Email Address" and "email_address" are the same.
+fn normalize(name: &str) -> String {
+    name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+}

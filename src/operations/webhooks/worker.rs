@@ -1,0 +1,143 @@
+//! Claims the due webhooks of one client, posts them, and writes the outcomes back.
+
+use std::{sync::Arc, time::Duration};
+
+use tokio::{
+    sync::Notify,
+    task::JoinSet,
+    time::{Instant, sleep},
+};
+use tokio_util::sync::CancellationToken;
+
+use super::{
+    DATABASE_RETRY_DELAY,
+    backoff::{Throttle, retry_delay},
+    endpoint::{PostFailure, PostFailureKind, WebhookEndpoint},
+    log_failure,
+};
+use crate::{
+    config,
+    email::message::ClientId,
+    monitoring::telemetry::{self, log},
+    store::{ClaimedWebhook, StoreError, WebhookLease, WebhookOutcome, WebhookQueue, WebhookSelection},
+};
+
+/// A lease lasts for the request timeout plus this margin. Leases are not renewed.
+const LEASE_MARGIN: Duration = Duration::from_secs(30);
+
+/// Posts the webhooks of one client.
+pub(super) struct Worker {
+    pub(super) client: ClientId,
+    pub(super) settings: config::Webhook,
+    /// The poller notifies this when the client has webhooks to post.
+    pub(super) due: Notify,
+    endpoint: Arc<WebhookEndpoint>,
+    queue: WebhookQueue,
+}
+
+/// A finished request and its result.
+struct PostAttempt {
+    lease: WebhookLease,
+    number: u32,
+    result: Result<(), PostFailure>,
+}
+
+impl Worker {
+    pub(super) fn new(
+        client: ClientId,
+        settings: config::Webhook,
+        endpoint: WebhookEndpoint,
+        queue: WebhookQueue,
+    ) -> Self {
+        Self { client, settings, due: Notify::new(), endpoint: Arc::new(endpoint), queue }
+    }
+
+    /// Runs until `stop` is canceled, and then until the requests in flight are settled.
+    pub(super) async fn run(&self, stop: &CancellationToken) {
+        // The counters begin at zero, so that the first failure shows as an increase.
+        telemetry::count_webhook_attempts(self.client.as_str(), 0, 0);
+        let mut requests = JoinSet::new();
+        let mut throttle = Throttle::new(&self.settings, Instant::now());
+        while !(stop.is_cancelled() && requests.is_empty()) {
+            let first = tokio::select! {
+                Some(finished) = requests.join_next() => Some(finished),
+                () = self.due.notified() => None,
+                () = stop.cancelled(), if requests.is_empty() => None,
+            };
+            // A request that has panicked has no outcome. It is retried when its lease expires.
+            let finished = first.into_iter().chain(std::iter::from_fn(|| requests.try_join_next())).flatten();
+            let outcomes: Vec<_> = finished.map(|attempt| self.outcome(attempt, &mut throttle)).collect();
+
+            // Nothing more is claimed until the outcomes are stored.
+            while let Err(error) = self.settle(&outcomes, &throttle).await {
+                log_failure(&error);
+                sleep(DATABASE_RETRY_DELAY).await;
+            }
+            if !stop.is_cancelled() {
+                self.start_requests(&throttle, &mut requests).await;
+            }
+        }
+    }
+
+    async fn start_requests(&self, throttle: &Throttle, requests: &mut JoinSet<PostAttempt>) {
+        let now = Instant::now();
+        let free_for_any = throttle.limit(now).saturating_sub(requests.len());
+        let free_for_first_attempts = throttle.limit_of_first_attempts(now).saturating_sub(requests.len());
+        let (selection, limit) = match (free_for_any, free_for_first_attempts) {
+            (0, 0) => return,
+            (0, limit) => (WebhookSelection::FirstAttempts, limit),
+            (limit, _) => (WebhookSelection::Due, limit),
+        };
+
+        let lease = self.settings.timeout + LEASE_MARGIN;
+        let claimed = self.queue.claim_webhooks(&self.client, selection, limit, lease).await;
+        for ClaimedWebhook { event, attempt, lease } in claimed.inspect_err(log_failure).unwrap_or_default() {
+            let endpoint = self.endpoint.clone();
+            requests.spawn(async move { PostAttempt { lease, number: attempt, result: endpoint.post(&event).await } });
+        }
+    }
+
+    /// Counts an attempt, updates the throttle, and decides when to retry.
+    fn outcome(&self, attempt: PostAttempt, throttle: &mut Throttle) -> WebhookOutcome {
+        let PostAttempt { lease, number, result } = attempt;
+        let client = self.client.as_str();
+        let was_failing = throttle.is_failing();
+        let was_refusing = throttle.is_refusing();
+
+        telemetry::count_webhook_attempts(client, result.is_ok().into(), result.is_err().into());
+        match &result {
+            Ok(()) => throttle.record_success(),
+            Err(failure) => throttle.record_failure(failure.kind, failure.retry_after, Instant::now()),
+        }
+        if was_failing && !throttle.is_failing() {
+            log::info!(client, "webhook endpoint works again");
+        }
+
+        let Err(PostFailure { error, retry_after, kind }) = result else {
+            return WebhookOutcome { lease, error: None, retry_delay: None };
+        };
+        if throttle.is_failing() && !was_failing {
+            log::warn!(client, error, "webhook endpoint fails");
+        }
+        if throttle.is_refusing() && !was_refusing {
+            log::warn!(client, error, "webhook endpoint refuses several events in a row");
+        }
+
+        let delay = retry_delay(&self.settings, number, rand::random()).max(retry_after);
+        let retry_delay = if kind == PostFailureKind::Gone { None } else { Some(delay) };
+        WebhookOutcome { lease, error: Some(error), retry_delay }
+    }
+
+    async fn settle(&self, outcomes: &[WebhookOutcome], throttle: &Throttle) -> Result<(), StoreError> {
+        if outcomes.is_empty() {
+            return Ok(());
+        }
+        self.queue.settle_webhooks(&self.client, outcomes, self.settings.retry_for).await?;
+        // A failing endpoint is throttled, so a webhook may stay queued for longer than `retry_for` without getting the
+        // attempt after which it would be given up. Give up those webhooks here.
+        if throttle.is_failing() {
+            self.queue.give_up_webhooks(&self.client, self.settings.retry_for).await?;
+        }
+        Ok(())
+    }
+}

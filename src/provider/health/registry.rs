@@ -1,0 +1,214 @@
+//! The last known state of every provider, for status queries.
+//!
+//! The code that sends through a chain publishes each change of state here. It publishes nothing when a cooldown or an
+//! open circuit merely expires. So readers pass in the current time, and expired states are ignored.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use parking_lot::RwLock;
+use time::OffsetDateTime;
+
+use super::{DailyUsage, Demotion, ProviderHealth, ProviderMode, ProviderStatus, UnavailableReason, with_cause};
+use crate::{email::delivery::ProviderName, primitives::rfc3339};
+
+/// The state of one provider when it last changed.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ProviderState {
+    /// The state of its circuit breaker, cooldown and misconfigurations.
+    pub health: ProviderHealth,
+    /// The mode set by an operator.
+    pub mode: ProviderMode,
+    /// Its current demotions: the emails for which it is tried after the other providers.
+    pub demotions: Vec<Demotion>,
+}
+
+/// The states of all providers. Clones share them.
+#[derive(Clone, Debug, Default)]
+pub struct ProviderRegistry {
+    states: Arc<RwLock<BTreeMap<ProviderName, ProviderState>>>,
+    chains: Arc<RwLock<BTreeMap<String, Vec<ProviderName>>>>,
+    /// What this process has last seen of the providers that have a daily limit.
+    daily_usage: Arc<RwLock<BTreeMap<ProviderName, DailyUsage>>>,
+}
+
+impl ProviderRegistry {
+    /// Sets the providers of a chain, in order.
+    pub(crate) fn set_chain(&self, chain: &str, providers: Vec<ProviderName>) {
+        self.chains.write().insert(chain.to_owned(), providers);
+    }
+
+    /// Removes the chains for which `keep` returns `false`.
+    pub(crate) fn retain_chains(&self, keep: impl Fn(&str) -> bool) {
+        self.chains.write().retain(|name, _| keep(name));
+    }
+
+    pub fn remove(&self, provider: &ProviderName) {
+        self.states.write().remove(provider);
+    }
+
+    /// Publishes the state of a provider.
+    pub fn set(&self, provider: &ProviderName, state: ProviderState) {
+        self.states.write().insert(provider.clone(), state);
+    }
+
+    /// Replaces all states with the states that other processes have shared. A process without providers of its own
+    /// uses this.
+    pub(crate) fn publish_shared(&self, providers: &[ProviderStatus]) {
+        let mut states = BTreeMap::new();
+        for shared in providers {
+            let state =
+                ProviderState { health: shared.known.clone(), mode: shared.mode, demotions: shared.demotions.clone() };
+            states.insert(shared.provider.clone(), state);
+        }
+        *self.states.write() = states;
+    }
+
+    pub fn provider(&self, provider: &ProviderName) -> Option<ProviderState> {
+        self.states.read().get(provider).cloned()
+    }
+
+    pub(crate) fn set_daily_usage(&self, provider: &ProviderName, usage: DailyUsage) {
+        self.daily_usage.write().insert(provider.clone(), usage);
+    }
+
+    pub(crate) fn replace_daily_usage(&self, usage: BTreeMap<ProviderName, DailyUsage>) {
+        *self.daily_usage.write() = usage;
+    }
+
+    /// The provider's usage of today; `None` if it has no daily limit, or the usage is not known.
+    pub(crate) fn daily_usage(&self, provider: &ProviderName, now: OffsetDateTime) -> Option<DailyUsage> {
+        self.daily_usage.read().get(provider).copied().filter(|usage| now < usage.resets_at())
+    }
+
+    /// All providers with their states.
+    pub fn providers(&self) -> Vec<(ProviderName, ProviderState)> {
+        let states = self.states.read();
+        states.iter().map(|(provider, state)| (provider.clone(), state.clone())).collect()
+    }
+
+    /// The providers of a chain, in order; `None` if this process does not have the chain. A process without any chains
+    /// returns all providers, since each may belong to the chain.
+    pub(crate) fn providers_of(&self, chain: &str) -> Option<Vec<ProviderName>> {
+        let chains = self.chains.read();
+        if chains.is_empty() {
+            let all: Vec<_> = self.providers().into_iter().map(|(provider, _)| provider).collect();
+            return (!all.is_empty()).then_some(all);
+        }
+        chains.get(chain).cloned()
+    }
+
+    /// Why a provider is unavailable, as text; `None` if it is available.
+    pub(crate) fn unavailable_text(&self, provider: &ProviderName, now: OffsetDateTime) -> Option<String> {
+        let states = self.states.read();
+        let ProviderState { health, mode, .. } = states.get(provider)?;
+        if let Some(reason) = mode.unavailable_reason() {
+            return Some(reason.describe_for(provider));
+        }
+        let used_up = self.daily_usage(provider, now).filter(DailyUsage::is_reached);
+        let daily_limit = used_up.map(|usage| (UnavailableReason::DailyLimit, usage.resets_at()));
+        let (reason, until) = daily_limit.or_else(|| health.unavailable(now))?;
+        let text = format!("{} until {}", reason.describe_for(provider), rfc3339::rounded_up(until));
+        Some(with_cause(text, health.causes.get(&reason)))
+    }
+
+    /// Describes why each provider of a chain is unavailable, and thus why its messages wait; `None` if a provider is
+    /// available.
+    pub fn waiting_for(&self, chain: &str, now: OffsetDateTime) -> Option<String> {
+        let providers = self.providers_of(chain)?;
+        let mut reasons = Vec::new();
+        for provider in &providers {
+            reasons.push(self.unavailable_text(provider, now)?);
+        }
+        if reasons.is_empty() { None } else { Some(reasons.join("; ")) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use time::{Duration, macros::datetime};
+
+    use super::*;
+    use crate::provider::health::{CircuitState, Cooldown, OpenCircuit, UnavailableReason};
+
+    const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
+
+    fn registry(states: [ProviderState; 2]) -> ProviderRegistry {
+        let registry = ProviderRegistry::default();
+        let names = ["primary", "backup"].map(ProviderName::new);
+        registry.set_chain("default", names.to_vec());
+        for (name, state) in names.iter().zip(states) {
+            registry.set(name, state);
+        }
+        registry
+    }
+
+    fn open(until: OffsetDateTime) -> ProviderState {
+        let circuit = Some(OpenCircuit { until, reopened: 0 });
+        ProviderState { health: ProviderHealth { circuit, ..ProviderHealth::default() }, ..ProviderState::default() }
+    }
+
+    fn cooling_down(reason: UnavailableReason, until: OffsetDateTime) -> ProviderState {
+        let cooldown = Some(Cooldown { reason, until });
+        ProviderState { health: ProviderHealth { cooldown, ..ProviderHealth::default() }, ..ProviderState::default() }
+    }
+
+    #[test]
+    fn a_message_waits_only_while_every_provider_of_its_chain_is_unavailable() {
+        let open = open(NOW + Duration::milliseconds(4_300));
+        assert_eq!(registry([open.clone(), ProviderState::default()]).waiting_for("default", NOW), None);
+
+        let throttled = cooling_down(UnavailableReason::Throttled, NOW + Duration::days(1));
+        assert_eq!(
+            registry([open, throttled]).waiting_for("default", NOW).as_deref(),
+            Some(
+                "circuit of provider primary is open until 2026-12-01T12:00:05Z; \
+                 provider backup is in cooldown after throttling until 2026-12-02T12:00:00Z"
+            )
+        );
+    }
+
+    #[test]
+    fn waits_that_have_expired_are_ignored() {
+        let open = open(NOW);
+        let later = cooling_down(UnavailableReason::QuotaUsedUp, NOW + Duration::HOUR);
+        assert_eq!(open.health.circuit_state(NOW - Duration::SECOND), CircuitState::Open);
+        assert_eq!(open.health.circuit_state(NOW), CircuitState::HalfOpen);
+        assert_eq!(registry([open, later]).waiting_for("default", NOW), None);
+    }
+
+    #[test]
+    fn a_provider_turned_off_by_an_operator_is_waited_for_without_a_time() {
+        let [off, drained] =
+            [ProviderMode::Off, ProviderMode::Drain].map(|mode| ProviderState { mode, ..ProviderState::default() });
+        assert_eq!(
+            registry([off, drained]).waiting_for("default", NOW).as_deref(),
+            Some("provider primary is turned off by an operator; provider backup is being drained for an operator")
+        );
+    }
+
+    #[test]
+    fn a_process_without_providers_shows_those_of_other_processes() {
+        let opened = OpenCircuit { until: NOW + Duration::MINUTE, reopened: 0 };
+        let shared = |provider: &str, mode: ProviderMode, circuit: Option<OpenCircuit>| ProviderStatus {
+            provider: ProviderName::new(provider),
+            kind: "http".to_owned(),
+            mode,
+            known: ProviderHealth { circuit, ..ProviderHealth::default() },
+            version: 1,
+            reenabled_at_version: 0,
+            demotions: Vec::new(),
+        };
+        let registry = ProviderRegistry::default();
+        let (open, off) = (shared("a", ProviderMode::On, Some(opened)), shared("b", ProviderMode::Off, None));
+        registry.publish_shared(&[open.clone(), off]);
+        let text = "circuit of provider a is open until 2026-12-01T12:01:00Z; provider b is turned off by an operator";
+        assert_eq!(registry.waiting_for("default", NOW).as_deref(), Some(text));
+        registry.publish_shared(&[open, shared("c", ProviderMode::On, None)]);
+        assert_eq!(registry.waiting_for("default", NOW), None);
+    }
+
+    #[test]
+    fn an_unknown_chain_waits_for_nothing() {
+        assert_eq!(ProviderRegistry::default().waiting_for("default", NOW), None);
+    }
+}

@@ -1,0 +1,142 @@
+//! Translates a gRPC response to the JSON of Resend's API, with the names and statuses of
+//! [its errors](https://resend.com/docs/api-reference/errors).
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use http::{Response, StatusCode};
+use serde_json::{Value, json};
+use tonic::{Code, Status, body::Body};
+
+use super::Route;
+use crate::{
+    operations::status::SCHEDULED_TIME,
+    proto::v1::{self as pb, send_email_batch_result::Result as ItemResult},
+    server::{
+        api::{
+            connect::{Codec, response as connect},
+            errors,
+        },
+        refusal::reason,
+    },
+};
+
+/// The names of fields in Postrider's errors, and what a caller of Resend's API knows them as. They apply in this order.
+const FIELD_NAMES: [(&str, &str); 6] = [
+    (" email.metadata", " tags"),
+    (" email.", " "),
+    (".address:", ":"),
+    (" send_at:", " scheduled_at:"),
+    (" message_id:", " id:"),
+    (" idempotency_key ", " Idempotency-Key "),
+];
+
+/// Resend's names for delivery events. Of an email with several recipients, the first that applies is shown.
+const DELIVERY_EVENTS: [(pb::DeliveryEventKind, &str); 5] = [
+    (pb::DeliveryEventKind::Complained, "complained"),
+    (pb::DeliveryEventKind::Bounced, "bounced"),
+    (pb::DeliveryEventKind::Delayed, "delivery_delayed"),
+    (pb::DeliveryEventKind::Delivered, "delivered"),
+    (pb::DeliveryEventKind::Unsubscribed, "delivered"),
+];
+
+pub(in crate::server::api::connect) async fn from_grpc(response: Response<Body>, route: Route) -> Response<Body> {
+    match connect::read_message(response).await.and_then(|message| to_json(message, &route)) {
+        Ok(json) => connect::with_content(json.to_string().into(), Codec::Json.media_type()),
+        Err(status) => error_response(&status),
+    }
+}
+
+/// Keeps the headers and extensions of a Connect error, and replaces its HTTP status and its body.
+pub(in crate::server::api::connect) fn error_response(status: &Status) -> Response<Body> {
+    let (http_status, name) = match (errors::reason_of(status), status.code()) {
+        (reason::CREDENTIALS_MISSING, _) => (StatusCode::UNAUTHORIZED, "missing_api_key"),
+        (reason::CREDENTIALS_UNKNOWN, _) => (StatusCode::FORBIDDEN, "invalid_api_key"),
+        (reason::SCOPE_MISSING, _) => (StatusCode::UNAUTHORIZED, "restricted_api_key"),
+        (reason::QUOTA_USED_UP, _) => (StatusCode::TOO_MANY_REQUESTS, "daily_quota_exceeded"),
+        (_, Code::ResourceExhausted) => (StatusCode::TOO_MANY_REQUESTS, "rate_limit_exceeded"),
+        (_, Code::InvalidArgument | Code::OutOfRange) => (StatusCode::UNPROCESSABLE_ENTITY, "validation_error"),
+        (_, Code::PermissionDenied) => (StatusCode::FORBIDDEN, "validation_error"),
+        (_, Code::AlreadyExists) => (StatusCode::CONFLICT, "invalid_idempotent_request"),
+        (_, Code::NotFound | Code::Unimplemented) => (StatusCode::NOT_FOUND, "not_found"),
+        _ => (StatusCode::INTERNAL_SERVER_ERROR, "application_error"),
+    };
+    let json = json!({"statusCode": http_status.as_u16(), "name": name, "message": renamed(status.message())});
+    let mut response = connect::error_response(status);
+    *response.status_mut() = http_status;
+    *response.body_mut() = Body::new(axum::body::Body::from(json.to_string()));
+    response
+}
+
+fn to_json(message: Bytes, route: &Route) -> Result<Value, Status> {
+    match route {
+        Route::Send => Ok(json!({"id": decode::<pb::SendEmailResponse>(message)?.message_id})),
+        Route::SendBatch => Ok(batch(decode(message)?)),
+        Route::Get(_) => Ok(email(&decode(message)?)),
+        Route::Cancel(id) => {
+            if decode::<pb::CancelEmailResponse>(message)?.may_have_been_sent {
+                return Err(errors::invalid_field("id", "names an email that was or may have been sent"));
+            }
+            Ok(json!({"object": "email", "id": id}))
+        }
+        Route::Unsupported(name) => Err(errors::resend_route_not_supported(name)),
+    }
+}
+
+fn decode<T: prost::Message + Default>(message: Bytes) -> Result<T, Status> {
+    T::decode(message).map_err(|_| errors::panicked())
+}
+
+/// Only a permissive batch can have errors here. An error in a strict batch fails the call.
+fn batch(response: pb::SendEmailBatchResponse) -> Value {
+    let (mut data, mut errors) = (Vec::new(), Vec::new());
+    for (index, result) in response.results.into_iter().filter_map(|item| item.result).enumerate() {
+        match result {
+            ItemResult::Response(accepted) => data.push(json!({"id": accepted.message_id})),
+            ItemResult::Error(error) => errors.push(json!({"index": index, "message": renamed(&error.message)})),
+        }
+    }
+    json!({"data": data, "errors": errors})
+}
+
+/// Shows what `GetStatus` shows. The scope `read` gives no access to content, so those fields are empty. They are
+/// present because typed SDKs require them.
+fn email(status: &pb::GetStatusResponse) -> Value {
+    let to: Vec<&str> = status.recipients.iter().map(|recipient| recipient.address.as_str()).collect();
+    let metadata: BTreeMap<_, _> = status.metadata.iter().collect();
+    let tags: Vec<Value> = metadata.into_iter().map(|(name, value)| json!({"name": name, "value": value})).collect();
+    let scheduled_at = status.next_attempt_at.filter(|_| is_scheduled(status));
+    json!({
+        "object": "email", "id": status.message_id, "to": to, "tags": tags, "last_event": last_event(status),
+        "created_at": status.accepted_at.map(|time| time.to_string()),
+        "scheduled_at": scheduled_at.map(|time| time.to_string()),
+        "from": "", "subject": "", "cc": [], "bcc": [], "reply_to": [], "html": null, "text": null,
+    })
+}
+
+fn is_scheduled(status: &pb::GetStatusResponse) -> bool {
+    status.waiting_for.starts_with(SCHEDULED_TIME)
+}
+
+fn last_event(status: &pb::GetStatusResponse) -> &'static str {
+    match status.status() {
+        pb::Status::NotYetSent if is_scheduled(status) => "scheduled",
+        pb::Status::Unspecified | pb::Status::NotYetSent | pb::Status::InProcess | pb::Status::RequiredResend => {
+            "queued"
+        }
+        pb::Status::FailedNotRetryable
+        | pb::Status::FailedRetriesExhausted
+        | pb::Status::FailedOutcomeUnknown
+        | pb::Status::Expired => "failed",
+        pb::Status::Canceled => "canceled",
+        pb::Status::SuccessSent => {
+            let deliveries = status.recipients.iter().filter_map(|recipient| recipient.delivery.as_ref());
+            let kinds: Vec<_> = deliveries.map(pb::DeliveryEvent::kind).collect();
+            DELIVERY_EVENTS.into_iter().find(|(kind, _)| kinds.contains(kind)).map_or("sent", |(_, name)| name)
+        }
+    }
+}
+
+fn renamed(message: &str) -> String {
+    FIELD_NAMES.into_iter().fold(message.to_owned(), |message, (ours, resends)| message.replace(ours, resends))
+}

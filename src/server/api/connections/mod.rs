@@ -1,0 +1,150 @@
+//! Sets up the connections of the API. Each handshake runs in its own task, so that no client waits for another.
+
+mod activity;
+mod authority;
+pub(super) mod connection;
+mod http1;
+mod http2;
+pub(super) mod peer;
+mod serve;
+mod stream;
+
+use std::{convert::Infallible, io, sync::Arc};
+
+use futures_util::future::BoxFuture;
+use http::{Request, Response};
+use tokio::{net::TcpListener, time::timeout};
+use tokio_util::{either::Either, sync::CancellationToken};
+use tonic::body::Body;
+use tower::Service;
+
+use self::{connection::Connection, peer::Peer, stream::Version};
+use crate::{
+    config::{self, CertificateError},
+    monitoring::{problem::ProblemSources, telemetry::log},
+    net::{AcceptedConnection, OpenConnections, Protocol, Tls},
+};
+
+/// The ALPN protocol IDs.
+const HTTP2: &str = "h2";
+const HTTP1: &str = "http/1.1";
+
+pub(super) struct Listener {
+    socket: TcpListener,
+    handshake: Arc<Handshake>,
+}
+
+/// The API's `Protocol` for the accept loop: the handshake, and the service that answers calls.
+struct ApiPort<S> {
+    handshake: Arc<Handshake>,
+    service: S,
+}
+
+/// Sets up and serves each accepted connection.
+struct Handshake {
+    tls: Option<Arc<Tls>>,
+    settings: config::Server,
+    stopping: CancellationToken,
+}
+
+impl Listener {
+    /// Creates a listener that accepts connections until `stopping` is cancelled. It registers the TLS certificate with
+    /// `problems`, so that problems with it are reported. The SMTP server uses the same certificate, and need not
+    /// register it again.
+    pub(super) fn new(
+        socket: TcpListener,
+        settings: &config::Server,
+        problems: &ProblemSources,
+        stopping: CancellationToken,
+    ) -> Result<Self, CertificateError> {
+        let tls = Tls::new(&settings.tls, &[HTTP2, HTTP1])?.map(Arc::new);
+        if let Some(tls) = &tls {
+            problems.add(tls.clone());
+        }
+        let handshake = Handshake { tls, settings: settings.clone(), stopping };
+        Ok(Self { socket, handshake: Arc::new(handshake) })
+    }
+
+    /// Answers every call with `service`. Returns when the last connection has ended.
+    pub(super) async fn serve<S>(self, service: S)
+    where
+        S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
+        S::Future: Send + 'static,
+    {
+        let Self { socket, handshake } = self;
+        let connections = OpenConnections::new(handshake.settings.max_connections);
+        let port = ApiPort { handshake, service };
+        tokio::select! {
+            () = connections.accept_all(socket, &port) => {}
+            () = port.handshake.reload_certificates() => {}
+            () = port.handshake.stopping.cancelled() => {}
+        }
+        // The socket is closed here, so new clients connect to another process immediately.
+        connections.closed().await;
+    }
+}
+
+impl<S> Protocol for ApiPort<S>
+where
+    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
+    S::Future: Send + 'static,
+{
+    fn serve(&self, connection: AcceptedConnection) -> BoxFuture<'static, ()> {
+        let (handshake, service) = (self.handshake.clone(), self.service.clone());
+        let (address, evicted) = (connection.address, connection.unauthenticated.evicted.clone());
+        Box::pin(async move {
+            match evicted.run_until_cancelled(handshake.accept(connection, service)).await {
+                Some(Ok(())) => {}
+                Some(Err(error)) => log::debug!(%address, %error, "a connection was closed: the handshake failed"),
+                None => log::debug!(%address, "an unauthenticated connection was closed to make room for others"),
+            }
+        })
+    }
+
+    fn refuse(&self, AcceptedConnection { address, .. }: AcceptedConnection) -> Option<BoxFuture<'static, ()>> {
+        log::debug!(%address, "a connection was closed: server.max_connections is reached");
+        None
+    }
+
+    fn log_accept_error(&self, error: &io::Error) {
+        log::warn!(%error, "a connection could not be accepted; trying again");
+    }
+}
+
+impl Handshake {
+    /// Does the TLS handshake, if TLS is on, and serves the connection.
+    async fn accept<S>(
+        &self,
+        AcceptedConnection { stream, address, unauthenticated }: AcceptedConnection,
+        service: S,
+    ) -> io::Result<()>
+    where
+        S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
+        S::Future: Send + 'static,
+    {
+        let limit = self.settings.handshake_timeout;
+        let (stream, certificate_names, version) = match &self.tls {
+            None => (Either::Left(stream), None, None),
+            Some(tls) => {
+                // If the server stops, abandon the handshake. No call is lost, because the client cannot have made one
+                // yet.
+                let handshake = self.stopping.run_until_cancelled(timeout(limit, tls.accept(stream)));
+                let Some(accepted) = handshake.await else { return Ok(()) };
+                let (stream, certificate_names) = accepted??;
+                let is_http2 = stream.get_ref().1.alpn_protocol() == Some(HTTP2.as_bytes());
+                (Either::Right(stream), certificate_names, is_http2.then_some(Version::Http2))
+            }
+        };
+        let peer = Peer::new(address, certificate_names, unauthenticated);
+        let connection = Connection::new(service, peer, &self.settings, self.stopping.clone());
+        connection.serve(stream, version, &self.settings).await;
+        Ok(())
+    }
+
+    async fn reload_certificates(&self) {
+        match &self.tls {
+            Some(tls) => tls.reload_on_change().await,
+            None => std::future::pending().await,
+        }
+    }
+}

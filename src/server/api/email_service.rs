@@ -1,0 +1,214 @@
+//! `EmailService`: sends email, and returns the status of messages.
+
+use std::{collections::HashSet, slice, sync::Arc};
+
+use futures_util::{StreamExt as _, stream::BoxStream};
+use http::Extensions;
+use prost::Message as _;
+use tonic::{Code, Request, Response, Status};
+
+use super::{
+    connect::{ConnectCall, ResendCall},
+    connections::connection::until_closing,
+    context::{self, ApiContext, Reply, check_count, read_id, split_client},
+    errors, idempotency_header,
+    layers::refusals::caller_ip,
+    send_call::SendCall,
+    stream_events::{EventStreams, StreamItem},
+    watch_status::{StatusPoller, StatusUpdate, watch},
+};
+use crate::{
+    email::{
+        delivery,
+        message::MessageId,
+        policy::{EmailRequest, request::truncate_with_ellipsis},
+    },
+    intake::{self, Caller, IntakeResult, Protocol, RefusedCall},
+    monitoring::telemetry::log,
+    proto::{v1 as pb, v1::email_service_server::EmailService},
+    server::contract::{from_proto, to_proto},
+};
+
+/// How many bytes of an invalid message ID are quoted in the response.
+const QUOTED_ID_BYTES: usize = 255;
+
+#[derive(Clone)]
+pub(super) struct EmailApi {
+    pub(super) context: ApiContext,
+    pub(super) watchers: Arc<StatusPoller>,
+    pub(super) event_streams: Arc<EventStreams>,
+}
+
+#[tonic::async_trait]
+impl EmailService for EmailApi {
+    type WatchStatusStream = BoxStream<'static, StatusUpdate>;
+    type StreamEventsStream = BoxStream<'static, StreamItem>;
+
+    async fn send_email(&self, request: Request<pb::SendEmailRequest>) -> Reply<pb::SendEmailResponse> {
+        let (metadata, extensions, mut request) = request.into_parts();
+        let caller = context::caller(metadata.as_ref());
+        let applied = idempotency_header::apply(metadata.as_ref(), &mut request);
+        SendCall::of(&extensions).set_requests(slice::from_ref(&request), correlation_id_of(&caller));
+        applied?;
+        let size_bytes = request.encoded_len();
+        let requests = email_requests(vec![request], &extensions);
+        let mut answers = self.context.intake.accept(caller?, requests, size_bytes).await?;
+        let answer = answers.pop().unwrap_or(Err(intake::Error::Panicked));
+        Ok(Response::new(to_proto::intake_result(answer?)))
+    }
+
+    async fn get_status(&self, request: Request<pb::GetStatusRequest>) -> Reply<pb::GetStatusResponse> {
+        let (client, request) = split_client(request)?;
+        let id = read_id(&request.message_id)?;
+        let message = self.context.statuses.find(id, Some(&client)).await?;
+        let message = message.ok_or_else(|| self.context.not_found(&client, id))?;
+        Ok(Response::new(self.context.status_response(id, message, self.context.store.outbox.clock().now())))
+    }
+
+    async fn send_email_batch(&self, request: Request<pb::SendEmailBatchRequest>) -> Reply<pb::SendEmailBatchResponse> {
+        use pb::send_email_batch_result::Result as ItemResult;
+        let (metadata, extensions, mut request) = request.into_parts();
+        let caller = context::caller(metadata.as_ref());
+        let checked = check_count("requests", request.requests.len())
+            .and_then(|()| idempotency_header::apply_to_batch(metadata.as_ref(), &mut request.requests));
+        let send_call = SendCall::of(&extensions);
+        send_call.set_requests(&request.requests, correlation_id_of(&caller));
+        checked?;
+        let size_bytes = request.encoded_len();
+        let caller = caller?;
+        let client = caller.client.clone();
+        let protocol = if extensions.get::<ConnectCall>().is_some() { Protocol::Http } else { Protocol::Grpc };
+        let requests = email_requests(request.requests, &extensions);
+        let answers = if extensions.get::<ResendCall>().is_some_and(|call| call.is_strict) {
+            let answers = self.context.intake.accept_if_all_valid(caller, requests, size_bytes).await?;
+            check_strict_batch(&answers, &send_call)?;
+            answers
+        } else {
+            self.context.intake.accept(caller, requests, size_bytes).await?
+        };
+        let mut response = pb::SendEmailBatchResponse::default();
+        for (answer, email) in answers.into_iter().zip(send_call.take()) {
+            let result = match answer.map_err(Status::from) {
+                Ok(result) => ItemResult::Response(to_proto::intake_result(result)),
+                Err(error) => {
+                    if let Some(email) = email {
+                        let from = caller_ip(&extensions);
+                        let reason = errors::reason_of(&error);
+                        let call =
+                            RefusedCall { client: Some(&client), from, protocol, reason, detail: error.message() };
+                        self.context.intake.refusals().record(call, vec![email]);
+                    }
+                    ItemResult::Error(errors::batch_item_error(&error))
+                }
+            };
+            response.results.push(pb::SendEmailBatchResult { result: Some(result) });
+        }
+        Ok(Response::new(response))
+    }
+
+    async fn batch_get_status(&self, request: Request<pb::BatchGetStatusRequest>) -> Reply<pb::BatchGetStatusResponse> {
+        let (client, request) = split_client(request)?;
+        check_count("message_ids", request.message_ids.len())?;
+        let requested = parse_distinct_ids(request.message_ids);
+        let ids: Vec<MessageId> = requested.iter().filter_map(|(_, id)| id.as_ref().ok().copied()).collect();
+        let mut found = self.context.statuses.find_all(&ids, Some(&client)).await?;
+        let now = self.context.store.outbox.clock().now();
+        let mut response = pb::BatchGetStatusResponse::default();
+        for (message_id, id) in requested {
+            let status = id.and_then(|id| match found.remove(&id) {
+                Some(message) => Ok(self.context.status_response(id, message?, now)),
+                None => Err(self.context.not_found(&client, id)),
+            });
+            match status {
+                Ok(message) => response.messages.push(message),
+                Err(error) => {
+                    if error.code() == Code::NotFound {
+                        response.not_found.push(message_id.clone());
+                    }
+                    let error = Some(errors::batch_item_error(&error));
+                    response.errors.push(pb::MessageError { message_id, error });
+                }
+            }
+        }
+        self.context.reply_within_budget(response)
+    }
+
+    async fn watch_status(&self, request: Request<pb::WatchStatusRequest>) -> Reply<Self::WatchStatusStream> {
+        let (metadata, extensions, request) = request.into_parts();
+        let updates = watch(&self.context, &self.watchers, &metadata.into_headers(), request).await?;
+        Ok(Response::new(until_closing(&extensions, updates).boxed()))
+    }
+
+    async fn stream_events(&self, request: Request<pb::StreamEventsRequest>) -> Reply<Self::StreamEventsStream> {
+        let (metadata, extensions, request) = request.into_parts();
+        let events = self.event_streams.open(context::client_id(metadata.as_ref())?, request).await?;
+        Ok(Response::new(until_closing(&extensions, events).boxed()))
+    }
+
+    async fn cancel_email(&self, request: Request<pb::CancelEmailRequest>) -> Reply<pb::CancelEmailResponse> {
+        let (client, request) = split_client(request)?;
+        let id = read_id(&request.message_id)?;
+        let outbox = &self.context.store.outbox;
+        let mut status = outbox.cancel(&[id], Some(&client)).await?.pop().flatten();
+        // The ID may belong to a duplicate request. In that case, cancel the message that it duplicates.
+        if status.is_none()
+            && let Some(original) = outbox.resolve_alias(id).await?
+        {
+            status = outbox.cancel(&[original], Some(&client)).await?.pop().flatten();
+        }
+        let status = status.ok_or_else(|| self.context.not_found(&client, id))?;
+        log::debug!(message_id = %id, status = status.as_str(), "a message was canceled");
+        let may_have_been_sent = !matches!(status, delivery::Status::Canceled | delivery::Status::Expired);
+        Ok(Response::new(pb::CancelEmailResponse { status: to_proto::status(status).into(), may_have_been_sent }))
+    }
+}
+
+/// Converts the requests of a call, and adds the faults that were found in their JSON.
+fn email_requests(
+    requests: Vec<pb::SendEmailRequest>,
+    extensions: &Extensions,
+) -> impl Iterator<Item = EmailRequest> + Send + use<> {
+    let mut unreadable = extensions.get().map(ResendCall::take_unreadable).unwrap_or_default().into_iter();
+    requests.into_iter().map(move |request| {
+        let mut request = from_proto::email_request(request);
+        request.unreadable.append(unreadable.next().unwrap_or_default());
+        request
+    })
+}
+
+/// Fails with the first error of a batch. Other emails can be stored if that error is a limit or a failure.
+fn check_strict_batch(answers: &[intake::Answer], send_call: &SendCall) -> Result<(), Status> {
+    let first_error = answers.iter().enumerate().find_map(|(index, answer)| Some((index, answer.as_ref().err()?)));
+    let Some((index, error)) = first_error else { return Ok(()) };
+    let mut accepted = 0;
+    for (index, answer) in answers.iter().enumerate() {
+        if matches!(answer, Ok(IntakeResult::New(_) | IntakeResult::Duplicate { .. })) {
+            send_call.set_accepted(index);
+            accepted += 1;
+        }
+    }
+    Err(errors::batch_error(index, &Status::from(error.clone()), accepted))
+}
+
+fn correlation_id_of(caller: &Result<Caller, Status>) -> Option<&str> {
+    caller.as_ref().ok()?.correlation_id.as_deref()
+}
+
+/// Parses the IDs and removes duplicates.
+fn parse_distinct_ids(message_ids: Vec<String>) -> Vec<(String, Result<MessageId, Status>)> {
+    let mut keys = HashSet::new();
+    let mut parsed = Vec::new();
+    for text in message_ids {
+        let id = read_id(&text);
+        let text = truncate_with_ellipsis(text, QUOTED_ID_BYTES);
+        // Two spellings of the same ID are duplicates too.
+        let key = match &id {
+            Ok(id) => id.to_string(),
+            Err(_) => text.clone(),
+        };
+        if keys.insert(key) {
+            parsed.push((text, id));
+        }
+    }
+    parsed
+}

@@ -1,0 +1,437 @@
+//! Errors of the API: a gRPC code, a stable reason, and the details of `google.rpc`.
+//!
+//! Error texts for callers never quote an error from the database.
+
+use std::{collections::HashMap, time::Duration};
+
+use tonic::{Code, Status};
+use tonic_types::{ErrorDetails, FieldViolation, StatusExt as _};
+
+use crate::{
+    config::ClientScope,
+    email::{message::MessageId, policy::Violations},
+    intake,
+    operations::{
+        operator::{self, ResendRefusal},
+        status::NotFound,
+    },
+    primitives::plural::counted,
+    proto::v1 as pb,
+    server::{
+        clients::RateLimited,
+        refusal::{Refusal, reason},
+    },
+    store::StoreError,
+};
+
+/// The domain of every [`ErrorReason`] in `google.rpc.ErrorInfo`.
+const DOMAIN: &str = "postrider";
+
+/// Why a call failed, as `google.rpc.ErrorInfo.reason`. The values are stable, for use by programs.
+/// `email_service.proto` says what each one means.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ErrorReason(&'static str, Code);
+
+const INVALID_REQUEST: ErrorReason = ErrorReason(reason::INVALID_REQUEST, Code::InvalidArgument);
+const REQUEST_TOO_LARGE: ErrorReason = ErrorReason(reason::REQUEST_TOO_LARGE, Code::OutOfRange);
+const CREDENTIALS_MISSING: ErrorReason = ErrorReason(reason::CREDENTIALS_MISSING, Code::Unauthenticated);
+const CREDENTIALS_UNKNOWN: ErrorReason = ErrorReason(reason::CREDENTIALS_UNKNOWN, Code::Unauthenticated);
+const SCOPE_MISSING: ErrorReason = ErrorReason(reason::SCOPE_MISSING, Code::PermissionDenied);
+const CLIENT_MISMATCH: ErrorReason = ErrorReason("CLIENT_MISMATCH", Code::PermissionDenied);
+const ORIGIN_NOT_ALLOWED: ErrorReason = ErrorReason("ORIGIN_NOT_ALLOWED", Code::PermissionDenied);
+const IDEMPOTENCY_KEY_REUSED: ErrorReason = ErrorReason(reason::IDEMPOTENCY_KEY_REUSED, Code::AlreadyExists);
+const MESSAGE_NOT_FOUND: ErrorReason = ErrorReason("MESSAGE_NOT_FOUND", Code::NotFound);
+const MESSAGE_NOT_YET_READ: ErrorReason = ErrorReason("MESSAGE_NOT_YET_READ", Code::NotFound);
+const RETENTION_PASSED: ErrorReason = ErrorReason("RETENTION_PASSED", Code::NotFound);
+const CONTENT_NOT_STORED: ErrorReason = ErrorReason("CONTENT_NOT_STORED", Code::NotFound);
+const RESEND_REFUSED: ErrorReason = ErrorReason("RESEND_REFUSED", Code::FailedPrecondition);
+const RECIPIENT_SUPPRESSED: ErrorReason = ErrorReason("RECIPIENT_SUPPRESSED", Code::FailedPrecondition);
+const CURSOR_EXPIRED: ErrorReason = ErrorReason("CURSOR_EXPIRED", Code::OutOfRange);
+const DATABASE_UNAVAILABLE: ErrorReason = ErrorReason(reason::DATABASE_UNAVAILABLE, Code::Unavailable);
+const CONTENT_STORE_UNAVAILABLE: ErrorReason = ErrorReason(reason::CONTENT_STORE_UNAVAILABLE, Code::Unavailable);
+const OVERLOADED: ErrorReason = ErrorReason(reason::OVERLOADED, Code::ResourceExhausted);
+const RATE_LIMITED: ErrorReason = ErrorReason(reason::RATE_LIMITED, Code::ResourceExhausted);
+const QUOTA_USED_UP: ErrorReason = ErrorReason(reason::QUOTA_USED_UP, Code::ResourceExhausted);
+const TOO_MANY_WATCHERS: ErrorReason = ErrorReason("TOO_MANY_WATCHERS", Code::ResourceExhausted);
+const STOPPING: ErrorReason = ErrorReason(reason::STOPPING, Code::Unavailable);
+const DEADLINE_PASSED: ErrorReason = ErrorReason(reason::DEADLINE_PASSED, Code::DeadlineExceeded);
+const CALL_NOT_IMPLEMENTED: ErrorReason = ErrorReason("CALL_NOT_IMPLEMENTED", Code::Unimplemented);
+const INTERNAL_ERROR: ErrorReason = ErrorReason(reason::INTERNAL_ERROR, Code::Internal);
+
+impl ErrorReason {
+    /// Lists every reason that the API can return.
+    pub const ALL: [ErrorReason; 25] = [
+        INVALID_REQUEST,
+        REQUEST_TOO_LARGE,
+        CREDENTIALS_MISSING,
+        CREDENTIALS_UNKNOWN,
+        SCOPE_MISSING,
+        CLIENT_MISMATCH,
+        ORIGIN_NOT_ALLOWED,
+        IDEMPOTENCY_KEY_REUSED,
+        MESSAGE_NOT_FOUND,
+        MESSAGE_NOT_YET_READ,
+        RETENTION_PASSED,
+        CONTENT_NOT_STORED,
+        RESEND_REFUSED,
+        RECIPIENT_SUPPRESSED,
+        CURSOR_EXPIRED,
+        DATABASE_UNAVAILABLE,
+        CONTENT_STORE_UNAVAILABLE,
+        OVERLOADED,
+        RATE_LIMITED,
+        QUOTA_USED_UP,
+        TOO_MANY_WATCHERS,
+        STOPPING,
+        DEADLINE_PASSED,
+        CALL_NOT_IMPLEMENTED,
+        INTERNAL_ERROR,
+    ];
+
+    /// The value of `ErrorInfo.reason`.
+    pub fn as_str(self) -> &'static str {
+        self.0
+    }
+
+    pub fn code(self) -> Code {
+        self.1
+    }
+
+    fn status(self, message: &str) -> Status {
+        self.with_details(message, ErrorDetails::new(), None)
+    }
+
+    /// A status that asks the caller to retry.
+    fn retryable(self, message: &str) -> Status {
+        self.with_details(message, ErrorDetails::with_retry_info(Some(RETRY_DELAY)), None)
+    }
+
+    fn with_details(self, message: &str, mut details: ErrorDetails, metadata: Option<(&str, String)>) -> Status {
+        let metadata = HashMap::from_iter(metadata.map(|(key, value)| (key.to_owned(), value)));
+        details.set_error_info(self.as_str(), DOMAIN, metadata);
+        Status::with_error_details(self.code(), message, details)
+    }
+}
+
+impl From<Refusal> for Status {
+    fn from(refusal: Refusal) -> Self {
+        let message = refusal.to_string();
+        match refusal {
+            Refusal::Invalid(violations) => violations.into(),
+            Refusal::TooLarge { limit_bytes } => {
+                let limit = Some(("limit_bytes", limit_bytes.to_string()));
+                REQUEST_TOO_LARGE.with_details(&message, ErrorDetails::new(), limit)
+            }
+            Refusal::CredentialsUnknown => CREDENTIALS_UNKNOWN.status(&message),
+            Refusal::ScopeMissing(scope) => {
+                SCOPE_MISSING.with_details(&message, ErrorDetails::new(), Some(("scope", scope.as_str().to_owned())))
+            }
+            Refusal::KeyReused(id) => {
+                let details = about_message(id, "the message of the idempotency_key");
+                IDEMPOTENCY_KEY_REUSED.with_details(&message, details, Some(("message_id", id.to_string())))
+            }
+            Refusal::RateLimited(RateLimited { calls_per_second, retry_after }) => {
+                over_quota(RATE_LIMITED, message, ("calls_per_second", calls_per_second.to_string()), retry_after)
+            }
+            Refusal::RecipientLimited(limited) => {
+                let limit = ("emails_per_recipient_per_hour", limited.emails_per_hour.to_string());
+                over_quota(RATE_LIMITED, message, limit, limited.retry_after)
+            }
+            Refusal::QuotaUsedUp { messages_per_day, retry_after } => {
+                over_quota(QUOTA_USED_UP, message, ("messages_per_day", messages_per_day.to_string()), retry_after)
+            }
+            Refusal::QueueFull { retry_after } => {
+                OVERLOADED.with_details(&message, ErrorDetails::with_retry_info(Some(retry_after)), None)
+            }
+            Refusal::MemoryFull => OVERLOADED.retryable(&message),
+            Refusal::DeadlinePassed => DEADLINE_PASSED.status(&message),
+            Refusal::DatabaseUnavailable => DATABASE_UNAVAILABLE.retryable(&message),
+            Refusal::ContentStoreUnavailable => CONTENT_STORE_UNAVAILABLE.retryable(&message),
+            Refusal::Internal(_) => INTERNAL_ERROR.status(&message),
+        }
+    }
+}
+
+impl From<Violations> for Status {
+    fn from(violations: Violations) -> Self {
+        let fields = violations
+            .listed()
+            .iter()
+            .map(|violation| FieldViolation::new(&violation.field, &violation.description))
+            .collect();
+        invalid(&violations.summary(), fields, violations.count())
+    }
+}
+
+/// An invalid request with one violation.
+pub(super) fn invalid_field(field: &str, description: impl Into<String>) -> Status {
+    Violations::one(field, description).into()
+}
+
+/// The error for a request that is not valid protobuf. It cannot name a field.
+pub(super) fn unreadable_request() -> Status {
+    invalid("the request is invalid: it is not a valid protobuf message of the contract", Vec::new(), 1)
+}
+
+fn invalid(message: &str, fields: Vec<FieldViolation>, count: usize) -> Status {
+    let details = ErrorDetails::with_bad_request(fields);
+    INVALID_REQUEST.with_details(message, details, Some(("violations", count.to_string())))
+}
+
+pub(super) fn request_too_large(limit_bytes: usize) -> Status {
+    Refusal::TooLarge { limit_bytes }.into()
+}
+
+pub(super) fn metadata_too_large(limit_bytes: usize) -> Status {
+    let message = format!("the call's metadata is larger than the limit of {limit_bytes} bytes");
+    REQUEST_TOO_LARGE.with_details(&message, ErrorDetails::new(), Some(("limit_bytes", limit_bytes.to_string())))
+}
+
+/// The error for a request that, once decoded, would need more memory than a single request may reserve.
+pub(super) fn request_needs_too_much_memory(limit_bytes: usize) -> Status {
+    let message =
+        format!("the lists of the request take more memory than the limit of {limit_bytes} bytes; send fewer entries");
+    REQUEST_TOO_LARGE.with_details(&message, ErrorDetails::new(), Some(("limit_bytes", limit_bytes.to_string())))
+}
+
+pub(super) fn credentials_missing() -> Status {
+    CREDENTIALS_MISSING.status("the call needs an API key (metadata authorization: Bearer KEY) or a client certificate")
+}
+
+pub(super) fn credentials_unknown() -> Status {
+    Refusal::CredentialsUnknown.into()
+}
+
+pub(super) fn scope_missing(scope: ClientScope) -> Status {
+    Refusal::ScopeMissing(scope).into()
+}
+
+pub(super) fn client_mismatch() -> Status {
+    CLIENT_MISMATCH.status("x-client-id names another client than the key or the certificate; it may be left out")
+}
+
+impl From<NotFound> for Status {
+    fn from(error: NotFound) -> Self {
+        let message = error.to_string();
+        let (reason, details) = match error {
+            NotFound::Unknown { id, .. } => (MESSAGE_NOT_FOUND, about_message(id, &message)),
+            NotFound::RetentionPassed { id, .. } => {
+                (RETENTION_PASSED, about_message(id, "older than the retention of finished messages"))
+            }
+        };
+        reason.with_details(&message, details, None)
+    }
+}
+
+pub(super) fn message_not_yet_read(id: MessageId) -> Status {
+    let message = format!("there is no message {id} yet; a request by SQL is known once it is committed and read");
+    MESSAGE_NOT_YET_READ.with_details(&message, about_message(id, &message), None)
+}
+
+pub(super) fn cursor_expired() -> Status {
+    CURSOR_EXPIRED.status("events after the cursor are no longer kept; call without a cursor to get those that remain")
+}
+
+pub(super) fn deadline_passed() -> Status {
+    Refusal::DeadlinePassed.into()
+}
+
+pub(super) fn call_not_implemented() -> Status {
+    CALL_NOT_IMPLEMENTED.status("this version does not have the call")
+}
+
+/// The error for an HTTP request whose path matches no method.
+pub(super) fn unknown_path() -> Status {
+    CALL_NOT_IMPLEMENTED
+        .status("this version has no call at this path; a path is like /postrider.v1.EmailService/SendEmail")
+}
+
+pub(super) fn resend_route_not_supported(route: &str) -> Status {
+    CALL_NOT_IMPLEMENTED.status(&format!(
+        "{route} is not supported; of Resend's API, Postrider has POST /emails, POST /emails/batch, \
+         GET /emails/ID and POST /emails/ID/cancel"
+    ))
+}
+
+pub(super) fn method_not_allowed() -> Status {
+    CALL_NOT_IMPLEMENTED.status(
+        "a call is a POST to a path like /postrider.v1.EmailService/SendEmail; \
+         the console, metrics and probes are on the port of web.listen",
+    )
+}
+
+pub(super) fn unsupported_content_type() -> Status {
+    invalid_field("content-type", "is not application/json or application/proto, or application/grpc over HTTP/2")
+}
+
+pub(super) fn stream_needs_grpc() -> Status {
+    CALL_NOT_IMPLEMENTED.status("this call is a stream, which needs gRPC")
+}
+
+pub(super) fn unsupported_encoding() -> Status {
+    CALL_NOT_IMPLEMENTED.status("the supported values of content-encoding are gzip and identity")
+}
+
+pub(super) fn origin_not_allowed() -> Status {
+    ORIGIN_NOT_ALLOWED
+        .status("a server without configured clients refuses web pages: the request has the header origin")
+}
+
+impl From<operator::Error> for Status {
+    fn from(error: operator::Error) -> Self {
+        match error {
+            operator::Error::Invalid(violations) => violations.into(),
+            operator::Error::NotFound(missing) => missing.into(),
+            operator::Error::Resend(refusal) => refusal.into(),
+            operator::Error::DatabaseUnavailable => DATABASE_UNAVAILABLE.retryable(&error.to_string()),
+            operator::Error::ContentStoreUnavailable => CONTENT_STORE_UNAVAILABLE.retryable(&error.to_string()),
+            operator::Error::MemoryFull => Refusal::MemoryFull.into(),
+            operator::Error::Internal(message) => INTERNAL_ERROR.status(&message),
+        }
+    }
+}
+
+impl From<ResendRefusal> for Status {
+    fn from(refusal: ResendRefusal) -> Self {
+        let message = refusal.to_string();
+        match refusal {
+            ResendRefusal::NeedsOperate => {
+                let scope = Some(("scope", ClientScope::Operate.as_str().to_owned()));
+                SCOPE_MISSING.with_details(&message, ErrorDetails::new(), scope)
+            }
+            ResendRefusal::ContentGone => CONTENT_NOT_STORED.status(&message),
+            ResendRefusal::Sensitive
+            | ResendRefusal::StillQueued
+            | ResendRefusal::AlreadySent(_)
+            | ResendRefusal::ClientGone(_)
+            | ResendRefusal::Policy(..) => RESEND_REFUSED.status(&message),
+            ResendRefusal::Suppressed(_) => RECIPIENT_SUPPRESSED.status(&message),
+            ResendRefusal::KeyReused(id) => Refusal::KeyReused(id).into(),
+            ResendRefusal::QuotaUsedUp { messages_per_day, retry_after, .. } => {
+                over_quota(QUOTA_USED_UP, message, ("messages_per_day", messages_per_day.to_string()), retry_after)
+            }
+            ResendRefusal::Overloaded { retry_after } => Refusal::QueueFull { retry_after }.into(),
+        }
+    }
+}
+
+/// The error for a call whose task has panicked.
+pub(super) fn panicked() -> Status {
+    operator::Error::panicked().into()
+}
+
+impl From<StoreError> for Status {
+    fn from(error: StoreError) -> Self {
+        operator::Error::from(error).into()
+    }
+}
+
+impl From<RateLimited> for Status {
+    fn from(limited: RateLimited) -> Self {
+        Refusal::from(limited).into()
+    }
+}
+
+impl From<intake::Error> for Status {
+    fn from(error: intake::Error) -> Self {
+        Refusal::from(error).into()
+    }
+}
+
+fn over_quota(reason: ErrorReason, message: String, limit: (&str, String), retry_after: Duration) -> Status {
+    let mut details = ErrorDetails::with_retry_info(Some(retry_after));
+    details.add_quota_failure_violation("client", message.clone());
+    reason.with_details(&message, details, Some(limit))
+}
+
+/// The error for a request that does not fit into the free part of the memory budget.
+pub(super) fn memory_full() -> Status {
+    Refusal::MemoryFull.into()
+}
+
+/// Returns the reason of an error. tonic's own errors have none, so they get the first reason in `ErrorReason::ALL`
+/// with the same gRPC code.
+pub(super) fn reason_of(error: &Status) -> &'static str {
+    let name = error.get_details_error_info().map(|info| info.reason).unwrap_or_default();
+    let by_name = ErrorReason::ALL.into_iter().find(|reason| reason.as_str() == name);
+    let reason = by_name.or_else(|| ErrorReason::ALL.into_iter().find(|reason| reason.code() == error.code()));
+    reason.unwrap_or(INVALID_REQUEST).as_str()
+}
+
+/// Whether a call was refused because the server is overloaded, and not for a limit of the client.
+pub(super) fn is_overloaded(refusal: &Status) -> bool {
+    refusal.get_details_error_info().is_some_and(|info| info.reason == OVERLOADED.as_str())
+}
+
+pub(super) fn too_many_watchers(limit: usize) -> Status {
+    let details = ErrorDetails::with_retry_info(Some(RETRY_DELAY));
+    let message = "the limit of open watches is reached, for this client or for all; retry the call later";
+    TOO_MANY_WATCHERS.with_details(message, details, Some(("limit", limit.to_string())))
+}
+
+/// The error that ends a streaming call when the process is stopping.
+pub(super) fn stopping() -> Status {
+    STOPPING.retryable("the server is stopping; watch again")
+}
+
+/// The error for a request that was still incomplete when the process stopped.
+pub(super) fn request_cut_off() -> Status {
+    STOPPING.retryable("the server is stopping, and the request was incomplete; nothing was done, retry the call")
+}
+
+/// The error that ends a streaming call when its connection has reached its maximum age.
+pub(super) fn connection_replaced() -> Status {
+    STOPPING.retryable("the connection has reached its maximum age; watch again")
+}
+
+/// The maximum total size of the violations (invalid fields) that are listed for one request of a batch. The limit
+/// keeps the response to a batch of invalid requests below the 4 MB that clients accept.
+const MAX_ITEM_VIOLATION_BYTES: usize = 2_000;
+
+/// The most bytes that tags and lengths add to a violation on the wire.
+const VIOLATION_OVERHEAD_BYTES: usize = 9;
+
+/// Converts an error for an item of a batch.
+pub(super) fn batch_item_error(status: &Status) -> pb::BatchItemError {
+    let details = status.get_error_details();
+    let violations = details.bad_request().map(|request| request.field_violations.clone()).unwrap_or_default();
+
+    let mut field_violations = Vec::new();
+    let mut total_bytes = 0;
+    for FieldViolation { field, description, .. } in violations {
+        total_bytes += field.len() + description.len() + VIOLATION_OVERHEAD_BYTES;
+        if total_bytes > MAX_ITEM_VIOLATION_BYTES {
+            break;
+        }
+        field_violations.push(pb::FieldViolation { field, description });
+    }
+
+    pb::BatchItemError {
+        code: status.code().into(),
+        message: status.message().to_owned(),
+        field_violations,
+        reason: details.error_info().map(|info| info.reason.clone()).unwrap_or_default(),
+        retry_delay: details.retry_info().and_then(|info| info.retry_delay?.try_into().ok()),
+        message_id: details.resource_info().map(|info| info.resource_name.clone()).unwrap_or_default(),
+    }
+}
+
+/// Makes the error of one email the error of its whole batch. `accepted` emails of the batch are stored nevertheless.
+pub(super) fn batch_error(index: usize, error: &Status, accepted: usize) -> Status {
+    let outcome = match accepted {
+        0 => String::new(),
+        _ => format!("; the batch has {} already", counted(accepted as u64, "accepted email", "accepted emails")),
+    };
+    let message = format!("emails[{index}]: {}{outcome}", error.message());
+    Status::with_details(error.code(), message, error.details().to_vec().into())
+}
+
+/// How long callers are asked to wait before they retry.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+fn about_message(id: MessageId, description: &str) -> ErrorDetails {
+    ErrorDetails::with_resource_info("message", id.to_string(), "", description)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,107 @@
+//! Records every refused send call in the [`RefusalLog`], whichever layer or service refused it.
+
+use std::{
+    net::IpAddr,
+    task::{Context, Poll},
+};
+
+use futures_util::future::{BoxFuture, Either};
+use http::{Extensions, Request, Response};
+use tonic::{Code, Status};
+use tower::Service;
+
+use super::span::is_server_error;
+use crate::{
+    config::Reloadable,
+    email::message::ClientId,
+    intake::{CallResults, Protocol, RefusalLog, RefusedCall},
+    server::{
+        api::{connect::ResendRoute, connections::peer::Peer, context::client_id, errors, send_call::SendCall},
+        clients::{ClientDirectory, Credential},
+    },
+};
+
+const SENDING_CALLS: [&str; 2] = ["/postrider.v1.EmailService/SendEmail", "/postrider.v1.EmailService/SendEmailBatch"];
+
+/// Records the errors that fail a whole `SendEmail` or `SendEmailBatch` call. The service itself records the errors of
+/// individual emails in a batch.
+#[derive(Clone)]
+pub(in crate::server::api) struct RecordRefusals<S> {
+    pub(in crate::server::api) inner: S,
+    pub(in crate::server::api) clients: Reloadable<ClientDirectory>,
+    pub(in crate::server::api) log: RefusalLog,
+    /// Counts all send calls, including those that succeed or are canceled.
+    pub(in crate::server::api) calls: CallResults,
+}
+
+/// The IP address from which a call came.
+pub(in crate::server::api) fn caller_ip(extensions: &Extensions) -> Option<IpAddr> {
+    extensions.get::<Peer>().map(|peer| peer.address.ip())
+}
+
+impl<S, B, C> Service<Request<B>> for RecordRefusals<S>
+where
+    S: Service<Request<B>, Response = Response<C>>,
+    S::Future: Send + 'static,
+{
+    type Response = Response<C>;
+    type Error = S::Error;
+    type Future = Either<S::Future, BoxFuture<'static, Result<Response<C>, S::Error>>>;
+
+    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+        self.inner.poll_ready(context)
+    }
+
+    fn call(&mut self, mut request: Request<B>) -> Self::Future {
+        let sends_email = SENDING_CALLS.contains(&request.uri().path())
+            || ResendRoute::of(&request).is_some_and(|route| route.sends_email());
+        if !sends_email {
+            return Either::Left(self.inner.call(request));
+        }
+        let client = client_of(&request, &self.clients.get());
+        let log = self.log.clone();
+        let from = caller_ip(request.extensions());
+        let send_call = SendCall::from_headers(request.headers());
+        request.extensions_mut().insert(send_call.clone());
+        let call = self.calls.begin();
+        let answer = self.inner.call(request);
+        Either::Right(Box::pin(async move {
+            let response = answer.await?;
+            let error = error_of(&response);
+            // "Answered" means that the call succeeded, or was refused through the caller's fault. Otherwise `call`
+            // counts as failed when it is dropped.
+            if error.as_ref().is_none_or(|(_, status)| !is_server_error(status)) {
+                call.set_answered();
+            }
+            if let Some((protocol, status)) = error {
+                let emails: Vec<_> = send_call.take().into_iter().flatten().collect();
+                // The list is empty if the call only asked for validation.
+                if !emails.is_empty() {
+                    let reason = errors::reason_of(&status);
+                    log.record(
+                        RefusedCall { client: client.as_ref(), from, protocol, reason, detail: status.message() },
+                        emails,
+                    );
+                }
+            }
+            Ok(response)
+        }))
+    }
+}
+
+/// Identifies the calling client, whether or not it is authorized.
+fn client_of<B>(request: &Request<B>, clients: &ClientDirectory) -> Option<ClientId> {
+    if clients.is_empty() {
+        return client_id(request.headers()).ok();
+    }
+    clients.identify(&Credential::from_request(request)).map(|client| ClientId::new(&client.name))
+}
+
+/// Returns the error of a response and its protocol. A gRPC error is in the headers; a Connect error is an extension.
+fn error_of<C>(response: &Response<C>) -> Option<(Protocol, Status)> {
+    let (protocol, status) = match Status::from_header_map(response.headers()) {
+        Some(status) => (Protocol::Grpc, status),
+        None => (Protocol::Http, response.extensions().get::<Status>()?.clone()),
+    };
+    if status.code() == Code::Ok { None } else { Some((protocol, status)) }
+}

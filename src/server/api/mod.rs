@@ -1,0 +1,27 @@
+//! The API, by gRPC and as JSON over HTTP: connections, authentication, the services, and their status codes.
+//!
+//! [`crate::intake`] accepts emails, and [`crate::operations::operator`] carries out the calls of operators. No call
+//! waits for a provider.
+
+mod codec;
+mod connect;
+mod connections;
+mod context;
+mod email_service;
+mod errors;
+mod event_cursor;
+mod health;
+mod idempotency_header;
+mod layers;
+mod operator_service;
+mod request_body;
+mod send_call;
+mod server;
+mod stream_events;
+mod watch_status;
+
+pub(crate) use codec::CheckedCodec;
+pub use context::{ApiContext, CLIENT_ID};
+pub use errors::ErrorReason;
+pub use health::GrpcHealth;
+pub use server::{Api, ServeError};

@@ -1,0 +1,314 @@
+//! Parses the filters, selections and page tokens of operator calls about messages, and converts the results to
+//! protobuf. A *selection* names the messages that a call acts on, by their IDs or by a filter.
+
+use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use prost::Message as _;
+use tonic::Status;
+
+use crate::{
+    email::{
+        delivery::{self, EventCause, OutcomeClass},
+        message::{Attachment, Email, Mailbox, Message, MessageId},
+        policy::Violations,
+    },
+    operations::operator::{FilterText, NotRetryable, Selection},
+    primitives::sha256,
+    proto::v1::{self as pb, message_selection},
+    server::{
+        api::{context::check_count, errors},
+        contract::{
+            from_proto::{time, unknown_enum_value},
+            to_proto,
+        },
+    },
+    store::{DeliveryFilter, Filter, ListQuery, PageCursor, Phase, SearchText, Summary},
+};
+
+pub(super) fn skipped(message: NotRetryable) -> pb::SkippedMessage {
+    pb::SkippedMessage {
+        message_id: message.id.to_string(),
+        status: message.status.map_or(pb::Status::Unspecified, to_proto::status).into(),
+        reason: message.reason.to_owned(),
+    }
+}
+
+pub(super) fn summary(message: Summary) -> pb::MessageSummary {
+    let is_pending = message.status.is_some_and(delivery::Status::is_queued);
+    let delivery = message.delivery.as_ref().map(|event| to_proto::delivery_kind(event.kind));
+    let matched = message.matched;
+    pb::MessageSummary {
+        message_id: message.id.to_string(),
+        client: message.client.as_str().to_owned(),
+        status: message.status.map_or(pb::Status::Unspecified, to_proto::status).into(),
+        accepted_at: Some(to_proto::timestamp(message.accepted_at)),
+        next_attempt_at: message.due_at.filter(|_| is_pending).map(to_proto::timestamp),
+        finished_at: message.finished_at.map(to_proto::timestamp),
+        attempts: message.attempts,
+        rounds: message.rounds,
+        last_provider: message.last_provider.map(to_proto::name).unwrap_or_default(),
+        last_outcome: message.last_outcome.map_or(pb::OutcomeClass::Unspecified, to_proto::class).into(),
+        last_code: message.last_code.unwrap_or_default(),
+        correlation_id: message.correlation_id,
+        document_type: message.document_type.unwrap_or_default(),
+        recipients: message.recipients,
+        subject: message.subject.unwrap_or_default(),
+        delivery: delivery.unwrap_or_default().into(),
+        delivery_event: message.delivery.map(to_proto::delivery_event),
+        has_copy: message.has_copy,
+        partial_match: matched.is_partial,
+        matched_recipient: matched.address.zip(matched.name).map(|(address, name)| pb::Mailbox { address, name }),
+        matched_value: matched.value.unwrap_or_default(),
+    }
+}
+
+/// Rebuilds the `SendEmailRequest` that would submit the same message again.
+pub(super) fn original_request(message: Message) -> pb::SendEmailRequest {
+    pb::SendEmailRequest {
+        email: Some(email(message.email)),
+        priority: to_proto::priority(message.priority).into(),
+        unknown_outcome_policy: to_proto::unknown_outcome(message.unknown_outcome).into(),
+        ignore_suppression: message.ignores_suppression,
+        sensitive: message.sensitive,
+        correlation_id: message.correlation_id,
+        ..Default::default()
+    }
+}
+
+fn email(email: Email) -> pb::Email {
+    let mailboxes = |list: Vec<Mailbox>| list.into_iter().map(mailbox).collect();
+    pb::Email {
+        from: Some(mailbox(email.from)),
+        to: mailboxes(email.to),
+        cc: mailboxes(email.cc),
+        bcc: mailboxes(email.bcc),
+        reply_to: mailboxes(email.reply_to),
+        subject: email.subject,
+        text: email.text.unwrap_or_default(),
+        html: email.html.unwrap_or_default(),
+        attachments: email.attachments.into_iter().map(attachment).collect(),
+        headers: email.headers.into_iter().map(|h| pb::Header { name: h.name, value: h.value }).collect(),
+        tags: email.tags,
+        metadata: email.metadata.into_iter().collect(),
+        document_type: email.document_type.unwrap_or_default(),
+    }
+}
+
+fn mailbox(mailbox: Mailbox) -> pb::Mailbox {
+    pb::Mailbox { address: mailbox.address.as_str().to_owned(), name: mailbox.name.unwrap_or_default() }
+}
+
+fn attachment(attachment: Attachment) -> pb::Attachment {
+    pb::Attachment {
+        filename: attachment.filename,
+        content_type: attachment.content_type,
+        content: attachment.content,
+        content_id: attachment.content_id.unwrap_or_default(),
+    }
+}
+
+pub(super) fn read_selection(selection: Option<pb::MessageSelection>) -> Result<Selection, Status> {
+    match selection.and_then(|selection| selection.selection) {
+        None => Err(errors::invalid_field("selection", "names neither ids nor a filter")),
+        Some(message_selection::Selection::Ids(ids)) => read_ids(&ids.message_ids).map(Selection::Ids),
+        Some(message_selection::Selection::Filter(filter)) => {
+            Ok(Selection::Filter(read_filter("selection.filter", Some(filter))?.into()))
+        }
+    }
+}
+
+fn read_ids(message_ids: &[String]) -> Result<Vec<MessageId>, Status> {
+    check_count("selection.ids.message_ids", message_ids.len())?;
+    let (mut ids, mut violations) = (Vec::new(), Violations::default());
+    for (index, text) in message_ids.iter().enumerate() {
+        match text.parse::<MessageId>() {
+            Ok(id) => ids.push(id),
+            Err(error) => violations.add(format!("selection.ids.message_ids[{index}]"), format!("is {error}")),
+        }
+    }
+    if violations.is_empty() { Ok(ids) } else { Err(violations.into()) }
+}
+
+/// Reads the filter and the search text of a `ListMessages` request.
+pub(super) fn read_query(request: &pb::ListMessagesRequest) -> Result<ListQuery, Status> {
+    let mut filter = read_filter("filter", request.filter.clone())?;
+    let search = match request.search.as_str() {
+        "" => None,
+        text => Some(SearchText::read(text).map_err(|cause| errors::invalid_field("search", cause))?),
+    };
+
+    let mut violations = Violations::default();
+    // `delivery` selects messages by their delivery events, such as bounces. It is a second way to set
+    // `filter.delivery`, and 0 means "not set".
+    if request.delivery != 0 {
+        if filter.delivery.is_some() {
+            return Err(errors::invalid_field("delivery", "cannot be used together with filter.delivery"));
+        }
+        filter.delivery = read_enum("delivery", request.delivery, read_kind, &mut violations);
+    }
+    if violations.is_empty() { Ok(ListQuery { filter, search }) } else { Err(violations.into()) }
+}
+
+/// Reads a filter. Its `path` prefixes the field names in violations.
+fn read_filter(path: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, Status> {
+    let filter = filter.unwrap_or_default();
+    if !filter.statuses.is_empty() {
+        check_count(&format!("{path}.statuses"), filter.statuses.len())?;
+    }
+    let mut violations = Violations::default();
+
+    let mut statuses = Vec::new();
+    for (index, &value) in filter.statuses.iter().enumerate() {
+        let status = read_status(value).ok_or_else(|| unknown_enum_value(&format!("{path}.statuses[{index}]"), value));
+        statuses.extend(violations.take(status));
+    }
+
+    let text = FilterText {
+        client: filter.client,
+        provider: filter.provider,
+        failed_provider: filter.failed_provider,
+        recipient: filter.recipient,
+        recipient_domain: filter.recipient_domain,
+        tag: filter.tag,
+        correlation_id: filter.correlation_id,
+        document_type: filter.document_type,
+    };
+    let text = text.read(path, &mut violations);
+    let accepted_after = time(&format!("{path}.accepted_after"), filter.accepted_after);
+    let accepted_before = time(&format!("{path}.accepted_before"), filter.accepted_before);
+    let last_outcome = read_enum(&format!("{path}.last_outcome"), filter.last_outcome, read_class, &mut violations);
+    let delivery = read_enum(&format!("{path}.delivery"), filter.delivery, read_delivery, &mut violations);
+    let cause = read_enum(&format!("{path}.cause"), filter.cause, read_cause, &mut violations);
+
+    let filter = Filter {
+        statuses,
+        accepted_after: violations.take(accepted_after).flatten(),
+        accepted_before: violations.take(accepted_before).flatten(),
+        last_outcome,
+        delivery,
+        cause,
+        ..text
+    };
+    if violations.is_empty() { Ok(filter) } else { Err(violations.into()) }
+}
+
+/// Reads an optional enum field, where 0 means "not set". An unknown value is added to `violations`.
+fn read_enum<T>(field: &str, value: i32, read: fn(i32) -> Option<T>, violations: &mut Violations) -> Option<T> {
+    if value == 0 {
+        return None;
+    }
+    violations.take(read(value).ok_or_else(|| unknown_enum_value(field, value)))
+}
+
+fn read_status(value: i32) -> Option<delivery::Status> {
+    delivery::Status::ALL.into_iter().find(|&status| to_proto::status(status) as i32 == value)
+}
+
+fn read_class(value: i32) -> Option<OutcomeClass> {
+    OutcomeClass::ALL.into_iter().find(|&class| to_proto::class(class) as i32 == value)
+}
+
+fn read_delivery(value: i32) -> Option<DeliveryFilter> {
+    DeliveryFilter::ALL.into_iter().find(|&filter| to_proto::delivery_filter(filter) as i32 == value)
+}
+
+/// Reads a `DeliveryEventKind`.
+fn read_kind(value: i32) -> Option<DeliveryFilter> {
+    DeliveryFilter::ALL
+        .into_iter()
+        .find(|filter| filter.kind().is_some_and(|kind| to_proto::delivery_kind(kind) as i32 == value))
+}
+
+fn read_cause(value: i32) -> Option<EventCause> {
+    EventCause::ALL.into_iter().find(|&cause| to_proto::event_cause(cause) as i32 == value)
+}
+
+/// The first byte of a page token encodes the [`Phase`] in which the list continues. A search first lists its exact
+/// matches, and then the remaining ones. A list without a search has only the second phase.
+const PHASE_REMAINING: u8 = 1;
+const PHASE_EXACT: u8 = 2;
+
+/// The length of the hash that binds a page token to its query.
+const QUERY_HASH_BYTES: usize = 8;
+
+/// Builds the token for the next page. It is valid only with the same `filter`, `search` and `delivery`.
+pub(super) fn write_page_token(list: &pb::ListMessagesRequest, cursor: PageCursor) -> String {
+    let (phase, ids) = cursor.into_parts();
+    let first = if phase == Phase::Exact { PHASE_EXACT } else { PHASE_REMAINING };
+    URL_SAFE_NO_PAD.encode([&[first][..], &ids[..], &query_hash(list)].concat())
+}
+
+/// Reads a page token; `None` stands for the beginning of the list.
+pub(super) fn read_page_token(list: &pb::ListMessagesRequest, token: &str) -> Result<Option<PageCursor>, Status> {
+    if token.is_empty() {
+        return Ok(None);
+    }
+    let bytes = URL_SAFE_NO_PAD.decode(token).map_err(|_| unknown_token())?;
+    let (phase, rest) = match bytes.split_first() {
+        Some((&PHASE_REMAINING, rest)) => (Phase::Remaining, rest),
+        Some((&PHASE_EXACT, rest)) => (Phase::Exact, rest),
+        _ => return Err(unknown_token()),
+    };
+    let (ids, &hash) = rest.split_last_chunk::<QUERY_HASH_BYTES>().ok_or_else(unknown_token)?;
+    let cursor = PageCursor::from_parts(phase, ids).ok_or_else(unknown_token)?;
+    if hash != query_hash(list) {
+        return Err(errors::invalid_field("page_token", "belongs to a list with another filter"));
+    }
+    Ok(Some(cursor))
+}
+
+pub(super) fn unknown_token() -> Status {
+    errors::invalid_field("page_token", "is not a token from an earlier answer")
+}
+
+/// Hashes the query that a page token is bound to. A missing filter equals an empty one. If `search` and `delivery` are
+/// not set, only the filter is hashed, so tokens stay compatible with older releases of Postrider that lack those
+/// fields.
+fn query_hash(list: &pb::ListMessagesRequest) -> [u8; QUERY_HASH_BYTES] {
+    let mut input = list.filter.as_ref().map(|filter| filter.encode_to_vec()).unwrap_or_default();
+    let search = pb::ListMessagesRequest { search: list.search.clone(), delivery: list.delivery, ..Default::default() };
+    // Append a hash of `search` and `delivery`, not their encoded bytes: the filter uses the same field numbers, so two
+    // different queries could give the same bytes.
+    if search.encoded_len() > 0 {
+        input.extend_from_slice(&sha256::hash(search.encode_to_vec()));
+    }
+    let hash = sha256::hash(input);
+    std::array::from_fn(|index| hash[index])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn list(client: &str, search: &str) -> pb::ListMessagesRequest {
+        let filter = Some(pb::MessageFilter { client: client.into(), ..Default::default() });
+        pb::ListMessagesRequest { filter, search: search.into(), ..Default::default() }
+    }
+
+    #[test]
+    fn a_token_is_valid_only_for_the_same_list() {
+        for phase in [Phase::Exact, Phase::Remaining] {
+            let cursor = PageCursor::from_parts(phase, &[7; 16]).unwrap();
+            let token = write_page_token(&list("shop", "a"), cursor);
+            assert_eq!(read_page_token(&list("shop", "a"), &token).unwrap(), Some(cursor));
+            for other in [list("other", "a"), list("shop", "b"), list("shop", ""), Default::default()] {
+                assert!(read_page_token(&other, &token).is_err());
+            }
+            assert_eq!(
+                read_page_token(&Default::default(), &write_page_token(&list("", ""), cursor)).unwrap(),
+                Some(cursor)
+            );
+        }
+        assert_eq!(read_page_token(&list("shop", ""), "").unwrap(), None);
+    }
+
+    #[test]
+    fn invalid_tokens_are_refused() {
+        let all = list("", "");
+        let token = write_page_token(&all, PageCursor::from_parts(Phase::Remaining, &[7; 16]).unwrap());
+        let cut_off = &token[..token.len() - 2];
+        let of_another_form = URL_SAFE_NO_PAD.encode([&[3][..], &[7; 16], &query_hash(&all)].concat());
+        for wrong in ["x", "not base64!", cut_off, &format!("{token}AA"), &of_another_form] {
+            assert!(read_page_token(&all, wrong).is_err(), "{wrong}");
+        }
+    }
+}

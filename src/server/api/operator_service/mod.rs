@@ -1,0 +1,407 @@
+//! `OperatorService`. Each call reads its request, calls [`Operator`], and converts the result.
+//!
+//! To add a call, declare it in `proto/` and implement it here. Its callers need the scope (permission) `operate`,
+//! unless `server/api/layers/access.rs` names another scope. Its logic and its audit log entry belong in
+//! [`crate::operations::operator`].
+
+mod messages;
+mod overview;
+mod problems;
+mod providers;
+mod refused_emails;
+mod resend;
+mod suppressions;
+mod webhooks;
+
+use std::time::Duration;
+
+use tokio::time::timeout;
+use tonic::{Request, Response, Status};
+
+use super::{
+    context::{ApiContext, Reply, client_id, read_id, with_memory},
+    errors,
+    layers::auth::{HideAddresses, may_operate},
+};
+use crate::{
+    config::ClientScope,
+    email::{delivery::SuppressionReason, message::ClientId},
+    operations::{
+        operator::{BulkRequest, LaneName, MessageContent, Operator, Selection, input},
+        status::Disclosure,
+        suppression_csv::Import,
+    },
+    proto::{v1 as pb, v1::operator_service_server::OperatorService},
+    provider::health::ProviderMode,
+    server::{
+        clients::DEFAULT_CLIENT,
+        contract::{from_proto, to_proto},
+    },
+    store::{Actor, AuditSource, ErasureMode, LaneMode, MessageStatus, Metadata},
+};
+
+/// How long `ListLanes` waits for the message counts before it answers without them. Counting is slow when millions of
+/// messages are waiting, which is when operators need the list most.
+const LANE_COUNT_WAIT: Duration = Duration::from_secs(5);
+
+#[derive(Clone)]
+pub(super) struct OperatorApi {
+    pub(super) context: ApiContext,
+}
+
+impl OperatorApi {
+    fn operator(&self) -> &Operator {
+        &self.context.operator
+    }
+}
+
+#[tonic::async_trait]
+impl OperatorService for OperatorApi {
+    async fn list_messages(&self, request: Request<pb::ListMessagesRequest>) -> Reply<pb::ListMessagesResponse> {
+        let request = request.into_inner();
+        let page_size = read_page_size(request.page_size)?;
+        let from = messages::read_page_token(&request, &request.page_token)?;
+        let query = messages::read_query(&request)?;
+        let page = self.operator().list_messages(&query, from, page_size).await?;
+        self.context.reply_within_budget(pb::ListMessagesResponse {
+            messages: page.messages.into_iter().map(messages::summary).collect(),
+            next_page_token: page.next.map(|next| messages::write_page_token(&request, next)).unwrap_or_default(),
+            searched_back_to: page.searched_back_to.map(to_proto::timestamp),
+            searched_since: page.searched_since.map(to_proto::timestamp),
+            search_applied: query.search.is_some() || request.delivery != 0,
+            recipient_filter_applied: request.filter.as_ref().is_some_and(from_proto::has_recipient_filter),
+            failed_provider_applied: query.filter.failed_provider.is_some(),
+        })
+    }
+
+    async fn list_refused_emails(
+        &self,
+        request: Request<pb::ListRefusedEmailsRequest>,
+    ) -> Reply<pb::ListRefusedEmailsResponse> {
+        let request = request.into_inner();
+        let page_size = read_page_size(request.page_size)?;
+        let (query, below) = refused_emails::read_request(request)?;
+        let (emails, next) = self.operator().refused_emails(&query, below, page_size).await?;
+        self.context.reply_within_budget(pb::ListRefusedEmailsResponse {
+            emails: emails.into_iter().map(refused_emails::refused_email).collect(),
+            next_page_token: next.map(|id| id.to_string()).unwrap_or_default(),
+        })
+    }
+
+    async fn get_message(&self, request: Request<pb::GetMessageRequest>) -> Reply<pb::GetMessageResponse> {
+        let (actor, request) = split_actor(request);
+        let id = read_id(&request.message_id)?;
+        let (found, content) = if request.status_only {
+            (self.operator().message(id).await?, None)
+        } else {
+            self.operator().message_with_content(&actor, id).await?
+        };
+        let memory = content.as_ref().map(|content| content.memory.clone());
+        let (request, mime) =
+            content.map(|MessageContent { message, mime, .. }| (messages::original_request(message), mime)).unzip();
+        let acceptance = self.operator().acceptance(&found).await?;
+        let now = self.context.store.outbox.clock().now();
+        // The whole metadata is shown only with the content, whose views are audited.
+        let found = MessageStatus { metadata: Metadata::default(), ..found };
+
+        let answer = pb::GetMessageResponse {
+            summary: self.operator().statuses.summary(&found, now, Disclosure::Full),
+            idempotency_key: acceptance.idempotency_key.unwrap_or_default(),
+            priority: to_proto::priority(acceptance.priority).into(),
+            submitted_by_smtp: acceptance.is_submitted,
+            client: found.client.as_str().to_owned(),
+            status: Some(self.context.status_response(id, found, now)),
+            request,
+            mime: mime.unwrap_or_default(),
+        };
+        Ok(with_memory(answer, memory))
+    }
+
+    async fn retry_messages(&self, request: Request<pb::RetryMessagesRequest>) -> Reply<pb::RetryMessagesResponse> {
+        let may_operate = may_operate(&request);
+        let (actor, pb::RetryMessagesRequest { selection, dry_run, include_outcome_unknown, explain }) =
+            split_actor(request);
+        let selection = messages::read_selection(selection)?;
+        // The scope `support` may only retry a single message by its ID. Anything more needs `operate`.
+        if !may_operate && !matches!(&selection, Selection::Ids(ids) if ids.len() == 1) {
+            return Err(errors::scope_missing(ClientScope::Operate));
+        }
+        let request = BulkRequest { selection, dry_run, include_outcome_unknown, limit: None };
+        let skipped = if explain { self.operator().not_retryable(&request).await? } else { Vec::new() };
+        let result = self.operator().retry(&actor, request).await?;
+        let skipped = skipped.into_iter().map(messages::skipped).collect();
+        Ok(Response::new(pb::RetryMessagesResponse { count: result.messages, skipped }))
+    }
+
+    async fn resend_message(&self, request: Request<pb::ResendMessageRequest>) -> Reply<pb::ResendMessageResponse> {
+        let may_operate = may_operate(&request);
+        let (actor, request) = split_actor(request);
+        let resent = self.operator().resend(&actor, resend::read_request(request, may_operate)?).await?;
+        Ok(Response::new(resend::response(resent)))
+    }
+
+    async fn resend_messages(&self, request: Request<pb::ResendMessagesRequest>) -> Reply<pb::ResendMessagesResponse> {
+        let (actor, request) = split_actor(request);
+        let page = self.operator().resend_matching(&actor, resend::read_bulk_request(&request)?).await?;
+        Ok(Response::new(resend::bulk_response(&request, page)))
+    }
+
+    async fn cancel_messages(&self, request: Request<pb::CancelMessagesRequest>) -> Reply<pb::CancelMessagesResponse> {
+        let (actor, pb::CancelMessagesRequest { selection, dry_run }) = split_actor(request);
+        let selection = messages::read_selection(selection)?;
+        let request = BulkRequest { selection, dry_run, include_outcome_unknown: false, limit: None };
+        let result = self.operator().cancel(&actor, request).await?;
+        Ok(Response::new(pb::CancelMessagesResponse {
+            count: result.messages,
+            may_have_been_sent: result.may_have_been_sent,
+        }))
+    }
+
+    async fn erase_messages(&self, request: Request<pb::EraseMessagesRequest>) -> Reply<pb::EraseMessagesResponse> {
+        let (actor, request) = split_actor(request);
+        let address = input::address("address", &request.address)?;
+        let page_size = read_page_size(request.page_size)?;
+        // A page token is valid for the same address only.
+        let filter = Some(pb::MessageFilter { recipient: request.address, ..Default::default() });
+        let list = pb::ListMessagesRequest { filter, ..Default::default() };
+        let from = messages::read_page_token(&list, &request.page_token)?;
+        let erasure = if request.dry_run { ErasureMode::DryRun } else { ErasureMode::Erase };
+        let page = self.operator().erase(&actor, &address, from, page_size, erasure).await?;
+        Ok(Response::new(pb::EraseMessagesResponse {
+            count: page.count,
+            as_sender: page.as_sender,
+            refused_emails: page.refused_emails,
+            still_on_their_way: page.still_on_their_way,
+            next_page_token: page.next.map(|next| messages::write_page_token(&list, next)).unwrap_or_default(),
+        }))
+    }
+
+    async fn list_failed_webhooks(
+        &self,
+        request: Request<pb::ListFailedWebhooksRequest>,
+    ) -> Reply<pb::ListFailedWebhooksResponse> {
+        let request = request.into_inner();
+        let client = webhooks::read_client(&request.client)?;
+        let page_size = read_page_size(request.page_size)?;
+        let page = self.operator().failed_webhooks(client.as_ref(), &request.page_token, page_size).await?;
+        self.context.reply_within_budget(pb::ListFailedWebhooksResponse {
+            webhooks: page.entries.into_iter().map(webhooks::failed_webhook).collect(),
+            next_page_token: page.next_token.unwrap_or_default(),
+        })
+    }
+
+    async fn retry_webhooks(&self, request: Request<pb::RetryWebhooksRequest>) -> Reply<pb::RetryWebhooksResponse> {
+        let (actor, request) = split_actor(request);
+        let (client, event) = webhooks::read_retry(&request)?;
+        let count = self.operator().retry_webhooks(&actor, &client, event).await?;
+        Ok(Response::new(pb::RetryWebhooksResponse { count: count.try_into().unwrap_or(i64::MAX) }))
+    }
+
+    async fn list_suppressions(
+        &self,
+        request: Request<pb::ListSuppressionsRequest>,
+    ) -> Reply<pb::ListSuppressionsResponse> {
+        let request = request.into_inner();
+        let page_size = read_page_size(request.page_size)?;
+        let filter = suppressions::read_filter(request.filter)?;
+        let page = self.operator().list_suppressions(&filter, &request.page_token, page_size).await?;
+        self.context.reply_within_budget(pb::ListSuppressionsResponse {
+            suppressions: page.entries.into_iter().map(suppressions::entry).collect(),
+            next_page_token: page.next_token.unwrap_or_default(),
+        })
+    }
+
+    async fn add_suppression(&self, request: Request<pb::AddSuppressionRequest>) -> Reply<pb::AddSuppressionResponse> {
+        let (actor, request) = split_actor(request);
+        let address = input::address("address", &request.address)?;
+        let reason = suppressions::read_reason("reason", request.reason)?.unwrap_or(SuppressionReason::Manual);
+        let client = input::client("client", &request.client)?;
+        let added = self.operator().add_suppression(&actor, &address, client, reason, request.detail).await?;
+        Ok(Response::new(pb::AddSuppressionResponse { added }))
+    }
+
+    async fn remove_suppression(
+        &self,
+        request: Request<pb::RemoveSuppressionRequest>,
+    ) -> Reply<pb::RemoveSuppressionResponse> {
+        let (actor, request) = split_actor(request);
+        let result = self.operator().unsuppress_address(&actor, suppressions::read_address_removal(request)?).await?;
+        let providers = result.providers.into_iter().map(suppressions::removal).collect();
+        Ok(Response::new(pb::RemoveSuppressionResponse { removed: result.count, providers }))
+    }
+
+    async fn remove_suppressions(
+        &self,
+        request: Request<pb::RemoveSuppressionsRequest>,
+    ) -> Reply<pb::RemoveSuppressionsResponse> {
+        let (actor, request) = split_actor(request);
+        let removal = suppressions::read_entry_removal(&request)?;
+        let (removed, page) = self.operator().remove_matching_entries(&actor, removal, &request.page_token).await?;
+        Ok(Response::new(pb::RemoveSuppressionsResponse {
+            removed,
+            suppressions: page.entries.into_iter().map(suppressions::entry).collect(),
+            next_page_token: page.next_token.unwrap_or_default(),
+        }))
+    }
+
+    async fn import_suppressions(
+        &self,
+        request: Request<pb::ImportSuppressionsRequest>,
+    ) -> Reply<pb::ImportSuppressionsResponse> {
+        let (actor, request) = split_actor(request);
+        let result = self.operator().import_suppressions(&actor, suppressions::read_import(request)?).await?;
+        let Import { format, found, skipped, invalid, row_errors, entries: _ } = result.file;
+        Ok(Response::new(pb::ImportSuppressionsResponse {
+            found,
+            added: result.added,
+            skipped,
+            invalid,
+            problems: row_errors,
+            format: format.into(),
+            import_id: result.import_id,
+        }))
+    }
+
+    async fn export_suppressions(
+        &self,
+        request: Request<pb::ExportSuppressionsRequest>,
+    ) -> Reply<pb::ExportSuppressionsResponse> {
+        let (actor, request) = split_actor(request);
+        let filter = suppressions::read_filter(request.filter)?;
+        let (csv, next) = self.operator().export_suppressions(&actor, &filter, &request.page_token).await?;
+        self.context.reply_within_budget(pb::ExportSuppressionsResponse {
+            csv: csv.into(),
+            next_page_token: next.unwrap_or_default(),
+        })
+    }
+
+    async fn get_overview(&self, request: Request<pb::GetOverviewRequest>) -> Reply<pb::GetOverviewResponse> {
+        let hours = overview::read_hours(request.into_inner().hours)?;
+        let (counts, oldest_due) =
+            tokio::try_join!(self.context.store.outbox.counts(), self.context.store.outbox.oldest_due())?;
+        let deliveries = Some(overview::deliveries(&self.operator().deliveries().await?));
+        let states = self.context.store.cluster.provider_states().await?;
+        let demotions =
+            states.iter().flat_map(|state| providers::demotions(state.provider.as_str(), &state.demotions)).collect();
+        let clients = Some(overview::clients(&self.context.store.statistics.clients(hours).await?));
+        let running = self.context.store.cluster.running_versions().await?;
+        let versions = running.into_iter().map(overview::running_version).collect();
+        let overview = to_proto::overview(&counts, &oldest_due);
+        Ok(Response::new(pb::GetOverviewResponse { deliveries, demotions, clients, versions, ..overview }))
+    }
+
+    async fn list_problems(&self, request: Request<pb::ListProblemsRequest>) -> Reply<pb::ListProblemsResponse> {
+        let mut found = self.operator().problems().await;
+        // The auth layer sets `HideAddresses` if the caller's scope does not allow it to see email addresses.
+        if request.extensions().get::<HideAddresses>().is_some() {
+            found.iter_mut().for_each(problems::hide_addresses);
+        }
+        let situation = self.operator().situation(&found).await;
+        Ok(Response::new(problems::list(&found, &situation)))
+    }
+
+    async fn list_providers(&self, request: Request<pb::ListProvidersRequest>) -> Reply<pb::ListProvidersResponse> {
+        let mut providers = self.operator().providers().await?;
+        if request.extensions().get::<HideAddresses>().is_some() {
+            for problem in providers.iter_mut().flat_map(|provider| &mut provider.assessment.problem) {
+                problem.reply.clear();
+            }
+        }
+        let chains = self.operator().chains(&providers).into_iter().map(providers::chain).collect();
+        let providers = providers.into_iter().map(providers::provider).collect();
+        Ok(Response::new(pb::ListProvidersResponse { providers, chains }))
+    }
+
+    async fn test_provider(&self, request: Request<pb::TestProviderRequest>) -> Reply<pb::TestProviderResponse> {
+        let (actor, pb::TestProviderRequest { provider, from, to, full }) = split_actor(request);
+        let tests = if full {
+            self.operator().test_provider_in_full(&actor, &provider, &from, &to).await?
+        } else {
+            self.operator().test_providers(&actor, &provider, &from, &to).await?
+        };
+        Ok(Response::new(pb::TestProviderResponse { tests: tests.into_iter().map(providers::test).collect() }))
+    }
+
+    async fn get_test_delivery(
+        &self,
+        request: Request<pb::GetTestDeliveryRequest>,
+    ) -> Reply<pb::GetTestDeliveryResponse> {
+        let delivery = self.operator().test_delivery(read_id(&request.get_ref().message_id)?).await?;
+        let step = Some(providers::test_step(delivery.step));
+        Ok(Response::new(pb::GetTestDeliveryResponse { step, awaited: delivery.is_awaited }))
+    }
+
+    async fn test_alerts(&self, request: Request<pb::TestAlertsRequest>) -> Reply<pb::TestAlertsResponse> {
+        let (actor, _) = split_actor(request);
+        let tests = self.operator().test_alerts(&actor).await?.into_iter().map(|test| pb::ChannelTest {
+            channel: test.channel.as_str().to_owned(),
+            failed: test.has_failed,
+            detail: test.detail,
+        });
+        Ok(Response::new(pb::TestAlertsResponse { tests: tests.collect() }))
+    }
+
+    async fn set_provider_mode(
+        &self,
+        request: Request<pb::SetProviderModeRequest>,
+    ) -> Reply<pb::SetProviderModeResponse> {
+        let (actor, request) = split_actor(request);
+        let state = self.operator().set_provider_mode(&actor, &request.provider, parse_mode(request.mode)?).await?;
+        Ok(Response::new(pb::SetProviderModeResponse { provider: Some(providers::provider(state)) }))
+    }
+
+    async fn list_lanes(&self, _: Request<pb::ListLanesRequest>) -> Reply<pb::ListLanesResponse> {
+        let lanes = self.context.store.outbox.list_lanes().await?;
+        // If counting fails or times out, list the lanes anyway, so that an operator can still pause them.
+        let backlog = timeout(LANE_COUNT_WAIT, self.operator().backlog.get()).await.ok().and_then(Result::ok);
+        let lanes = to_proto::lanes(lanes, backlog.as_deref(), self.context.store.outbox.clock().now());
+        Ok(Response::new(pb::ListLanesResponse { lanes }))
+    }
+
+    async fn set_lane_mode(&self, request: Request<pb::SetLaneModeRequest>) -> Reply<pb::SetLaneModeResponse> {
+        let (actor, pb::SetLaneModeRequest { chain, priority, client, paused }) = split_actor(request);
+        let (priority, client) = from_proto::lane(priority, &client)?;
+        let mode = if paused { LaneMode::Paused } else { LaneMode::Open };
+        let warning = self.operator().settings().unknown_client_warning(client.as_str()).unwrap_or_default();
+        self.operator().set_lane_mode(&actor, LaneName { chain, priority, client }, mode).await?;
+        Ok(Response::new(pb::SetLaneModeResponse { paused, warning }))
+    }
+}
+
+/// Splits a request into the actor (the caller, as the audit log records it) and the protobuf message. If the settings
+/// have no `[clients]`, callers choose their own name; an invalid name is recorded as `default`.
+fn split_actor<T>(request: Request<T>) -> (Actor, T) {
+    let client = client_id(request.metadata().as_ref()).unwrap_or_else(|_| ClientId::new(DEFAULT_CLIENT));
+    (Actor { client, source: AuditSource::Grpc }, request.into_inner())
+}
+
+/// Reads a page size. Returns `None` for 0, which means "not set".
+fn read_page_size(size: i32) -> Result<Option<usize>, Status> {
+    let size = usize::try_from(size).map_err(|_| errors::invalid_field("page_size", "is below 0"))?;
+    Ok((size > 0).then_some(size))
+}
+
+fn parse_mode(mode: i32) -> Result<ProviderMode, Status> {
+    match pb::ProviderMode::try_from(mode) {
+        Ok(pb::ProviderMode::On) => Ok(ProviderMode::On),
+        Ok(pb::ProviderMode::Off) => Ok(ProviderMode::Off),
+        Ok(pb::ProviderMode::Drain) => Ok(ProviderMode::Drain),
+        Ok(pb::ProviderMode::Unspecified) => Err(errors::invalid_field("mode", "is missing")),
+        Err(_) => Err(errors::invalid_field("mode", format!("has no value {mode}"))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unknown_modes_are_refused() {
+        for mode in [pb::ProviderMode::On, pb::ProviderMode::Off, pb::ProviderMode::Drain] {
+            assert_eq!(parse_mode(mode.into()).map(to_proto::mode).ok(), Some(mode));
+        }
+        for invalid in [0, 4, -1] {
+            assert!(parse_mode(invalid).is_err(), "{invalid}");
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! Converts providers, chains and tests of providers to protobuf.
+
+use crate::{
+    email::delivery::{CheckStep, StepResult},
+    operations::operator::{ProviderSummary, ProviderTest},
+    proto::v1 as pb,
+    provider::health::{ChainCondition, Condition, Demotion, DemotionReason},
+    server::contract::to_proto,
+};
+
+pub(super) fn provider(summary: ProviderSummary) -> pb::Provider {
+    let condition = match summary.assessment.condition {
+        Condition::Working => pb::ProviderCondition::Working,
+        Condition::Failing => pb::ProviderCondition::Failing,
+        Condition::Unknown => pb::ProviderCondition::Unknown,
+    };
+    let problem = summary.assessment.problem.map(|problem| pb::ProviderProblem {
+        summary: problem.summary,
+        reply: problem.reply,
+        seen_at: problem.at.map(to_proto::timestamp),
+    });
+    pb::Provider {
+        demotions: demotions(&summary.name, &summary.demotions),
+        name: summary.name,
+        not_watched: summary.watch.gap.unwrap_or_default(),
+        kind: summary.kind,
+        mode: to_proto::mode(summary.mode).into(),
+        circuit: to_proto::circuit(summary.circuit).into(),
+        resting_until: summary.unavailable_until.map(to_proto::timestamp),
+        reason: summary.reason,
+        condition: condition.into(),
+        worked_at: summary.assessment.worked_at.map(to_proto::timestamp),
+        accepted_at: summary.accepted_at.map(to_proto::timestamp),
+        checked_at: summary.check.map(|(at, _)| to_proto::timestamp(at)),
+        problem,
+        last_event_at: summary.last_event_at.map(to_proto::timestamp),
+        messages_per_day: summary.daily_usage.map_or(0, |usage| usage.limit),
+        messages_today: summary.daily_usage.map_or(0, |usage| usage.recipients),
+    }
+}
+
+pub(super) fn demotions(provider: &str, demotions: &[Demotion]) -> Vec<pb::ProviderDemotion> {
+    demotions.iter().map(|each| demotion(provider, each)).collect()
+}
+
+fn demotion(provider: &str, demotion: &Demotion) -> pb::ProviderDemotion {
+    pb::ProviderDemotion {
+        provider: provider.to_owned(),
+        scope: demotion.emails(),
+        recipient_domain: demotion.scope.recipient_domain.clone().unwrap_or_default(),
+        sender_domain: demotion.scope.sender_domain.clone().unwrap_or_default(),
+        cause: match demotion.reason {
+            // `Silent` means that the emails are late, and no cause is known.
+            DemotionReason::Silent => pb::EventCause::Unspecified.into(),
+            DemotionReason::Cause(cause) => to_proto::event_cause(cause).into(),
+        },
+        evidence: demotion.evidence(),
+        confirmed: demotion.is_confirmed || demotion.is_outage(),
+        hit_since: Some(to_proto::timestamp(demotion.since)),
+        demoted_at: Some(to_proto::timestamp(demotion.demoted_at)),
+        next_trial_at: Some(to_proto::timestamp(demotion.next_trial_at)),
+    }
+}
+
+pub(super) fn chain(chain: ChainCondition) -> pb::ProviderChain {
+    pb::ProviderChain {
+        has_second_provider: chain.has_second_provider(),
+        name: chain.chain,
+        working_providers: chain.working,
+        other_providers: [chain.failing, chain.unknown, chain.off].concat(),
+    }
+}
+
+pub(super) fn test(test: ProviderTest) -> pb::ProviderTest {
+    pb::ProviderTest {
+        failed: test.has_failed(),
+        provider: test.provider,
+        steps: test.steps.into_iter().map(test_step).collect(),
+        full_email_id: test.full_email_id.map(|id| id.to_string()).unwrap_or_default(),
+    }
+}
+
+pub(super) fn test_step(CheckStep { name, result, detail }: CheckStep) -> pb::TestStep {
+    let result = match result {
+        StepResult::Passed => pb::TestStepResult::Passed,
+        StepResult::Failed => pb::TestStepResult::Failed,
+        StepResult::Inconclusive => pb::TestStepResult::Inconclusive,
+    };
+    pb::TestStep { name, result: result.into(), detail }
+}

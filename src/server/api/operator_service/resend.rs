@@ -1,0 +1,79 @@
+//! Parses the requests of `ResendMessage` and `ResendMessages`, and converts the results to protobuf. In both requests,
+//! the field `not_through` names a provider that must not send the copy.
+
+use tonic::Status;
+
+use super::{messages, suppressions};
+use crate::{
+    email::{delivery::ProviderName, message::EmailAddress},
+    operations::operator::{BulkResendPage, BulkResendRequest, ResendRequest, ResendResult, input},
+    proto::v1 as pb,
+    server::api::{context::read_id, errors},
+};
+
+/// `may_operate` says whether the caller has the scope (permission) `operate`. Without it, the caller may neither
+/// resend to another address nor remove a suppression.
+pub(super) fn read_request(request: pb::ResendMessageRequest, may_operate: bool) -> Result<ResendRequest, Status> {
+    let pb::ResendMessageRequest { message_id, to, idempotency_key, remove_suppression, dry_run, not_through } =
+        request;
+    let id = read_id(&message_id)?;
+    let to = if to.is_empty() { None } else { Some(input::address("to", &to)?) };
+    let not_through = read_provider(&not_through);
+    Ok(ResendRequest { id, to, not_through, idempotency_key, remove_suppression, dry_run, may_operate })
+}
+
+pub(super) fn read_bulk_request(request: &pb::ResendMessagesRequest) -> Result<BulkResendRequest, Status> {
+    if request.filter.as_ref().is_none_or(|filter| *filter == pb::MessageFilter::default()) {
+        return Err(errors::invalid_field("filter", "has no condition"));
+    }
+    let list = list_request(request);
+    Ok(BulkResendRequest {
+        filter: messages::read_query(&list)?.filter,
+        not_through: read_provider(&request.not_through),
+        dry_run: request.dry_run,
+        from: messages::read_page_token(&list, &request.page_token)?,
+        limit: (request.max_count > 0).then_some(request.max_count),
+    })
+}
+
+pub(super) fn bulk_response(request: &pb::ResendMessagesRequest, page: BulkResendPage) -> pb::ResendMessagesResponse {
+    let BulkResendPage { counts, warnings, next } = page;
+    pb::ResendMessagesResponse {
+        count: counts.sent,
+        already_sent: counts.already_sent,
+        delivered: counts.delivered,
+        expired: counts.expired,
+        sensitive: counts.sensitive,
+        other_skipped: counts.other,
+        warnings,
+        next_page_token: next.map(|next| messages::write_page_token(&list_request(request), next)).unwrap_or_default(),
+    }
+}
+
+/// Builds the `ListMessages` request with the same filter. `ResendMessages` uses the page tokens of that call, which
+/// are valid only with the same filter.
+fn list_request(request: &pb::ResendMessagesRequest) -> pb::ListMessagesRequest {
+    pb::ListMessagesRequest { filter: request.filter.clone(), ..Default::default() }
+}
+
+fn read_provider(name: &str) -> Option<ProviderName> {
+    (!name.is_empty()).then(|| ProviderName::new(name))
+}
+
+pub(super) fn response(
+    ResendResult { copy, is_duplicate, plan, suppressions, .. }: ResendResult,
+) -> pb::ResendMessageResponse {
+    pb::ResendMessageResponse {
+        message_id: copy.map(|id| id.to_string()).unwrap_or_default(),
+        deduplicated: is_duplicate,
+        recipients: address_strings(&plan.recipients),
+        not_reached: address_strings(&plan.not_reached),
+        suppressions: suppressions.into_iter().map(suppressions::entry).collect(),
+        first_canceled: plan.cancels_first,
+        warnings: plan.warnings,
+    }
+}
+
+fn address_strings(addresses: &[EmailAddress]) -> Vec<String> {
+    addresses.iter().map(|address| address.as_str().to_owned()).collect()
+}

@@ -1,0 +1,272 @@
+//! Loads one page of a message list, and renders it as a table. The Messages page and the Address page both use it.
+
+use std::time::Duration;
+
+use maud::{Markup, html};
+use time::OffsetDateTime;
+use tokio::time::Instant;
+
+use super::{
+    PAGE_SIZE, address_link,
+    message::{answer, delivery_event},
+};
+use crate::{
+    email::delivery::{DeliveryEventKind, OutcomeClass, Status},
+    monitoring::wording::SEARCHED_FIELDS,
+    server::console::{error::PageError, format, forms, parameters::link, request::PageContext, session::Access},
+    store::{ListQuery, PageCursor, SearchText, Summary},
+};
+
+/// After this time, no further query for matches is started. The aim is a page within 2 s, which leaves 0.8 s for the
+/// last query.
+const SEARCH_TIME_LIMIT: Duration = Duration::from_millis(1_200);
+
+/// The messages of one page.
+pub(crate) struct MessageList {
+    messages: Vec<Summary>,
+    next: Option<PageCursor>,
+    search: Option<SearchText>,
+    /// For a search that can be continued: all matches newer than this time have been found.
+    searched_back_to: Option<OffsetDateTime>,
+    /// For a finished search: the start of the period that it covered.
+    searched_since: Option<OffsetDateTime>,
+}
+
+impl MessageList {
+    /// Finds the messages of the page that the parameter `page` names.
+    pub(crate) async fn find(context: &PageContext, query: &ListQuery) -> Result<Self, PageError> {
+        let started_at = Instant::now();
+        let mut has_exact_matches = false;
+        let mut list = Self {
+            messages: Vec::new(),
+            next: cursor(context)?,
+            search: query.search.clone(),
+            searched_back_to: None,
+            searched_since: None,
+        };
+        loop {
+            let page_size = PAGE_SIZE - list.messages.len();
+            let part = context.operator().list_messages(query, list.next, Some(page_size)).await?;
+            list.messages.extend(part.messages);
+            list.next = part.next;
+            list.searched_back_to = part.searched_back_to;
+            list.searched_since = part.searched_since;
+            has_exact_matches |= part.has_exact_matches;
+            // A search returns its exact matches first, and sets `searched_back_to` only after the last of them. If
+            // there were exact matches, stop as soon as all of them are found. The user can continue the search for
+            // other matches.
+            let is_answered = has_exact_matches && list.searched_back_to.is_some();
+            if !list.is_incomplete() || is_answered || started_at.elapsed() > SEARCH_TIME_LIMIT {
+                list.messages.sort_by_key(|message| message.matched.is_partial);
+                return Ok(list);
+            }
+        }
+    }
+
+    /// Whether the search has stopped before the page was full.
+    fn is_incomplete(&self) -> bool {
+        self.next.is_some() && self.messages.len() < PAGE_SIZE
+    }
+
+    pub(crate) fn has_unfinished(&self) -> bool {
+        self.messages.iter().any(is_unfinished)
+    }
+
+    /// Whether this page has a sent message that is not reported as delivered, or further pages could have one.
+    pub(crate) fn may_have_undelivered(&self) -> bool {
+        self.has_next_page() || self.messages.iter().any(is_undelivered)
+    }
+
+    pub(crate) fn has_next_page(&self) -> bool {
+        self.next.is_some()
+    }
+
+    /// The table, and the links to other pages. With `Rows::Selectable`, it belongs in a form.
+    pub(crate) fn render(&self, context: &PageContext, rows: Rows) -> Markup {
+        let page = context.input.page.as_str();
+        let parameters = context.parameters();
+        let next = self.next.map(PageCursor::token);
+        html! {
+            @if !self.messages.is_empty() {
+                (self.table(context, rows))
+            } @else if let Some(search) = &self.search {
+                (self.empty_search(context, search))
+            } @else if next.is_none() {
+                p { @if parameters.has("page") { "No further message matches." } @else { "No message matches." } }
+            }
+            @if self.is_incomplete() {
+                div.heading.notice.neutral {
+                    p {
+                        @match self.searched_back_to {
+                            Some(time) => { "Searched back to " (format::time(time)) ". Older messages may match." }
+                            None => "More messages may match.",
+                        }
+                    }
+                    @let more = parameters.without(&["page"]).with("page", next.as_deref().unwrap_or_default());
+                    a.button rel="next" href=(more.link(page)) { "Continue the search" }
+                }
+            }
+            (forms::page_links(page, parameters, next.filter(|_| !self.is_incomplete())))
+        }
+    }
+
+    /// Renders the text for a search without results: what was searched for, in which fields, and how far back.
+    fn empty_search(&self, context: &PageContext, search: &SearchText) -> Markup {
+        let retention = format::duration(context.settings.retention.finished);
+        html! {
+            p {
+                @if context.parameters().has("page") { "No further message" } @else { "No message" }
+                " matches “" (search.as_str()) "”" @if self.has_next_page() { " so far" } "."
+            }
+            p {
+                "Searched " (SEARCHED_FIELDS)
+                @if let Some(since) = self.searched_since { ", back to " (format::time(since)) }
+                ". Senders and bodies are not searched, nor the metadata and file names of sensitive emails. "
+                "Finished messages are kept for " (retention) "."
+            }
+        }
+    }
+
+    fn table(&self, context: &PageContext, rows: Rows) -> Markup {
+        html! {
+            table.messages {
+                thead { tr {
+                    @if rows == Rows::Selectable { th { span.visually-hidden { "Select" } } }
+                    th { "State" }
+                    @if context.may(Access::Inspect) { th { "Subject" } th { "To" } } @else { th { "Message" } }
+                    th { "Client" } th { "Accepted" } th { "Last answer" }
+                } }
+                tbody { @for message in &self.messages { (row(context, message, rows)) } }
+            }
+        }
+    }
+}
+
+/// Whether the rows of unfinished (queued or failed) messages have a checkbox.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rows {
+    Plain,
+    Selectable,
+}
+
+/// Parses the pagination cursor in the parameter `page`.
+pub(crate) fn cursor(context: &PageContext) -> Result<Option<PageCursor>, PageError> {
+    let Some(token) = context.parameters().all("page").next() else { return Ok(None) };
+    let cursor = PageCursor::parse(token).ok_or_else(|| PageError::invalid("page", "is not a page of this list"))?;
+    Ok(Some(cursor))
+}
+
+fn is_undelivered(message: &Summary) -> bool {
+    let latest_event = message.delivery.as_ref().map(|event| event.kind);
+    message.status == Some(Status::SuccessSent)
+        && matches!(latest_event, None | Some(DeliveryEventKind::Delayed | DeliveryEventKind::Bounced))
+}
+
+fn is_unfinished(message: &Summary) -> bool {
+    message.status.is_some_and(|status| !status.is_finished())
+}
+
+fn row(context: &PageContext, message: &Summary, rows: Rows) -> Markup {
+    let id = message.id.to_string();
+    let due_later = message.due_at.filter(|due| *due > context.now && message.status != Some(Status::InProcess));
+    html! {
+        tr {
+            @if rows == Rows::Selectable {
+                td.select {
+                    @if is_unfinished(message) {
+                        input type="checkbox" name="id" value=(id) aria-label={ "Select " (id) };
+                    }
+                }
+            }
+            td data-label="State" {
+                (format::state_badge(message.status, message.delivery.as_ref().map(|event| event.kind)))
+                @if message.has_copy { " " small { "Sent again" } }
+            }
+            @if context.may(Access::Inspect) {
+                td data-label="Subject" {
+                    (subject(&id, message.subject.as_deref()))
+                    @if let Some(value) = &message.matched.value { " " small.reply { (value) } }
+                }
+                td data-label="To" { (recipients(context, message)) }
+            } @else {
+                td data-label="Message" { (format::message_link(&id)) }
+            }
+            td data-label="Client" {
+                (message.client)
+                @if let Some(kind) = &message.document_type { small { (context.hide_if_address(kind)) } }
+            }
+            td data-label="Accepted" {
+                (format::time(message.accepted_at))
+                @if let Some(due) = due_later { small { "due in " (format::age(due, context.now)) } }
+            }
+            td data-label="Last answer" { (last_answer(context, message)) }
+        }
+    }
+}
+
+/// The link to a message. Without a subject, it shows the end of the ID.
+fn subject(id: &str, subject: Option<&str>) -> Markup {
+    html! {
+        @match subject.map(str::trim) {
+            None => { (format::message_link(id)) " " small { "Content removed" } }
+            Some("") => { (format::message_link(id)) " " small { "No subject" } }
+            Some(subject) => a.subject href=(link("message", &[("id", id)])) { (subject) },
+        }
+    }
+}
+
+/// Shows one recipient and counts the rest. The order of preference is: the recipient that was searched for, the
+/// recipient whose delivery state is shown, a recipient at the filtered domain, and the first recipient.
+fn recipients(context: &PageContext, message: &Summary) -> Markup {
+    let recipients = &message.recipients;
+    let with_event = message.delivery.as_ref().and_then(|event| recipients.get(event.find_recipient(recipients)?));
+    let shown = find_by_parameter(context, "address", recipients)
+        .or_else(|| find_by_parameter(context, "recipient", recipients))
+        .or(message.matched.address.as_ref())
+        .or(with_event)
+        .or_else(|| find_by_parameter(context, "recipient_domain", recipients))
+        .or(recipients.first());
+    let name = message.matched.name.as_ref().filter(|_| shown == message.matched.address.as_ref());
+    html! {
+        @if let Some(shown) = shown {
+            @if let Some(name) = name { bdi { (name) } " " }
+            (address_link::link_to(shown))
+            @if recipients.len() > 1 { " " small { "and " (recipients.len() - 1) " more" } }
+        }
+    }
+}
+
+/// The first recipient that contains the value of this parameter, in any letter case.
+fn find_by_parameter<'a>(context: &PageContext, name: &str, recipients: &'a [String]) -> Option<&'a String> {
+    let text = context.parameters().all(name).next()?.to_lowercase();
+    recipients.iter().find(|recipient| recipient.to_lowercase().contains(&text))
+}
+
+/// Renders the column "Last answer": the delivery event if a sent message has bounced or is delayed, and otherwise the
+/// outcome of the last attempt.
+fn last_answer(context: &PageContext, message: &Summary) -> Markup {
+    if message.status == Some(Status::SuccessSent)
+        && let Some(event) = &message.delivery
+        && matches!(event.kind, DeliveryEventKind::Bounced | DeliveryEventKind::Delayed)
+    {
+        let (_, headline) = delivery_event(event);
+        return html! {
+            (event.provider) ": " (headline) " "
+            small.reply { (answer(context, &event.code, &event.detail)) }
+        };
+    }
+    last_attempt(context, message)
+}
+
+fn last_attempt(context: &PageContext, message: &Summary) -> Markup {
+    html! {
+        @if let Some(outcome) = message.last_outcome {
+            @if let Some(provider) = &message.last_provider { (provider) ": " }
+            (format::label(outcome.as_str()))
+            @if let Some(code) = message.last_code.as_deref().filter(|_| outcome != OutcomeClass::Accepted) {
+                " " span.code { (context.hide_if_address(code)) }
+            }
+            @if message.attempts > 1 { small { (message.attempts) " attempts" } }
+        }
+    }
+}

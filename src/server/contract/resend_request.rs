@@ -1,0 +1,263 @@
+//! Reads an email in the JSON of Resend's API as a `SendEmailRequest`. The policy validates the values later.
+//!
+//! Reading goes on after a fault, so that a refused email is recorded with its addresses, and the other emails of a
+//! batch are not affected. Values stay raw JSON until their type is known, because serde's errors quote whole strings.
+
+use std::collections::{BTreeMap, HashMap};
+
+use serde_json::value::RawValue;
+
+use super::{
+    json_request::{decode_base64, timestamp},
+    json_text,
+};
+use crate::{
+    email::{
+        eml,
+        policy::{Violations, is_custom_header, request::truncate_with_ellipsis},
+    },
+    proto::v1 as pb,
+};
+
+/// How much of the name of a field or a header an error quotes.
+const QUOTED_NAME_BYTES: usize = 64;
+
+/// A longer display name is not decoded. The policy refuses it.
+const MAX_ENCODED_NAME_BYTES: usize = 4 * 1024;
+
+/// Resend derives a missing media type from the file name. The policy detects it from the content, which does not tell
+/// these types apart.
+const TEXT_TYPES: [(&str, &str); 4] =
+    [("csv", "text/csv"), ("ics", "text/calendar"), ("txt", "text/plain"), ("vcf", "text/vcard")];
+
+/// The fields of an object, sorted by name. So a retry is the same request even if an SDK changes their order.
+type Fields<'a> = BTreeMap<String, &'a RawValue>;
+
+/// Estimates the number of JSON values, without the lists of bytes in attachments. Those take less memory decoded than
+/// as text.
+pub(crate) fn count_values(json: &[u8]) -> usize {
+    let mut bytes = 0;
+    for name in [r#""content""#, r#""data""#] {
+        for at in memchr::memmem::find_iter(json, name) {
+            let Some(value) = json[at + name.len()..].trim_ascii_start().strip_prefix(b":") else { continue };
+            let Some(list) = value.trim_ascii_start().strip_prefix(b"[") else { continue };
+            let numbers =
+                list.iter().take_while(|byte| matches!(byte, b'0'..=b'9' | b',' | b' ' | b'\t' | b'\r' | b'\n'));
+            bytes += numbers.filter(|byte| **byte == b',').count();
+        }
+    }
+    json_text::count_values(json).saturating_sub(bytes)
+}
+
+/// Splits a JSON list into its entries. Returns `None` for any other value.
+pub(crate) fn entries(value: &RawValue) -> Option<Vec<&RawValue>> {
+    parse(value, '[')
+}
+
+/// Returns the request as far as it can be read, and what is wrong with the rest.
+pub(crate) fn read(email: &RawValue) -> (pb::SendEmailRequest, Violations) {
+    let mut reader = Reader::default();
+    let request = reader.request(email);
+    (request, reader.violations.into_root_cause())
+}
+
+/// Reads values, and collects their faults. A faulty value is read as empty.
+#[derive(Default)]
+struct Reader {
+    violations: Violations,
+}
+
+impl Reader {
+    fn request(&mut self, value: &RawValue) -> pb::SendEmailRequest {
+        let mut email = pb::Email::default();
+        let mut send_at = None;
+        for (name, value) in self.object("request", value) {
+            let field = name.as_str();
+            match field {
+                "from" => email.from = Some(self.mailbox(field, value)),
+                "to" => email.to = self.mailboxes(field, value),
+                "cc" => email.cc = self.mailboxes(field, value),
+                "bcc" => email.bcc = self.mailboxes(field, value),
+                "reply_to" => email.reply_to = self.mailboxes(field, value),
+                "subject" => email.subject = self.string(field, value),
+                "text" => email.text = self.string(field, value),
+                "html" => email.html = self.string(field, value),
+                "headers" => email.headers = self.headers(value),
+                "attachments" => email.attachments = self.list(field, value, Self::attachment),
+                "tags" => email.metadata = self.tags(value),
+                "scheduled_at" => send_at = self.time(field, value),
+                "template" => self.violations.add(field, "is not supported; send html or text"),
+                "topic_id" => self.violations.add(field, "is not supported; Postrider has no contacts or topics"),
+                _ => self.unknown_field("request", name),
+            }
+        }
+        pb::SendEmailRequest { email: Some(email), send_at, ..Default::default() }
+    }
+
+    fn mailboxes(&mut self, field: &str, value: &RawValue) -> Vec<pb::Mailbox> {
+        if value.get().starts_with('[') {
+            return self.list(field, value, Self::mailbox);
+        }
+        vec![self.mailbox(field, value)]
+    }
+
+    /// Reads `address` or `Name <address>`.
+    fn mailbox(&mut self, field: &str, value: &RawValue) -> pb::Mailbox {
+        let text = self.string(field, value);
+        let Some((name, address)) = text.trim_end().strip_suffix('>').and_then(|text| text.rsplit_once('<')) else {
+            return pb::Mailbox { address: text, name: String::new() };
+        };
+        let name = display_name(name.trim()).unwrap_or_else(|| {
+            self.violations.add(field, "has several mailboxes in one string; use a list");
+            String::new()
+        });
+        pb::Mailbox { address: address.to_owned(), name }
+    }
+
+    fn headers(&mut self, value: &RawValue) -> Vec<pb::Header> {
+        let mut headers = Vec::new();
+        for (name, value) in self.object("headers", value) {
+            if is_custom_header(&name) {
+                let value = self.string(&format!("headers[{name:?}]"), value);
+                headers.push(pb::Header { name, value });
+            } else {
+                self.violations.add("headers", format!("has {}, which a caller cannot set", quoted(name)));
+            }
+        }
+        headers
+    }
+
+    fn attachment(&mut self, path: &str, value: &RawValue) -> pb::Attachment {
+        let mut file = pb::Attachment::default();
+        for (name, value) in self.object(path, value) {
+            let field = |name: &str| format!("{path}.{name}");
+            match name.as_str() {
+                "filename" => file.filename = self.string(&field(&name), value),
+                "content_type" => file.content_type = self.string(&field(&name), value),
+                "content_id" | "inline_content_id" => file.content_id = self.string(&field(&name), value),
+                "content" => {
+                    file.content = self.expect(&field(&name), content(value), "base64 or a list of bytes").into();
+                }
+                "path" => self.violations.add(field(&name), "is not supported; send the file as content"),
+                _ => self.unknown_field(path, name),
+            }
+        }
+        if file.content_type.is_empty()
+            && let Some((_, extension)) = file.filename.rsplit_once('.')
+            && let Some((_, media_type)) = TEXT_TYPES.iter().find(|(known, _)| extension.eq_ignore_ascii_case(known))
+        {
+            file.content_type = (*media_type).to_owned();
+        }
+        file
+    }
+
+    /// Resend's tags are pairs of a name and a value, as Postrider's metadata is.
+    fn tags(&mut self, value: &RawValue) -> HashMap<String, String> {
+        let mut metadata = HashMap::new();
+        for (index, (name, value)) in self.list("tags", value, Self::tag).into_iter().enumerate() {
+            if metadata.insert(name, value).is_some() {
+                self.violations.add(format!("tags[{index}].name"), "is also the name of another tag");
+            }
+        }
+        metadata
+    }
+
+    fn tag(&mut self, path: &str, value: &RawValue) -> (String, String) {
+        let (mut tag_name, mut tag_value) = (String::new(), String::new());
+        for (name, value) in self.object(path, value) {
+            match name.as_str() {
+                "name" => tag_name = self.string(&format!("{path}.name"), value),
+                "value" => tag_value = self.string(&format!("{path}.value"), value),
+                _ => self.unknown_field(path, name),
+            }
+        }
+        (tag_name, tag_value)
+    }
+
+    fn time(&mut self, field: &str, value: &RawValue) -> Option<prost_types::Timestamp> {
+        let time = parse::<String>(value, '"').and_then(|text| timestamp(field, &text).ok());
+        if time.is_none() {
+            self.violations.add(field, "is not a time like 2026-12-24T18:00:00Z; times in words are not supported");
+        }
+        time
+    }
+
+    /// Leaves out the fields that are null or empty, which SDKs send for values that are not set.
+    fn object<'a>(&mut self, field: &str, value: &'a RawValue) -> Fields<'a> {
+        let mut fields: Fields<'a> = self.expect(field, parse(value, '{'), "an object");
+        fields.retain(|_, value| !matches!(value.get(), "null" | "\"\"" | "[]" | "{}"));
+        fields
+    }
+
+    fn list<T>(&mut self, field: &str, value: &RawValue, read: fn(&mut Self, &str, &RawValue) -> T) -> Vec<T> {
+        let entries = self.expect(field, entries(value), "a list").into_iter().enumerate();
+        entries.map(|(index, entry)| read(self, &format!("{field}[{index}]"), entry)).collect()
+    }
+
+    fn string(&mut self, field: &str, value: &RawValue) -> String {
+        self.expect(field, parse(value, '"'), "a string")
+    }
+
+    fn expect<T: Default>(&mut self, field: &str, value: Option<T>, expected: &str) -> T {
+        if value.is_none() {
+            self.violations.add(field, format!("is not {expected}"));
+        }
+        value.unwrap_or_default()
+    }
+
+    fn unknown_field(&mut self, object: &str, name: String) {
+        self.violations.add(object, format!("has the unknown field {}", quoted(name)));
+    }
+}
+
+/// Parses a value if its first character shows that it has the expected type.
+fn parse<'a, T: serde::Deserialize<'a>>(value: &'a RawValue, first: char) -> Option<T> {
+    if !value.get().starts_with(first) {
+        return None;
+    }
+    serde_json::from_str(value.get()).ok()
+}
+
+/// Reads base64, a list of bytes, or the JSON form of a `Buffer` in Node.js: `{"type": "Buffer", "data": [1, 2]}`.
+fn content(value: &RawValue) -> Option<Vec<u8>> {
+    if value.get().starts_with('"') {
+        // Only a string with escapes needs a copy.
+        if value.get().contains('\\') {
+            return decode_base64(&parse::<String>(value, '"')?);
+        }
+        return decode_base64(value.get().trim_matches('"'));
+    }
+    let buffer = parse::<Fields<'_>>(value, '{');
+    let list = buffer.and_then(|fields| fields.get("data").copied()).unwrap_or(value);
+    if list.get().contains('"') { None } else { parse(list, '[') }
+}
+
+/// Reads a name that is quoted, encoded (RFC 2047) or plain. Returns `None` if it has another mailbox in it.
+fn display_name(text: &str) -> Option<String> {
+    if let Some(name) = unquoted(text) {
+        return Some(name);
+    }
+    if text.contains('@') && text.contains([',', ';', '<']) {
+        return None;
+    }
+    let is_encoded = text.starts_with("=?") && text.len() <= MAX_ENCODED_NAME_BYTES;
+    Some(if is_encoded { eml::decode_words(text) } else { text.to_owned() })
+}
+
+/// The content of a quoted string (RFC 5322, section 3.2.4). Returns `None` if the text is not exactly one.
+fn unquoted(text: &str) -> Option<String> {
+    let mut chars = text.strip_prefix('"')?.strip_suffix('"')?.chars();
+    let mut content = String::new();
+    while let Some(next) = chars.next() {
+        match next {
+            '"' => return None,
+            '\\' => content.push(chars.next()?),
+            _ => content.push(next),
+        }
+    }
+    Some(content)
+}
+
+fn quoted(name: String) -> String {
+    format!("{:?}", truncate_with_ellipsis(name, QUOTED_NAME_BYTES))
+}
