@@ -5,7 +5,7 @@
 # make check       formatting, lints, documentation, SQL, the contract
 # make dist        an archive and a Debian package of the release build, in target/dist
 # make sqlx        the offline data of the SQL macros, after a statement or a migration changed
-# make openapi     proto/openapi.json, after a proto file, tests/openapi or the version changed
+# make openapi     proto/openapi.json, after a proto file, tests/server/openapi or the version changed
 # make endurance   processes killed, the database crashed, silent and replaced, under load; prints what was counted
 # make fuzz        generated requests, SMTP sessions, bounce emails, events, CSV files and replication messages, for half an hour
 # make model       every state of a message, in larger worlds than the other tests explore
@@ -21,7 +21,7 @@ CORES = $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 threads = $(shell echo $$(($(1) < 16 ? $(1) : 16)))
 
 # Too slow for test-peers.
-MODEL_TEST := model::exhaustive::larger_worlds_have_the_same_properties
+MODEL_TEST := store::model::exhaustive::larger_worlds_have_the_same_properties
 SIMULATION_TESTS := _at_every_size
 
 .PHONY: help postgres run demo test test-peers check lint-tests dist sqlx openapi \

@@ -1,6 +1,6 @@
 //! Checks README.md and the pages of `docs` and `deploy` against the program and the examples.
 //!
-//! Commands and variables are checked in `deploy`, metrics in `telemetry::catalogue`, and the reference of the settings
+//! Commands and variables are checked in `deploy`, metrics in `monitoring::catalogue`, and the reference of the settings
 //! in the unit tests of `config`.
 
 use std::{

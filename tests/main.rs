@@ -1,52 +1,22 @@
 //! The integration tests, in one program so that they are linked once.
+//!
+//! Most modules test the module of `src` that has their name. `deploy`, `documents`, `map`, `peers` and `released` test
+//! the project as a whole, and `support` has the shared parts.
 
 #![allow(clippy::unwrap_used, clippy::print_stderr)]
 
-mod access;
-mod advice;
-mod alert_channels;
-mod alert_job;
-mod alerts;
-mod api;
-mod bad_input;
-mod bench;
-mod checks;
+mod app;
 mod cli;
-mod cluster_problems;
 mod config;
-mod connect;
-mod console;
-mod content;
-mod database;
-mod demotion;
 mod deploy;
 mod dispatch;
 mod documents;
-mod endurance;
-mod events;
-mod faults;
-mod gateway;
 mod map;
-mod model;
-mod openapi;
-mod outbox;
+mod monitoring;
+mod operations;
 mod peers;
-mod pooling;
-mod providers;
-mod readiness;
-mod refused_emails;
+mod provider;
 mod released;
-mod reload;
-mod resend;
-mod routing;
-mod sandbox;
-mod search;
-mod sensitive;
-mod simulation;
-mod smtp;
-mod sql_intake;
-mod submission;
+mod server;
+mod store;
 mod support;
-mod telemetry;
-mod versions;
-mod web;

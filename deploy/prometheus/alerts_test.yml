@@ -1,4 +1,4 @@
-# Tests that alerts fire for their cause, and that none fires on a normal day. tests/telemetry/prometheus.rs adds a test
+# Tests that alerts fire for their cause, and that none fires on a normal day. tests/monitoring/prometheus.rs adds a test
 # for each code of a problem.
 #
 #   promtool test rules alerts_test.yml

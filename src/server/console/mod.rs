@@ -14,7 +14,7 @@
 //!    `message_permits`.
 //! 3. Route its form in `change`. It needs the scope `operate`, unless `access_to_change` names another. A form can be
 //!    submitted twice: if that does harm, guard it as `pages/bulk.rs` does.
-//! 4. Add it to the lists in `tests/console/guards.rs` and `tests/console/accessibility.rs`.
+//! 4. Add it to the lists in `tests/server/console/guards.rs` and `tests/server/console/accessibility.rs`.
 
 mod charts;
 mod error;

@@ -58,7 +58,7 @@ async fn all_examples_work_one_after_the_other() {
 
 async fn run_the_examples_of_the_description(reader: &mut Reader<'_>) {
     let client = client_builder().build().unwrap();
-    let examples: Vec<Value> = serde_json::from_str(&read("tests/openapi/examples.json")).expect("JSON");
+    let examples: Vec<Value> = serde_json::from_str(&read("tests/server/openapi/examples.json")).expect("JSON");
     for example in examples {
         let path = example["path"].as_str().expect("a path");
         let body = example["request"].to_string().replace(EXAMPLE_ID, &reader.message_id);

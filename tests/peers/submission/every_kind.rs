@@ -11,7 +11,7 @@ use serde_json::{Map, Value, json};
 
 use super::{Folder, KEY, arrived, relay};
 use crate::{
-    providers::subject::SUBJECTS,
+    provider::http_api::subject::SUBJECTS,
     support::{
         app::TestApp,
         http_peer::{Behaviour, HttpPeer, Received},

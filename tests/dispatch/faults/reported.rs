@@ -1,0 +1,87 @@
+//! What a dispatcher does after an unknown outcome, if delivery events show that the provider has the email.
+
+use postrider::{
+    app::sandbox::smtp,
+    email::delivery::DeliveryEventKind,
+    proto::v1::{Mailbox, SendEmailRequest, Status},
+};
+
+use super::relay;
+use crate::{
+    operations::events::reports::record,
+    store::outbox::reported::event,
+    support::{
+        app::TestApp,
+        caller::{email_to, held, history},
+        http_peer::{Behaviour, HttpPeer, response},
+        setup::Setup,
+    },
+};
+
+const ADA: &str = "ada@example.net";
+const BOB: &str = "bob@example.net";
+
+fn to_two() -> SendEmailRequest {
+    let mut request = email_to(ADA);
+    request.email.as_mut().unwrap().cc.push(Mailbox { address: BOB.into(), name: String::new() });
+    request
+}
+
+async fn report_delivery(app: &TestApp, id: &str, provider: &str) {
+    record(&app.database, vec![event(id.parse().unwrap(), provider, DeliveryEventKind::Delivered, ADA)]).await;
+}
+
+#[tokio::test]
+async fn a_retry_leaves_out_the_recipient_who_has_the_email() {
+    let relay = relay("relay").await;
+    let app = TestApp::start(&Setup::new().smtp("relay", relay.address()).set("retry.pause", "10m")).await;
+    relay.set_fault(smtp::Fault::DropAfterDot { stored: false }).unwrap();
+    let id = app.send(to_two()).await;
+    app.wait_for(&id, Status::RequiredResend).await;
+    relay.set_fault("none".parse().unwrap()).unwrap();
+
+    report_delivery(&app, &id, "relay").await;
+    app.database.end_retry_delays().await;
+    app.wait_for(&id, Status::SuccessSent).await;
+    assert_eq!(relay.inbox().all()[0].recipients, [BOB]);
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_retry_that_the_provider_deduplicates_stays_the_same_request() {
+    let accepted = Behaviour::Answer(response(200, "content-type: application/json\r\n", r#"{"id":"g-1"}"#));
+    let mut peer = HttpPeer::start(&[Behaviour::Answer(response(504, "", "")), accepted]).await;
+    let setup = Setup::new().http("first", &peer.url());
+    let app = TestApp::start(&setup.set("retry.pause", "10m")).await;
+    let id = app.send(held(to_two())).await;
+    app.wait_for(&id, Status::RequiredResend).await;
+
+    report_delivery(&app, &id, "first").await;
+    app.database.end_retry_delays().await;
+    app.wait_for(&id, Status::SuccessSent).await;
+    let (one, two) = (peer.request().await, peer.request().await);
+    assert_eq!(one.header("idempotency-key"), two.header("idempotency-key"));
+    assert_eq!(one.json(), two.json());
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_held_email_that_is_delivered_before_its_timeout_never_fails() {
+    let mut peer = HttpPeer::start(&[Behaviour::Silent]).await;
+    let app = TestApp::start(
+        &Setup::new()
+            .http("first", &peer.url())
+            .set("providers.first.timeout", "5s")
+            .set("providers.first.idempotency", "0s"),
+    )
+    .await;
+    app.database.execute("alter table pending add constraint never_fails check (failed_at is null)").await;
+    let id = app.send(held(email_to(ADA))).await;
+    peer.request().await;
+    report_delivery(&app, &id, "first").await;
+
+    let mut entries = history(&app.wait_for(&id, Status::SuccessSent).await);
+    entries.retain(|entry| !entry.contains("REPORTED"));
+    assert_eq!(entries, ["1 ATTEMPT first OUTCOME_UNKNOWN", "1 LATE_OUTCOME first ACCEPTED"]);
+    app.finish().await;
+}

@@ -1,0 +1,104 @@
+//! Problems of applications: refused emails, loops and webhooks.
+
+use postrider::{
+    config::KeyHash,
+    proto::v1::{SendEmailRequest, Status, email_service_client::EmailServiceClient},
+};
+
+use super::System;
+use crate::{
+    operations::events::reports::{delays, of_client, record},
+    support::{
+        app::TestApp,
+        caller::{email_to, until},
+        http_peer::{Behaviour, HttpPeer, response},
+        problems::{commands, listed, not_listed},
+    },
+};
+
+/// Sends an email as client `shop`, and checks that it is refused.
+async fn refuse(app: &TestApp, request: SendEmailRequest) {
+    EmailServiceClient::new(app.channel()).send_email(of_client("shop", request)).await.unwrap_err();
+}
+
+pub async fn many_refused_emails_are_listed(code: &str) {
+    assert_refusals_are_listed(code, 3).await;
+}
+
+pub async fn one_refused_email_is_listed(code: &str) {
+    assert_refusals_are_listed(code, 1).await;
+}
+
+async fn assert_refusals_are_listed(code: &str, count: usize) {
+    let system = System::start().await;
+    for index in 0..count {
+        refuse(&system.app, email_to(&format!("ada-{index}.example.net"))).await;
+    }
+    let [list] = system.advice(code).await;
+    // Refusals are stored in the background.
+    until("all are listed", || async {
+        let shown = system.run(&list).await;
+        (0..count).all(|index| shown.expect_success().contains(&format!("ada-{index}.example.net")))
+    })
+    .await;
+    system.app.finish().await;
+}
+
+pub async fn a_caller_without_a_key_gets_one(code: &str) {
+    let system = System::start().await;
+    let with_key =
+        |key: &str| system.setup.clone().set("clients.shop.keys", vec![KeyHash::from_key(key.as_bytes()).to_string()]);
+    let guarded = TestApp::start_on(system.app.database.clone(), &with_key("another")).await;
+    for _ in 0..3 {
+        refuse(&guarded, email_to("ada@example.net")).await;
+    }
+    let [make_key] = system.advice(code).await;
+    let made = system.run(&make_key).await;
+    let key = made.expect_success().trim();
+    assert!(made.err.contains(&KeyHash::from_key(key.as_bytes()).to_string()), "it prints the hash for the settings");
+
+    let repaired = TestApp::start_on(system.app.database.clone(), &with_key(key)).await;
+    let mut request = tonic::Request::new(email_to("ada@example.net"));
+    request.metadata_mut().insert("authorization", format!("Bearer {key}").parse().unwrap());
+    EmailServiceClient::new(repaired.channel()).send_email(request).await.unwrap();
+    until("it is sent", || async { system.app.database.count("pending").await == 0 }).await;
+    repaired.finish().await;
+    guarded.finish().await;
+    system.app.finish().await;
+}
+
+pub async fn the_address_of_a_loop_is_shown(code: &str) {
+    let system = System::start_with(|setup| setup.set("policy.emails_per_recipient_per_hour", 1)).await;
+    let request = SendEmailRequest { idempotency_key: String::new(), ..email_to("ada@example.net") };
+    system.app.send_as("shop", request.clone()).await;
+    for _ in 0..3 {
+        refuse(&system.app, request.clone()).await;
+    }
+    let [show] = system.advice(code).await;
+    let shown = system.run(&show).await;
+    assert!(shown.out.contains("ada@example.net"), "{shown:#?}");
+    system.app.finish().await;
+}
+
+pub async fn failed_webhooks_are_listed_and_retried(code: &str) {
+    let endpoint = HttpPeer::start(&[500, 200].map(|status| Behaviour::Answer(response(status, "", "")))).await;
+    let system = System::start_with(|setup| {
+        setup
+            .set("events.webhook.url", endpoint.url())
+            .set("events.webhook.secret", "whsec_dGhlIGtleSB0aGF0IHNpZ25zIHRvZGF5Li4u")
+            .set("events.webhook.allow_private_addresses", true)
+            .set("events.webhook.timeout", "10m")
+            .set("events.webhook.retry_for", "0s")
+    })
+    .await;
+    let id = system.app.send(email_to("ada@example.net")).await;
+    system.app.wait_for(&id, Status::SuccessSent).await;
+    record(&system.app.database, delays(&id, 0..1)).await;
+    let problem = listed(&system.app, code, |problem| problem.summary == "1 webhook of client default failed").await;
+    let [list, retry] = commands(&problem);
+    assert!(system.run(&list).await.expect_success().contains("HTTP 500"));
+    assert_eq!(system.run(&retry).await.expect_success(), "1 queued again\n");
+    until("it is accepted", || async { system.app.database.count("webhook_queue").await == 0 }).await;
+    not_listed(&system.app, code).await;
+    system.app.finish().await;
+}

@@ -1,0 +1,223 @@
+//! Providers post events to the listener of a running service.
+
+pub mod bodies;
+mod bounce_emails;
+mod by_machine;
+mod conformance;
+mod listener;
+mod particulars;
+mod settings;
+pub mod signing;
+
+use std::net::SocketAddr;
+
+use postrider::{
+    config::Retention,
+    proto::v1::{DeliveryEvent, Mailbox, SendEmailRequest, Status},
+    store::RetentionJob,
+};
+use serde_json::{Value, json};
+
+use self::{
+    bodies::Report,
+    signing::{Post, Signing},
+};
+use crate::{
+    provider::http_api::{brevo, gateway, mailgun, postmark, resend, sendgrid, ses, smtp},
+    support::{
+        app::TestApp,
+        caller::{email_to, until},
+        http_peer::{Behaviour, HttpPeer, response},
+        setup::Setup,
+        smtp_peer::SmtpPeer,
+    },
+};
+
+/// How a kind of provider reports events. Each is in the provider's file in `tests/provider/http_api`.
+pub struct EventFormat {
+    /// Adds the settings of its events to the provider "mail". The text is the URL of the test's SNS server.
+    pub settings: fn(Setup, &str) -> Setup,
+    /// The response that accepts an email, with this ID in the provider's own form.
+    pub acceptance: fn(&str) -> Behaviour,
+    /// What the provider echoes in events, from the body of our request or from our SMTP commands.
+    pub custom_fields: fn(&str) -> Value,
+    /// One event.
+    pub event: fn(&Report<'_>) -> Value,
+    /// The request that posts events.
+    pub post: fn(&Signing<'_>) -> Post,
+    /// Whether a request can have several events.
+    pub has_batches: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    Http,
+    Smtp,
+    Sendgrid,
+    Mailgun,
+    Postmark,
+    Resend,
+    Ses,
+    Brevo,
+}
+
+impl Kind {
+    fn format(self) -> &'static EventFormat {
+        match self {
+            Kind::Http => &gateway::EVENTS,
+            Kind::Smtp => &smtp::EVENTS,
+            Kind::Sendgrid => &sendgrid::EVENTS,
+            Kind::Mailgun => &mailgun::EVENTS,
+            Kind::Postmark => &postmark::EVENTS,
+            Kind::Resend => &resend::EVENTS,
+            Kind::Ses => &ses::EVENTS,
+            Kind::Brevo => &brevo::EVENTS,
+        }
+    }
+
+    fn has_batches(self) -> bool {
+        self.format().has_batches
+    }
+}
+
+/// A service with the provider "mail", and the servers of that provider.
+pub struct Account {
+    kind: Kind,
+    setup: Setup,
+    app: TestApp,
+    api: HttpPeer,
+    relay: SmtpPeer,
+    sns: HttpPeer,
+    client: reqwest::Client,
+}
+
+/// What a provider knows of an email that it accepted.
+#[derive(Clone)]
+pub struct Sent {
+    pub id: String,
+    pub to: Vec<String>,
+    /// The part of our request that the provider echoes in events.
+    pub custom: Value,
+}
+
+impl Account {
+    async fn start(kind: Kind) -> Self {
+        Self::start_with(kind, |setup| setup).await
+    }
+
+    /// The provider's ID of the first email is "first", in its own form.
+    async fn start_with(kind: Kind, change: impl FnOnce(Setup) -> Setup) -> Self {
+        let api = HttpPeer::start(&["first", "later"].map(kind.format().acceptance)).await;
+        let relay = SmtpPeer::start([]).await;
+        let certificate = if kind == Kind::Ses { signing::sns_certificate() } else { "" };
+        let sns = HttpPeer::start(&[Behaviour::Answer(response(200, CLOSE, certificate))]).await;
+        let setup = Setup::new().set("events.listen", "127.0.0.1:0").set("server.call_timeout", "2m");
+        let setup = match kind {
+            Kind::Http => setup.http("mail", &api.url()),
+            Kind::Smtp => setup.smtp("mail", relay.address).set("providers.mail.events.bounce_address", BOUNCES),
+            _ => setup.api("mail", &format!("{kind:?}").to_lowercase(), &api.base()),
+        };
+        let setup = change((kind.format().settings)(setup, &sns.base()));
+        let app = TestApp::start(&setup).await;
+        let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).build().unwrap();
+        Self { kind, setup, app, api, relay, sns, client }
+    }
+
+    async fn send(&mut self, to: &[impl AsRef<str>]) -> Sent {
+        self.send_request(email_to_all(to)).await
+    }
+
+    async fn send_request(&mut self, request: SendEmailRequest) -> Sent {
+        let to = request.email.iter().flat_map(|email| &email.to).map(|to| to.address.clone()).collect();
+        let id = self.app.send(request).await;
+        self.app.wait_for(&id, Status::SuccessSent).await;
+        Sent { id, to, custom: self.custom_fields().await }
+    }
+
+    /// Takes them from the last request, so that an event has our ID only if the provider was given it.
+    async fn custom_fields(&mut self) -> Value {
+        let sent = match self.kind {
+            Kind::Smtp => self.relay.seen().commands.concat().join("\n"),
+            _ => String::from_utf8_lossy(&self.api.request().await.body).into_owned(),
+        };
+        (self.kind.format().custom_fields)(&sent)
+    }
+
+    async fn post(&self, post: &Post) -> (u16, Value) {
+        self.post_to(self.app.events_address(), post).await
+    }
+
+    async fn post_to(&self, address: SocketAddr, post: &Post) -> (u16, Value) {
+        post.send(&self.client, address, "mail").await
+    }
+
+    /// Posts events in as few requests as the provider needs. All must be acknowledged and readable.
+    async fn report(&self, events: &[Value]) {
+        for events in events.chunks(if self.kind.has_batches() { events.len() } else { 1 }) {
+            let (status, answer) = self.post(&self.signed(events)).await;
+            assert_eq!((status, &answer["unreadable"]), (200, &json!(0)), "{answer}");
+        }
+    }
+
+    /// What GetStatus shows for each recipient, in short.
+    async fn latest(&self, id: &str) -> Vec<String> {
+        let recipients = self.app.status(id).await.recipients;
+        recipients.iter().map(|recipient| recipient.delivery.as_ref().map(in_short).unwrap_or_default()).collect()
+    }
+
+    async fn history(&self, id: &str) -> Vec<DeliveryEvent> {
+        self.app.status(id).await.events.into_iter().filter_map(|event| event.delivery).collect()
+    }
+
+    /// Runs retention as it would a year from now.
+    async fn remove_messages(&self) {
+        let database = &self.app.database;
+        until("retention has removed the messages", || async {
+            let outbox = database.another_process().await.outbox;
+            let later = outbox.clock().now() + time::Duration::days(365);
+            // It may collide with the maintenance of the service.
+            drop(RetentionJob::new(outbox.clone(), Retention::default()).run_at(later).await);
+            outbox.database().close().await;
+            database.count("message").await == 0
+        })
+        .await;
+    }
+
+    async fn is_suppressed(&self, address: &str) -> bool {
+        self.app.database.count(&format!("suppression where address = '{address}'")).await > 0
+    }
+}
+
+/// The longest mailbox name that is allowed.
+const BOUNCES: &str = "bounces-of-shop@shop.example";
+
+pub const CLOSE: &str = "Connection: close\r\n";
+
+/// A response that accepts an email.
+pub fn accepted(body: &Value) -> Behaviour {
+    Behaviour::Answer(response(200, &format!("{CLOSE}Content-Type: application/json\r\n"), &body.to_string()))
+}
+
+/// The JSON body of our request.
+pub fn parsed(body: &str) -> Value {
+    serde_json::from_str(body).unwrap()
+}
+
+fn mailbox(address: impl AsRef<str>) -> Mailbox {
+    Mailbox { address: address.as_ref().to_owned(), name: String::new() }
+}
+
+fn email_to_all(to: &[impl AsRef<str>]) -> SendEmailRequest {
+    let mut request = email_to(to[0].as_ref());
+    request.email.as_mut().unwrap().to = to.iter().map(mailbox).collect();
+    request
+}
+
+/// "Delivered", or for a bounce "Bounced MailboxFull", followed by its cause.
+fn in_short(event: &DeliveryEvent) -> String {
+    format!("{:?} {:?} {:?}", event.kind(), event.bounce_reason(), event.cause()).replace(" Unspecified", "")
+}
+
+fn now() -> i64 {
+    time::OffsetDateTime::now_utc().unix_timestamp()
+}

@@ -1,0 +1,14 @@
+//! What clients and operators learn about emails and providers, and what they can do about it.
+
+mod advice;
+mod alert_channels;
+pub mod alert_job;
+mod alerts;
+mod checks;
+mod cluster_problems;
+pub mod events;
+mod refused_emails;
+mod resend;
+mod search;
+mod sensitive;
+mod versions;

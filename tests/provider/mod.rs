@@ -1,0 +1,5 @@
+//! The adapters, each against a real peer.
+
+mod gateway;
+pub mod http_api;
+pub mod smtp;

@@ -1,0 +1,12 @@
+//! The ways in: gRPC, HTTP, SMTP and SQL, and the ports for operators.
+
+mod access;
+mod api;
+mod bad_input;
+mod connect;
+pub mod console;
+mod openapi;
+mod readiness;
+mod sql_intake;
+mod submission;
+mod web;

@@ -1,0 +1,119 @@
+//! Delivery events that settle an unknown outcome.
+
+use postrider::{
+    email::{
+        delivery::{
+            Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, OutcomeClass, ProviderName, Status,
+        },
+        message::{EmailAddress, MessageId, UnknownOutcome},
+    },
+    store::ClaimedMessage,
+};
+use time::OffsetDateTime;
+
+use super::{Draft, attempt, begin, claim, claimed_one, let_leases_run_out, settlement};
+use crate::{operations::events::reports::record, support::postgres::Database};
+
+const POLICIES: [UnknownOutcome; 2] = [UnknownOutcome::Resend, UnknownOutcome::Hold];
+
+/// An event of a provider about a message, and about one address if that is not empty.
+pub fn event(id: MessageId, provider: &str, kind: DeliveryEventKind, address: &str) -> IncomingEvent {
+    let bounce = Bounce { permanent: true, reason: BounceReason::Other };
+    IncomingEvent {
+        event: DeliveryEvent {
+            kind,
+            bounce: (kind == DeliveryEventKind::Bounced).then_some(bounce),
+            cause: None,
+            at: OffsetDateTime::now_utc(),
+            recipient: EmailAddress::parse(address).ok(),
+            provider: ProviderName::new(provider),
+            code: String::new(),
+            detail: String::new(),
+        },
+        deduplication_key: String::new(),
+        message_id: Some(id),
+        provider_message_id: None,
+    }
+}
+
+async fn report(db: &Database, claimed: &ClaimedMessage, provider: &str, kind: DeliveryEventKind, address: &str) {
+    record(db, vec![event(claimed.lease.id, provider, kind, address)]).await;
+}
+
+async fn status(db: &Database, claimed: &ClaimedMessage) -> Status {
+    db.tally_is_exact().await;
+    db.outbox.status(&[claimed.lease.id], None).await.unwrap().remove(0).status
+}
+
+/// Stores an attempt with these outcomes that began a minute ago.
+async fn settle(db: &Database, claimed: &ClaimedMessage, classes: &[OutcomeClass]) {
+    let mut attempt = attempt("primary", classes);
+    attempt.started_at -= time::Duration::MINUTE;
+    let recipients = u16::try_from(classes.len()).unwrap();
+    db.outbox.settle(&[settlement(claimed, recipients, vec![attempt])]).await.unwrap();
+}
+
+#[tokio::test]
+async fn an_event_settles_an_attempt_that_a_crash_has_interrupted() {
+    let db = Database::new().await;
+    for unknown_outcome in POLICIES {
+        let claimed = claimed_one(&db, &Draft { unknown_outcome, ..Draft::default() }).await;
+        begin(&db, &claimed).await;
+        report(&db, &claimed, "primary", DeliveryEventKind::Delivered, "").await;
+        assert_eq!(status(&db, &claimed).await, Status::InProcess, "the outcome may still come");
+
+        let_leases_run_out(&db).await;
+        assert!(claim(&db.outbox, 10).await.is_empty());
+        assert_eq!(status(&db, &claimed).await, Status::SuccessSent);
+    }
+}
+
+#[tokio::test]
+async fn every_kind_of_event_settles_a_timeout_whichever_is_stored_first() {
+    use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unsubscribed};
+    let db = Database::new().await;
+    for kind in [Delivered, Delayed, Bounced, Complained, Unsubscribed] {
+        for unknown_outcome in POLICIES {
+            for is_event_first in [true, false] {
+                let claimed = claimed_one(&db, &Draft { unknown_outcome, ..Draft::default() }).await;
+                if is_event_first {
+                    report(&db, &claimed, "primary", kind, "").await;
+                }
+                settle(&db, &claimed, &[OutcomeClass::OutcomeUnknown]).await;
+                if !is_event_first {
+                    report(&db, &claimed, "primary", kind, "").await;
+                }
+                let case = format!("{kind:?} {unknown_outcome:?} {is_event_first}");
+                assert_eq!(status(&db, &claimed).await, Status::SuccessSent, "{case}");
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn an_event_settles_only_the_recipient_that_it_names() {
+    let db = Database::new().await;
+    let draft = Draft { unknown_outcome: UnknownOutcome::Hold, recipients: 2, ..Draft::default() };
+    let claimed = claimed_one(&db, &draft).await;
+    settle(&db, &claimed, &[OutcomeClass::OutcomeUnknown; 2]).await;
+    for address in ["", "stranger@example.org", "secret-1@example.org", "secret-1@example.org"] {
+        report(&db, &claimed, "primary", DeliveryEventKind::Delivered, address).await;
+    }
+    assert_eq!(status(&db, &claimed).await, Status::FailedOutcomeUnknown);
+    assert_eq!(db.count("pending where open_recipients = '{0}'").await, 1);
+    assert_eq!(db.count("event where kind = 'LATE_OUTCOME'").await, 1);
+
+    report(&db, &claimed, "primary", DeliveryEventKind::Delivered, "secret-0@example.org").await;
+    assert_eq!(status(&db, &claimed).await, Status::SuccessSent);
+}
+
+#[tokio::test]
+async fn a_bounce_that_is_not_about_an_unknown_outcome_settles_nothing() {
+    let db = Database::new().await;
+    for (class, provider) in [(OutcomeClass::OutcomeUnknown, "secondary"), (OutcomeClass::Deferred, "primary")] {
+        let claimed = claimed_one(&db, &Draft::default()).await;
+        settle(&db, &claimed, &[class]).await;
+        report(&db, &claimed, provider, DeliveryEventKind::Bounced, "").await;
+        assert_eq!(status(&db, &claimed).await, Status::RequiredResend, "{class:?}");
+    }
+}
