@@ -25,58 +25,52 @@
 //! to a [`provider`]. [`operations`] tells clients and operators what became of it. [`app`] assembles these parts, and
 //! [`cli`] has the commands. They all build on [`email`], [`net`], [`monitoring`], [`config`] and [`primitives`].
 //!
-//! The table is in reading order. A module may use only the modules in its last column, and the settings structs of
-//! [`config`] and the logs and metrics of [`monitoring::telemetry`], which all modules may use. A submodule with a row
+//! The table goes from the whole to the parts. A module may use only the modules in its last column, which all stand
+//! below it. All modules may also use [`config`], [`monitoring::telemetry`] and [`primitives`]. A submodule with a row
 //! of its own does not count as part of its parent. The test `tests/map.rs` checks the table.
 //!
 //! | module | contains | may use |
 //! | --- | --- | --- |
-//! | [`primitives::rfc3339`] | writes times as RFC 3339, in each precision that is used | |
-//! | [`primitives::plural`] | the singular or plural of a noun, for a count | |
-//! | [`primitives::sha256`] | SHA-256 hashes | |
-//! | [`primitives::blocking`] | moves work on large inputs to a blocking thread | |
-//! | [`primitives::file_watch`] | decides when watched files have changed | |
-//! | [`primitives::byte_budget`] | limits the bytes that concurrent tasks hold together | |
-//! | [`primitives::backoff`] | delays that double with each retry | |
-//! | [`config`] | the settings: structs with defaults, reading and validation | primitives::sha256, primitives::plural |
-//! | [`email::message`] | the message with its id, addresses and attachments; parsing; rendering as MIME | |
-//! | [`email::delivery`] | status, outcome, retry policy, the transition function; pure | email::message |
-//! | [`email::policy`] | validation: what may be sent | email::message |
-//! | [`email::eml`] | reads emails of RFC 5322: .eml files and MIME emails, with their repairs and their conversion to fields | email::policy, email::message |
-//! | [`monitoring::telemetry`] | logs, traces, metrics | email::delivery, email::message, primitives::rfc3339 |
-//! | [`monitoring::wording`] | numbers, durations and the words of the API, written for people | email::delivery, primitives::plural |
-//! | [`monitoring::problem`] | what needs an operator's attention, as one type: code, severity, subject, next step; incidents, and whether email is going out | monitoring::wording, email::delivery, email::message, primitives::rfc3339 |
-//! | [`monitoring::readiness`] | what the readiness of a process depends on, and its problems in words | |
-//! | [`net::outbound`] | parts of outgoing connections: the HTTP client, trusted certificates, the forward proxy | email::delivery, email::message, primitives::sha256 |
-//! | [`net::credentials`] | OAuth tokens and AWS keys: requests, caches and renews them | net::outbound, email::delivery, email::message |
-//! | [`net`] | parts of servers: the accept loop, TLS certificates that are reloaded, the memory of requests and answers, HTTP/1.1, the wire format of SMTP | monitoring::problem, primitives::byte_budget, primitives::file_watch, primitives::sha256 |
-//! | [`provider::health`] | the health of providers, shared between processes, and the division of account limits | email::delivery, primitives::rfc3339 |
-//! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | net::credentials, net::outbound, email::eml, email::delivery, email::message, primitives::blocking, primitives::sha256, primitives::rfc3339 |
-//! | [`store::content_store`] | the object store for the bodies of emails: encryption, uploads, reads, its check | net::credentials, net::outbound, monitoring::problem, email::delivery, email::message |
-//! | [`store`] | the tables in Postgres: the queue of messages, events, suppressions, webhooks, the audit log, sessions, statistics, the cluster | store::content_store, provider::health, monitoring::problem, email::delivery, email::message, primitives::backoff, primitives::blocking, primitives::sha256, primitives::rfc3339 |
-//! | [`dispatch::chain`] | failover between providers, circuit breakers, rate, concurrency and daily limits | provider, provider::health, email::eml, email::delivery, email::message, primitives::backoff, primitives::sha256, primitives::rfc3339 |
-//! | [`dispatch::dispatcher`] | the claim loop, sending, settling, leases, draining | dispatch::chain, store, provider, provider::health, monitoring::problem, email::policy, email::delivery, email::message, primitives::backoff |
-//! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatch::dispatcher, dispatch::chain, store, monitoring::problem, email::eml, email::policy, email::delivery, email::message, primitives::backoff, primitives::byte_budget, primitives::blocking, primitives::sha256, primitives::plural |
-//! | [`operations::suppression_csv`] | the suppression list as CSV | provider, email::delivery, email::message, primitives::sha256, primitives::rfc3339 |
-//! | [`operations::checks`] | checks providers and sends test emails, regularly and on request; reports the results | dispatch::chain, store, provider, provider::health, email::policy, email::delivery, email::message, primitives::backoff |
-//! | [`operations::webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, net::outbound, email::delivery, email::message, primitives::backoff, primitives::rfc3339 |
-//! | [`operations::notice`] | sends notices about problems by email and to a webhook | operations::webhooks, operations::checks, dispatch::chain, store, provider, provider::health, monitoring::problem, email::delivery, email::message |
-//! | [`operations::status`] | finds a message by its ID or an alias; its history, its recipients, what it waits for | intake, store, provider::health, email::delivery, email::message, primitives::plural, primitives::rfc3339 |
-//! | [`operations::operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule; the list of problems | operations::status, operations::notice, operations::checks, operations::suppression_csv, intake, store, provider, provider::health, net, monitoring::readiness, monitoring::problem, monitoring::wording, email::eml, email::policy, email::delivery, email::message, primitives::blocking, primitives::plural, primitives::rfc3339 |
-//! | [`operations::alerts`] | decides when a notice is due; one process sends them for all | operations::operator, operations::notice, store, monitoring::readiness, monitoring::problem, email::message, primitives::backoff |
-//! | [`server::clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
-//! | [`server::contract`] | conversion between protobuf and domain types; requests as JSON, also in the form of Resend's API | operations::status, intake, store, provider::health, monitoring::problem, email::eml, email::policy, email::delivery, email::message |
-//! | [`server::refusal`] | why a request to send is refused: the reasons and messages that all ways in share | server::clients, operations::operator, intake, net, email::policy, email::message, primitives::plural |
-//! | [`server::api`] | the server for gRPC and JSON over HTTP: connections, authentication, services, status codes | server::refusal, server::contract, server::clients, operations::operator, operations::status, operations::suppression_csv, intake, store, provider, provider::health, net, monitoring::readiness, monitoring::problem, email::policy, email::delivery, email::message, primitives::backoff, primitives::blocking, primitives::sha256, primitives::plural |
+//! | [`cli`] | the commands and their output | app::bench, app, app::sandbox, server::sql_intake, server::web, server::contract, operations::suppression_csv, provider, provider::health, monitoring::problem, monitoring::wording, email::eml, email::policy, email::delivery, email::message |
+//! | [`app::bench`] | load tests, baselines with SQL of their own, the table of results | app, app::sandbox, server::sql_intake, store, provider, provider::health, email::delivery, email::message |
+//! | [`app`] | assembles the service; startup and shutdown order | server::api, server::submission, server::sql_intake, server::event_receiver, server::web, server::console, server::clients, operations::alerts, operations::operator, operations::status, operations::notice, operations::webhooks, operations::checks, intake, dispatch::dispatcher, dispatch::chain, store, store::content_store, provider, provider::health, net, net::outbound, monitoring::problem, monitoring::readiness, email::policy, email::delivery, email::message |
+//! | [`app::sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net |
+//! | [`server::api`] | the server for gRPC and JSON over HTTP: connections, authentication, services, status codes | server::refusal, server::contract, server::clients, operations::operator, operations::status, operations::suppression_csv, intake, store, provider, provider::health, net, monitoring::problem, monitoring::readiness, email::policy, email::delivery, email::message |
 //! | [`server::submission`] | the SMTP server: sessions, logins, limits, replies | server::refusal, server::clients, intake, net, email::policy, email::message |
-//! | [`server::sql_intake`] | accepts emails that callers send by a SQL function in their own databases | server::contract, intake, store, monitoring::problem, email::message, primitives::sha256 |
-//! | [`server::console`] | the operator's web pages: sessions, charts, the preview of emails | server::clients, operations::operator, operations::status, store, provider::health, net, monitoring::readiness, monitoring::problem, monitoring::wording, email::policy, email::delivery, email::message, primitives::sha256, primitives::rfc3339 |
-//! | [`server::web`] | the HTTP port for metrics, health checks, the list of problems and the console | server::console, operations::operator, net, monitoring::readiness, monitoring::problem |
-//! | [`server::event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | store, provider, net, email::delivery, primitives::byte_budget |
-//! | [`app::sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net, primitives::backoff, primitives::plural, primitives::rfc3339 |
-//! | [`app`] | assembles the service; startup and shutdown order | server::event_receiver, server::web, server::console, server::sql_intake, server::submission, server::api, server::clients, operations::alerts, operations::operator, operations::status, operations::notice, operations::webhooks, operations::checks, intake, dispatch::dispatcher, dispatch::chain, store, store::content_store, provider, provider::health, net, net::outbound, monitoring::readiness, monitoring::problem, email::policy, email::delivery, email::message, primitives::backoff, primitives::file_watch, primitives::sha256 |
-//! | [`app::bench`] | load tests, baselines with SQL of their own, the table of results | app, app::sandbox, server::sql_intake, store, provider, provider::health, email::delivery, email::message, primitives::plural, primitives::rfc3339 |
-//! | [`cli`] | the commands and their output | app::bench, app, app::sandbox, server::web, server::sql_intake, server::contract, operations::suppression_csv, provider, provider::health, monitoring::problem, monitoring::wording, email::eml, email::policy, email::delivery, email::message, primitives::backoff, primitives::plural, primitives::rfc3339 |
+//! | [`server::sql_intake`] | accepts emails that callers send by a SQL function in their own databases | server::contract, intake, store, monitoring::problem, email::message |
+//! | [`server::event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | store, provider, net, email::delivery |
+//! | [`server::web`] | the HTTP port for metrics, health checks, the list of problems and the console | server::console, operations::operator, net, monitoring::problem, monitoring::readiness |
+//! | [`server::console`] | the operator's web pages: sessions, charts, the preview of emails | server::clients, operations::operator, operations::status, store, provider::health, net, monitoring::problem, monitoring::readiness, monitoring::wording, email::policy, email::delivery, email::message |
+//! | [`server::refusal`] | why a request to send is refused: the reasons and messages that all ways in share | server::clients, operations::operator, intake, net, email::policy, email::message |
+//! | [`server::contract`] | conversion between protobuf and domain types; requests as JSON, also in the form of Resend's API | operations::status, intake, store, provider::health, monitoring::problem, email::eml, email::policy, email::delivery, email::message |
+//! | [`server::clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
+//! | [`operations::alerts`] | decides when a notice is due; one process sends them for all | operations::operator, operations::notice, store, monitoring::problem, monitoring::readiness, email::message |
+//! | [`operations::operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule; the list of problems | operations::status, operations::notice, operations::checks, operations::suppression_csv, intake, store, provider, provider::health, net, monitoring::problem, monitoring::readiness, monitoring::wording, email::eml, email::policy, email::delivery, email::message |
+//! | [`operations::status`] | finds a message by its ID or an alias; its history, its recipients, what it waits for | intake, store, provider::health, email::delivery, email::message |
+//! | [`operations::notice`] | sends notices about problems by email and to a webhook | operations::webhooks, operations::checks, dispatch::chain, store, provider, provider::health, monitoring::problem, email::delivery, email::message |
+//! | [`operations::webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, net::outbound, email::delivery, email::message |
+//! | [`operations::checks`] | checks providers and sends test emails, regularly and on request; reports the results | dispatch::chain, store, provider, provider::health, email::policy, email::delivery, email::message |
+//! | [`operations::suppression_csv`] | the suppression list as CSV | provider, email::delivery, email::message |
+//! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatch::dispatcher, dispatch::chain, store, monitoring::problem, email::eml, email::policy, email::delivery, email::message |
+//! | [`dispatch::dispatcher`] | the claim loop, sending, settling, leases, draining | dispatch::chain, store, provider, provider::health, monitoring::problem, email::policy, email::delivery, email::message |
+//! | [`dispatch::chain`] | failover between providers, circuit breakers, rate, concurrency and daily limits | provider, provider::health, email::eml, email::delivery, email::message |
+//! | [`store`] | the tables in Postgres: the queue of messages, events, suppressions, webhooks, the audit log, sessions, statistics, the cluster | store::content_store, provider::health, monitoring::problem, email::delivery, email::message |
+//! | [`store::content_store`] | the object store for the bodies of emails: encryption, uploads, reads, its check | net::credentials, net::outbound, monitoring::problem, email::delivery, email::message |
+//! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | net::credentials, net::outbound, email::eml, email::delivery, email::message |
+//! | [`provider::health`] | the health of providers, shared between processes, and the division of account limits | email::delivery |
+//! | [`net`] | parts of servers: the accept loop, TLS certificates that are reloaded, the memory of requests and answers, HTTP/1.1, the wire format of SMTP | monitoring::problem |
+//! | [`net::credentials`] | OAuth tokens and AWS keys: requests, caches and renews them | net::outbound, email::delivery, email::message |
+//! | [`net::outbound`] | parts of outgoing connections: the HTTP client, trusted certificates, the forward proxy | email::delivery, email::message |
+//! | [`monitoring::problem`] | what needs an operator's attention, as one type: code, severity, subject, next step; incidents, and whether email is going out | monitoring::wording, email::delivery, email::message |
+//! | [`monitoring::readiness`] | what the readiness of a process depends on, and its problems in words | |
+//! | [`monitoring::wording`] | numbers, durations and the words of the API, written for people | email::delivery |
+//! | [`monitoring::telemetry`] | logs, traces, metrics | email::delivery, email::message |
+//! | [`email::eml`] | reads emails of RFC 5322: .eml files and MIME emails, with their repairs and their conversion to fields | email::policy, email::message |
+//! | [`email::policy`] | validation: what may be sent | email::message |
+//! | [`email::delivery`] | status, outcome, retry policy, the transition function; pure | email::message |
+//! | [`email::message`] | the message with its id, addresses and attachments; parsing; rendering as MIME | |
+//! | [`config`] | the settings: structs with defaults, reading and validation | |
+//! | [`primitives`] | small building blocks that know nothing about email: backoff, byte budgets, hashes, times, plurals | |
 
 // An unused dependency costs build time. Tests have their own dependencies, so they are excluded.
 #![cfg_attr(not(test), warn(unused_crate_dependencies))]

@@ -10,7 +10,7 @@ use std::{
 type Map = BTreeMap<String, BTreeSet<String>>;
 
 /// `generated` exists only in unit tests.
-const ALLOWED_EVERYWHERE: [&str; 3] = ["config", "monitoring::telemetry", "generated"];
+const ALLOWED_EVERYWHERE: [&str; 4] = ["config", "monitoring::telemetry", "primitives", "generated"];
 
 #[test]
 fn every_module_uses_only_what_the_map_allows() {
@@ -32,12 +32,12 @@ fn every_module_uses_only_what_the_map_allows() {
 }
 
 #[test]
-fn every_module_uses_only_modules_above_it_in_the_map() {
+fn every_module_uses_only_modules_below_it_in_the_map() {
     let rows = read_rows();
     for (index, (module, allowed)) in rows.iter().enumerate() {
-        let above = &rows[..index];
-        let later = allowed.iter().find(|used| above.iter().all(|(name, _)| name != *used));
-        assert_eq!(later, None, "{module} may use a module that stands below it");
+        let below = &rows[index + 1..];
+        let earlier = allowed.iter().find(|used| below.iter().all(|(name, _)| name != *used));
+        assert_eq!(earlier, None, "{module} may use a module that stands above it");
     }
 }
 
