@@ -7,11 +7,7 @@ use uuid::Uuid;
 use super::Outbox;
 use crate::{
     email::message::MessageId,
-    store::{
-        StoreError,
-        day::{Day, id_range},
-        error::unreadable,
-    },
+    store::{StoreError, day::id_range, error::unreadable},
 };
 
 impl Outbox {
@@ -89,41 +85,6 @@ impl Outbox {
     /// If `id` is an alias, returns the id of the message that it refers to. Runs one SQL statement.
     pub(crate) async fn resolve_alias(&self, id: MessageId) -> Result<Option<MessageId>, StoreError> {
         Ok(self.originals_of(&[id]).await?.remove(&id))
-    }
-
-    /// Deletes, in batches, the aliases of the removed messages of `day`. `oldest` is the oldest day that has
-    /// partitions. If `day` is `oldest`, the call also covers all earlier days, because an older release may have
-    /// dropped their partitions and left their aliases behind.
-    pub(super) async fn remove_aliases(&self, day: Day, oldest: Option<Day>, batch: u32) -> Result<(), StoreError> {
-        let (from, to) = day.ids();
-        let from = if oldest == Some(day) { Uuid::nil() } else { from };
-        let statement = || {
-            sqlx::query!(
-                r#"
-                delete from message_alias
-                where id = any (array(
-                    select alias.id
-                    from message_alias as alias
-                    where alias.message_id >= $1
-                        and alias.message_id < $2
-                        and not exists (
-                            select
-                            from message
-                            where message.id = alias.message_id
-                                and message.id >= $1
-                                and message.id < $2
-                        )
-                    limit $3
-                ))
-                "#,
-                from,
-                to,
-                i64::from(batch)
-            )
-            .execute(&self.database.slow_query_pool)
-        };
-        while self.database.slow_query_pool.with_retries("remove", statement).await?.rows_affected() > 0 {}
-        Ok(())
     }
 }
 

@@ -1,4 +1,4 @@
-//! Reads, writes and removes the links between a message and its copies, and decides which copies conflict.
+//! Reads and writes the links between a message and its copies, and decides which copies conflict.
 //! `manage/status.sql` reads the links too.
 
 use std::collections::HashMap;
@@ -10,7 +10,7 @@ use super::Outbox;
 use crate::{
     email::message::{MessageId, RecipientIndex},
     monitoring::telemetry::log,
-    store::{NewMessage, StoreError, database::Tx, day::Day},
+    store::{NewMessage, StoreError, database::Tx},
 };
 
 pub(crate) struct NewCopy {
@@ -179,41 +179,6 @@ impl Outbox {
             let count = self.cancel_many(&ids).await?.len();
             log::info!(count, "copies were canceled, because their first emails have arrived");
         }
-        Ok(())
-    }
-
-    /// Deletes, in batches, the links of the removed messages of `day`. `oldest` is the oldest day that has partitions.
-    /// If `day` is `oldest`, the call also covers all earlier days, because an older release may have dropped their
-    /// partitions and left their links behind.
-    pub(super) async fn remove_copy_links(&self, day: Day, oldest: Option<Day>, batch: u32) -> Result<(), StoreError> {
-        let (from, to) = day.ids();
-        let from = if oldest == Some(day) { Uuid::nil() } else { from };
-        let statement = || {
-            sqlx::query!(
-                "
-                delete from copy_link
-                where first_id = any (array(
-                    select link.first_id
-                    from copy_link as link
-                    where link.first_id >= $1
-                        and link.first_id < $2
-                        and not exists (
-                            select
-                            from message
-                            where message.id = link.first_id
-                                and message.id >= $1
-                                and message.id < $2
-                        )
-                    limit $3
-                ))
-                ",
-                from,
-                to,
-                i64::from(batch)
-            )
-            .execute(&self.database.slow_query_pool)
-        };
-        while self.database.slow_query_pool.with_retries("remove", statement).await?.rows_affected() > 0 {}
         Ok(())
     }
 }

@@ -102,15 +102,29 @@ async fn old_finished_messages_are_removed_with_their_history_and_key() {
 }
 
 #[tokio::test]
-async fn the_links_to_copies_are_removed_with_the_first_message() {
+async fn keys_aliases_and_links_to_copies_are_removed_with_their_message() {
     let db = Database::new().await;
     make_day(&db, 8).await;
     let old = aged(&db, &Draft::default(), 8, Some(OutcomeClass::Accepted)).await;
     let kept = aged(&db, &Draft::default(), 8, Some(OutcomeClass::MessageRejected)).await;
-    db.execute(&format!("insert into copy_link values ('a', '1', '{old}'), ('a', '2', '{old}'), ('a', '3', '{kept}')"))
-        .await;
+    let recent = aged(&db, &Draft::default(), 0, None).await;
+    let of_a_dropped_day = "01000000-0000-7000-8000-000000000000";
+    // Each message has more rows than a batch.
+    db.execute(&format!(
+        "create table named as
+            select id, id || '-' || n as key
+            from unnest('{{{old}, {kept}, {recent}, {of_a_dropped_day}}}'::uuid[]) as id, generate_series(1, 4) as n;
+        insert into idempotency select 'a', key, id, '' from named;
+        insert into message_alias select gen_random_uuid(), id from named;
+        insert into copy_link select 'a', key, id from named"
+    ))
+    .await;
+
     assert_eq!(turn(&db.outbox).await, finished(1));
-    assert_eq!(db.scalar::<String>("select string_agg(idempotency_key, ',') from copy_link").await, "3");
+    for (table, column) in [("idempotency", "message_id"), ("message_alias", "message_id"), ("copy_link", "first_id")] {
+        let ids: Vec<uuid::Uuid> = db.scalar(&format!("select array(select {column} from {table} order by 1)")).await;
+        assert_eq!(ids, [[kept.as_uuid(); 4], [recent.as_uuid(); 4]].concat(), "{table}");
+    }
 }
 
 async fn contents(db: &Database, ids: &[MessageId]) -> Vec<(MessageId, Email)> {

@@ -163,10 +163,8 @@ impl RetentionJob {
                 return Ok(0);
             }
         };
-        // This also runs if another process emptied the day, because that process may not have removed the keys.
-        self.outbox.remove_keys(day, self.settings.batch).await?;
-        self.outbox.remove_aliases(day, self.oldest, self.settings.batch).await?;
-        self.outbox.remove_copy_links(day, self.oldest, self.settings.batch).await?;
+        // This also runs if another process emptied the day, because that process may not have removed these rows.
+        self.outbox.remove_orphans(day, self.oldest, self.settings.batch).await?;
         if !self.outbox.drop_if_empty(day, tables).await? {
             self.processed.insert(day, cutoff_day);
         }

@@ -1,4 +1,4 @@
-//! Removes, in batches, failed messages that nobody dealt with, idempotency keys whose messages are gone, and the
+//! Removes, in batches, failed messages that nobody dealt with, rows that refer to removed messages, and the
 //! content of finished messages that is not to be kept.
 
 use std::{collections::BTreeSet, time::Duration};
@@ -58,45 +58,17 @@ impl Outbox {
         }
     }
 
-    /// Removes a day's idempotency keys whose messages no longer exist, in batches. Each key is read once.
-    pub(in crate::store) async fn remove_keys(&self, day: Day, batch: u32) -> Result<(), StoreError> {
-        let (mut from, to) = day.ids();
+    /// Removes, in batches, the idempotency keys, aliases and links to copies of a day's removed messages.
+    ///
+    /// `oldest` is the oldest day that has partitions. If that is `day`, the call also covers all earlier days, because
+    /// an older release may have dropped their partitions and left such rows behind.
+    pub(super) async fn remove_orphans(&self, day: Day, oldest: Option<Day>, batch: u32) -> Result<(), StoreError> {
+        let (first, to) = day.ids();
+        let mut from = if oldest == Some(day) { Uuid::nil() } else { first };
         loop {
             let statement = || {
-                sqlx::query_scalar!(
-                    r#"
-                with next as materialized (
-                    select client, key, message_id
-                    from idempotency
-                    where message_id >= $1
-                        and message_id < $2
-                    order by message_id
-                    limit $3
-                ),
-                gone as (
-                    delete from idempotency
-                    using next
-                    where idempotency.client = next.client
-                        and idempotency.key = next.key
-                        and idempotency.message_id = next.message_id
-                        and not exists (
-                            select
-                            from message
-                            where message.id = next.message_id
-                                and message.id >= $1
-                                and message.id < $2
-                        )
-                )
-                select message_id
-                from next
-                order by message_id desc
-                limit 1
-                "#,
-                    from,
-                    to,
-                    i64::from(batch)
-                )
-                .fetch_optional(&self.database.slow_query_pool)
+                sqlx::query_file_scalar!("src/store/outbox/retention/orphans.sql", from, to, i64::from(batch))
+                    .fetch_optional(&self.database.slow_query_pool)
             };
             let last = self.database.slow_query_pool.with_retries("remove", statement).await?;
             match last {
