@@ -242,19 +242,14 @@ history as (
         select
             -- The highest integer as `nth` sorts this entry after all attempts.
             next_state.id, 2147483647, next_state.ended_by, now(), null, null, null, null, null, null, null, null, null,
-            null, next_state.skipped, final.status,
-            case when final.status is not null then now() end,
-            case when final.status is not null then next_state.rounds end,
-            case when final.status is not null then next_state.attempts end,
-            case when final.status is not null then next_state.last_attempt_at end,
-            case when final.status is not null then next_state.last_class end,
-            case when final.status is not null then next_state.last_provider end,
-            case when final.status is not null then next_state.last_code end,
-            case when final.status is not null then next_state.provider_message_id end
+            null, next_state.skipped,
+            final.status, final.finished_at, final.rounds, final.attempts, final.last_attempt_at, final.last_class,
+            final.last_provider, final.last_code, final.last_provider_message_id
         from next_state
-        cross join lateral (
-            select case when next_state.is_finished then next_state.next_status end as status
-        ) as final
+        left join final_columns(
+            next_state.next_status, next_state.rounds, next_state.attempts::integer, next_state.last_attempt_at,
+            next_state.last_class, next_state.last_provider, next_state.last_code, next_state.provider_message_id
+        ) as final on true
         where next_state.ended_by is not null
     ) as entry
     order by id, nth

@@ -98,19 +98,14 @@ history as (
         last_code, last_provider_message_id
     )
     select
-        decided.id, 'CANCELED', now(), final.status,
-        case when final.status is not null then now() end,
-        case when final.status is not null then decided.rounds end,
-        case when final.status is not null then decided.attempts end,
-        case when final.status is not null then decided.last_attempt_at end,
-        case when final.status is not null then decided.last_class end,
-        case when final.status is not null then decided.last_provider end,
-        case when final.status is not null then decided.last_code end,
-        case when final.status is not null then decided.provider_message_id end
+        decided.id, 'CANCELED', now(),
+        final.status, final.finished_at, final.rounds, final.attempts, final.last_attempt_at, final.last_class,
+        final.last_provider, final.last_code, final.last_provider_message_id
     from decided
-    cross join lateral (
-        select case when decided.new_status in ('CANCELED', 'SUCCESS_SENT') then decided.new_status end as status
-    ) as final
+    left join final_columns(
+        decided.new_status, decided.rounds, decided.attempts, decided.last_attempt_at, decided.last_class,
+        decided.last_provider, decided.last_code, decided.provider_message_id
+    ) as final on true
     where decided.new_status is not null
         and not $5
 ),
