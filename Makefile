@@ -4,7 +4,7 @@
 # make test-peers  the tests that need other programs or much time
 # make check       formatting, lints, documentation, SQL, the contract
 # make dist        an archive and a Debian package of the release build, in target/dist
-# make sqlx        the offline data of the SQL macros, after a statement or a migration changed
+# make sqlx        the offline data of the SQL macros and docs/schema.sql, after a statement or a migration changed
 # make openapi     proto/openapi.json, after a proto file, tests/server/openapi or the version changed
 # make endurance   processes killed, the database crashed, silent and replaced, under load; prints what was counted
 # make fuzz        generated requests, SMTP sessions, bounce emails, events, CSV files and replication messages, for half an hour

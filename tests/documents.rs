@@ -99,7 +99,7 @@ fn every_link_has_a_target() {
 #[test]
 fn the_readme_links_to_every_page() {
     let linked = links(Path::new("README.md"));
-    for page in files(Path::new("docs")) {
+    for page in pages().iter().filter(|page| page.starts_with("docs")) {
         assert!(linked.contains(&page.display().to_string()), "README.md does not name {}", page.display());
     }
 }
@@ -141,6 +141,16 @@ fn every_column_of_the_view_is_described() {
         let (column, _) = line.split_once(' ').expect("a column and its type");
         assert!(page.contains(&format!("`{column}`")), "{column}");
     }
+}
+
+#[test]
+fn the_architecture_names_every_table_and_view() {
+    let (schema, page) = (read("docs/schema.sql"), read("docs/architecture.md"));
+    let definitions = schema.lines().filter(|line| line.starts_with("CREATE TABLE") || line.starts_with("CREATE VIEW"));
+    let names: Vec<&str> = definitions.filter_map(|line| line.split([' ', '.']).nth(3)).collect();
+    assert!(names.contains(&"message") && names.contains(&"outbox"), "{names:?}");
+    let missing: Vec<&str> = names.into_iter().filter(|name| !page.contains(&format!("`{name}`"))).collect();
+    assert!(missing.is_empty(), "docs/architecture.md does not name {missing:?}");
 }
 
 #[test]

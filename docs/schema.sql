@@ -1,0 +1,1205 @@
+-- The tables, views and functions that the migrations create. `make sqlx` generates this file, for reading only.
+-- The comments in migrations/ explain them.
+--
+-- The program creates the rest when it runs:
+--  - a partition of `message` and of `event` for each day (src/store/outbox/partitions.rs)
+--  - the indexes for searches, on each partition (src/store/outbox/indexes.rs)
+--  - `_sqlx_migrations`, the list of applied migrations
+--  - the schema `postrider_intake` with `send_email`, in an application's database (src/server/sql_intake/)
+
+CREATE SCHEMA postrider;
+
+CREATE TYPE postrider.bounce_reason AS ENUM (
+    'NO_SUCH_ADDRESS',
+    'MAILBOX_FULL',
+    'BLOCKED',
+    'CONTENT',
+    'OTHER'
+);
+
+CREATE TYPE postrider.class AS ENUM (
+    'ACCEPTED',
+    'RECIPIENT_REJECTED',
+    'MESSAGE_REJECTED',
+    'UNFIT_HERE',
+    'DEFERRED',
+    'UNAVAILABLE',
+    'THROTTLED',
+    'QUOTA_USED_UP',
+    'MISCONFIGURED',
+    'OUTCOME_UNKNOWN'
+);
+
+CREATE TYPE postrider.delivery_event_kind AS ENUM (
+    'DELIVERED',
+    'DELAYED',
+    'BOUNCED',
+    'COMPLAINED',
+    'UNSUBSCRIBED'
+);
+
+CREATE TYPE postrider.event_kind AS ENUM (
+    'ATTEMPT',
+    'TAKEOVER',
+    'CANCELED',
+    'EXPIRED',
+    'RETRIED',
+    'LATE_OUTCOME',
+    'GAVE_UP',
+    'REPORTED'
+);
+
+CREATE TYPE postrider.priority AS ENUM (
+    'HIGH',
+    'NORMAL',
+    'BULK'
+);
+
+CREATE TYPE postrider.scope AS ENUM (
+    'RECIPIENT',
+    'RECIPIENT_AT_PROVIDER',
+    'MESSAGE',
+    'MESSAGE_AT_PROVIDER',
+    'PROVIDER',
+    'ACCOUNT',
+    'SENDER_DOMAIN',
+    'WIRE'
+);
+
+CREATE TYPE postrider.status AS ENUM (
+    'NOT_YET_SENT',
+    'IN_PROCESS',
+    'REQUIRED_RESEND',
+    'FAILED_NOT_RETRYABLE',
+    'FAILED_RETRIES_EXHAUSTED',
+    'FAILED_OUTCOME_UNKNOWN',
+    'EXPIRED',
+    'CANCELED',
+    'SUCCESS_SENT'
+);
+
+CREATE TYPE postrider.suppression_reason AS ENUM (
+    'BOUNCE',
+    'COMPLAINT',
+    'UNSUBSCRIBE',
+    'MANUAL'
+);
+
+CREATE TYPE postrider.unknown_outcome AS ENUM (
+    'RESEND',
+    'HOLD'
+);
+
+CREATE FUNCTION postrider.advance_event_sequences() RETURNS boolean
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'postrider'
+    AS $$
+declare
+    counter regclass;
+begin
+    -- Of two concurrent calls, one could set a sequence back.
+    if not pg_try_advisory_xact_lock('event_ordinal'::regclass::oid::bigint) then
+        return false;
+    end if;
+    foreach counter in array array['event_ordinal', 'delivery_event_position_seq']::regclass[] loop
+        -- The margin is for the numbers that others take meanwhile.
+        if coalesce(pg_sequence_last_value(counter), 0) < extract(epoch from now()) * 1000000 - 100000 then
+            perform setval(counter, (extract(epoch from clock_timestamp()) * 1000000)::bigint);
+        end if;
+    end loop;
+    return true;
+end
+$$;
+
+CREATE FUNCTION postrider.attempts(ids uuid[], tokens bigint[], nths integer[], rounds integer[], providers text[], starts timestamp with time zone[], durations_us bigint[], classes text[], scopes text[], codes text[], details text[], provider_message_ids text[], offers text[], verdicts_of text[], skips text[]) RETURNS TABLE(id uuid, token bigint, nth integer, round integer, provider text, started_at timestamp with time zone, duration_us bigint, class postrider.class, scope postrider.scope, code text, detail text, provider_message_id text, offered smallint[], verdicts jsonb, skipped jsonb)
+    LANGUAGE sql STABLE PARALLEL SAFE
+    BEGIN ATOMIC
+ SELECT one.id,
+     one.token,
+     one.nth,
+     one.round,
+     one.provider,
+     one.started_at,
+     one.duration_us,
+     (one.class)::postrider.class AS class,
+     (one.scope)::postrider.scope AS scope,
+     one.code,
+     one.detail,
+     one.provider_message_id,
+     (string_to_array(one.offered, ','::text))::smallint[] AS string_to_array,
+     (one.verdicts)::jsonb AS verdicts,
+     (one.skipped)::jsonb AS skipped
+    FROM UNNEST(attempts.ids, attempts.tokens, attempts.nths, attempts.rounds, attempts.providers, attempts.starts, attempts.durations_us, attempts.classes, attempts.scopes, attempts.codes, attempts.details, attempts.provider_message_ids, attempts.offers, attempts.verdicts_of, attempts.skips) one(id, token, nth, round, provider, started_at, duration_us, class, scope, code, detail, provider_message_id, offered, verdicts, skipped);
+END;
+
+CREATE FUNCTION postrider.day_of(id uuid) RETURNS date
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    AS $$
+    select date '1970-01-01' + (
+        ('x' || left(replace(id::text, '-', ''), 12))::bit(48)::bigint / 86400000
+    )::integer
+$$;
+
+CREATE FUNCTION postrider.erase_metadata() RETURNS trigger
+    LANGUAGE plpgsql
+    AS $$
+begin
+    new.metadata := '';
+    return new;
+end
+$$;
+
+CREATE FUNCTION postrider.final_columns(status postrider.status, rounds integer, attempts integer, last_attempt_at timestamp with time zone, last_class postrider.class, last_provider text, last_code text, last_provider_message_id text) RETURNS TABLE(status postrider.status, finished_at timestamp with time zone, rounds integer, attempts integer, last_attempt_at timestamp with time zone, last_class postrider.class, last_provider text, last_code text, last_provider_message_id text)
+    LANGUAGE sql STABLE PARALLEL SAFE
+    AS $$
+    select
+        status, now(), rounds, attempts, last_attempt_at, last_class, last_provider, last_code, last_provider_message_id
+    where status in ('EXPIRED', 'CANCELED', 'SUCCESS_SENT')
+$$;
+
+CREATE TABLE postrider.provider_state (
+    provider text NOT NULL,
+    kind text NOT NULL,
+    mode text DEFAULT 'on'::text NOT NULL,
+    open_until timestamp with time zone,
+    reopened integer DEFAULT 0 NOT NULL,
+    resting_until timestamp with time zone,
+    resting_reason text,
+    misconfigured_until timestamp with time zone,
+    domains jsonb DEFAULT '{}'::jsonb NOT NULL,
+    version bigint DEFAULT 1 NOT NULL,
+    changed_at timestamp with time zone DEFAULT now() NOT NULL,
+    causes jsonb DEFAULT '{}'::jsonb NOT NULL,
+    causes_version bigint DEFAULT 0 NOT NULL,
+    put_back_at_version bigint DEFAULT 0 NOT NULL,
+    mode_since timestamp with time zone DEFAULT now(),
+    unavailable_since timestamp with time zone,
+    demotions jsonb DEFAULT '[]'::jsonb NOT NULL,
+    put_back_at timestamp with time zone,
+    CONSTRAINT provider_state_check CHECK (((resting_until IS NULL) = (resting_reason IS NULL))),
+    CONSTRAINT provider_state_mode_check CHECK ((mode = ANY (ARRAY['on'::text, 'off'::text, 'drain'::text]))),
+    CONSTRAINT provider_state_resting_reason_check CHECK ((resting_reason = ANY (ARRAY['THROTTLED'::text, 'QUOTA_USED_UP'::text, 'ASKED_TO_WAIT'::text])))
+)
+WITH (vacuum_truncate='false');
+
+CREATE FUNCTION postrider.is_unavailable(state postrider.provider_state) RETURNS boolean
+    LANGUAGE sql STABLE
+    AS $$
+    select state.open_until is not null
+        or state.misconfigured_until is not null
+        or coalesce(state.resting_until > now(), false)
+$$;
+
+CREATE FUNCTION postrider.quota_part(quota bigint, taken bigint) RETURNS bigint
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    AS $$
+    select greatest(0, least(quota - taken, greatest(1, least(500, (quota - taken) / 64))))
+$$;
+
+CREATE FUNCTION postrider.read_cost(content_bytes bigint, metadata_bytes bigint) RETURNS bigint
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    AS $$
+    select content_bytes + 16 * coalesce(metadata_bytes, 0)
+$$;
+
+CREATE FUNCTION postrider.recipient_hashes(recipients text[]) RETURNS integer[]
+    LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
+    AS $$
+declare
+    hashes integer[] := '{}';
+    recipient text;
+begin
+    foreach recipient in array recipients loop
+        hashes := hashes || hashtext(lower(recipient));
+    end loop;
+    return hashes;
+end
+$$;
+
+CREATE FUNCTION postrider.record_ended_demotions() RETURNS trigger
+    LANGUAGE plpgsql
+    SET search_path TO 'postrider'
+    AS $$
+begin
+    insert into ended_demotion (provider, demotion)
+    select new.provider, earlier
+    from jsonb_array_elements(old.demotions) as earlier
+    -- A demotion goes on as long as one has its scope and its start.
+    where not new.demotions @> jsonb_build_array(jsonb_build_object(
+        'recipient_domain', earlier -> 'recipient_domain',
+        'sender_domain', earlier -> 'sender_domain',
+        'demoted_at', earlier -> 'demoted_at'
+    ))
+    on conflict do nothing;
+    return null;
+end
+$$;
+
+CREATE FUNCTION postrider.set_paused_since() RETURNS trigger
+    LANGUAGE plpgsql
+    AS $$
+begin
+    if tg_op = 'INSERT' or new.paused <> old.paused then
+        new.paused_since := case when new.paused then now() end;
+    end if;
+    return new;
+end
+$$;
+
+CREATE FUNCTION postrider.set_provider_times() RETURNS trigger
+    LANGUAGE plpgsql
+    SET search_path TO 'postrider'
+    AS $$
+begin
+    if new.mode <> old.mode then
+        new.mode_since := now();
+    end if;
+    if is_unavailable(new) and not is_unavailable(old) then
+        new.unavailable_since := now();
+    end if;
+    return new;
+end
+$$;
+
+CREATE FUNCTION postrider.set_put_back_at() RETURNS trigger
+    LANGUAGE plpgsql
+    AS $$
+begin
+    new.put_back_at := clock_timestamp();
+    return new;
+end
+$$;
+
+CREATE FUNCTION postrider.stage_failed() RETURNS trigger
+    LANGUAGE plpgsql
+    SET search_path TO 'postrider'
+    SET plan_cache_mode TO 'force_generic_plan'
+    AS $$
+begin
+    insert into status_event_staged (message_id, client, status)
+    select new.id, subscription.client, new.status
+    from status_subscription as subscription
+    where subscription.client = (select lane.client from lane where lane.id = new.lane)
+        and subscription.kind = 'FAILED'
+        and subscription.expires_at > now();
+    return null;
+end
+$$;
+
+CREATE FUNCTION postrider.stage_finished() RETURNS trigger
+    LANGUAGE plpgsql
+    SET search_path TO 'postrider'
+    SET plan_cache_mode TO 'force_custom_plan'
+    AS $$
+declare
+    ids uuid[];
+    clients text[];
+begin
+    if not exists (select from status_subscription where kind <> 'FAILED' and expires_at > now()) then
+        return null;
+    end if;
+    select array_agg(finished.id order by finished.id), array_agg(asked.client order by finished.id)
+    into ids, clients
+    from finished
+    -- Finds each row by an index, whatever the planner expects of the sizes of the tables.
+    cross join lateral (
+        select lane.client
+        from lane
+        join status_subscription as subscription on subscription.client = lane.client
+        where lane.id = finished.lane
+            and subscription.kind <> 'FAILED'
+            and subscription.expires_at > now()
+        limit 1
+    ) as asked;
+    if ids is null then
+        return null;
+    end if;
+    insert into status_event_staged (message_id, client, status)
+    select ended.id, ended.client, final.status
+    from unnest(ids, clients) as ended (id, client)
+    cross join lateral (
+        select event.status
+        from event
+        where event.message_id = ended.id
+            -- Only the partitions between the lowest and the highest id are opened.
+            and event.message_id >= ids[1]
+            and event.message_id <= ids[cardinality(ids)]
+            and event.status is not null
+        limit 1
+    ) as final
+    join status_subscription as subscription
+        on subscription.client = ended.client
+        and subscription.kind = status_event_kind(final.status)
+    where subscription.expires_at > now();
+    return null;
+end
+$$;
+
+CREATE FUNCTION postrider.status_event_kind(ended postrider.status) RETURNS text
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    RETURN CASE ended WHEN 'SUCCESS_SENT'::postrider.status THEN 'SENT'::text WHEN 'EXPIRED'::postrider.status THEN 'EXPIRED'::text WHEN 'CANCELED'::postrider.status THEN 'CANCELED'::text ELSE 'FAILED'::text END;
+
+CREATE FUNCTION postrider.status_log(client text) RETURNS text
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    RETURN (client || ' status'::text);
+
+CREATE FUNCTION postrider.stored_metadata(metadata bytea, size_bytes bigint, content bytea) RETURNS bytea
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    AS $$
+    select case
+        when metadata is not null then metadata
+        when octet_length(content) <= 32 * 1024 and size_bytes <= 256 * 1024 then content
+        else ''
+    end
+$$;
+
+CREATE FUNCTION postrider.suppression_reasons(sending_client text, recipients text[]) RETURNS TABLE(reason text)
+    LANGUAGE sql STABLE PARALLEL SAFE
+    AS $$
+    select coalesce(entry.reason::text, '')
+    from unnest(recipients) with ordinality as recipient (address, nth)
+    left join lateral (
+        select suppression.reason
+        from suppression
+        where suppression.address = lower(recipient.address collate "C")
+            and (suppression.client = '' or suppression.client = sending_client collate "C")
+        order by suppression.client
+        limit 1
+    ) as entry on true
+    order by recipient.nth
+$$;
+
+CREATE FUNCTION postrider.tally_from() RETURNS xid8
+    LANGUAGE sql STABLE
+    SET search_path TO 'postrider'
+    SET enable_seqscan TO 'off'
+    AS $$
+    select coalesce(
+        (
+            select xact
+            from tally
+            where is_opening
+                and xact < pg_snapshot_xmax(pg_current_snapshot())
+            order by xact desc
+            limit 1
+        ),
+        '0'
+    )
+$$;
+
+CREATE FUNCTION postrider.tally_sum() RETURNS TABLE(day date, status postrider.status, n bigint)
+    LANGUAGE sql STABLE
+    SET search_path TO 'postrider'
+    SET enable_seqscan TO 'off'
+    AS $$
+    select day, status, sum(n)::bigint
+    from tally
+    where xact >= (select tally_from())
+    group by day, status
+    having sum(n) <> 0
+$$;
+
+CREATE FUNCTION postrider.unfinished_counts() RETURNS TABLE(waiting bigint, retrying bigint, failed bigint)
+    LANGUAGE sql STABLE ROWS 1
+    SET search_path TO 'postrider'
+    AS $$
+    select
+        coalesce(sum(n) filter (where status in ('NOT_YET_SENT', 'IN_PROCESS')), 0)::bigint,
+        coalesce(sum(n) filter (where status = 'REQUIRED_RESEND'), 0)::bigint,
+        coalesce(sum(n) filter (
+            where status in ('FAILED_NOT_RETRYABLE', 'FAILED_RETRIES_EXHAUSTED', 'FAILED_OUTCOME_UNKNOWN')
+        ), 0)::bigint
+    from tally_sum()
+$$;
+
+CREATE TABLE postrider.alert_state (
+    singleton boolean DEFAULT true NOT NULL,
+    holder uuid NOT NULL,
+    lease_until timestamp with time zone NOT NULL,
+    ledger text DEFAULT '{}'::text NOT NULL,
+    CONSTRAINT alert_state_singleton_check CHECK (singleton)
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.audit_log (
+    key uuid NOT NULL,
+    id bigint NOT NULL,
+    at timestamp with time zone DEFAULT now() NOT NULL,
+    client text NOT NULL,
+    source text NOT NULL,
+    action text NOT NULL,
+    target text NOT NULL,
+    address text,
+    terms text,
+    messages uuid[] NOT NULL,
+    result text
+);
+
+ALTER TABLE postrider.audit_log ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY (
+    SEQUENCE NAME postrider.audit_log_id_seq
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1
+);
+
+CREATE TABLE postrider.blocked_recipient (
+    message_id uuid NOT NULL,
+    recipient_index smallint NOT NULL,
+    domain text NOT NULL,
+    bounced_at timestamp with time zone NOT NULL,
+    copy_id uuid,
+    copied_at timestamp with time zone
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.client_quota (
+    client text NOT NULL,
+    day date NOT NULL,
+    taken bigint NOT NULL,
+    last_taken bigint NOT NULL
+)
+WITH (fillfactor='50', vacuum_truncate='false');
+
+CREATE TABLE postrider.console_session (
+    cookie_hash bytea NOT NULL,
+    used_at timestamp with time zone DEFAULT now() NOT NULL,
+    expires_at timestamp with time zone NOT NULL,
+    submitted_forms bytea[] DEFAULT '{}'::bytea[] NOT NULL,
+    key_id bytea
+);
+
+CREATE TABLE postrider.content_mark (
+    id uuid NOT NULL,
+    created_at timestamp with time zone DEFAULT now() NOT NULL
+);
+
+CREATE TABLE postrider.copy_link (
+    client text NOT NULL,
+    idempotency_key text NOT NULL,
+    first_id uuid NOT NULL,
+    recipients smallint[],
+    is_exclusive boolean DEFAULT false NOT NULL
+);
+
+CREATE TABLE postrider.delivery_event (
+    message_id uuid NOT NULL,
+    fingerprint bigint NOT NULL,
+    "position" bigint NOT NULL,
+    occurred_at timestamp with time zone NOT NULL,
+    received_at timestamp with time zone DEFAULT now() NOT NULL,
+    kind postrider.delivery_event_kind NOT NULL,
+    bounce_reason postrider.bounce_reason,
+    permanent boolean,
+    recipient_index smallint,
+    client text COLLATE pg_catalog."C",
+    recipient text,
+    provider text NOT NULL,
+    code text NOT NULL,
+    detail text NOT NULL,
+    cause text
+);
+
+ALTER TABLE postrider.delivery_event ALTER COLUMN "position" ADD GENERATED ALWAYS AS IDENTITY (
+    SEQUENCE NAME postrider.delivery_event_position_seq
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1
+);
+
+CREATE TABLE postrider.delivery_event_removed (
+    client text NOT NULL,
+    "position" bigint NOT NULL
+);
+
+CREATE TABLE postrider.demotion_check (
+    provider text NOT NULL,
+    event_position bigint DEFAULT 0 NOT NULL,
+    memory jsonb DEFAULT '{}'::jsonb NOT NULL,
+    checked_at timestamp with time zone DEFAULT now() NOT NULL
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.dispatcher (
+    id uuid NOT NULL,
+    started_at timestamp with time zone NOT NULL,
+    seen_at timestamp with time zone NOT NULL,
+    version text NOT NULL,
+    roles text[] NOT NULL,
+    chains text[] NOT NULL,
+    providers text[],
+    reload_error text,
+    reload_failed_at timestamp with time zone,
+    content_version smallint,
+    problems jsonb,
+    daily_limits jsonb
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.ended_demotion (
+    provider text NOT NULL,
+    demotion jsonb NOT NULL,
+    ended_at timestamp with time zone DEFAULT now() NOT NULL
+)
+WITH (vacuum_truncate='false');
+
+CREATE SEQUENCE postrider.event_ordinal
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1;
+
+CREATE TABLE postrider.event (
+    message_id uuid NOT NULL,
+    ordinal bigint DEFAULT nextval('postrider.event_ordinal'::regclass) NOT NULL,
+    at timestamp with time zone NOT NULL,
+    kind postrider.event_kind NOT NULL,
+    round integer,
+    class postrider.class,
+    scope postrider.scope,
+    duration_us bigint,
+    provider text,
+    code text,
+    detail text,
+    provider_message_id text,
+    offered smallint[],
+    verdicts jsonb,
+    status postrider.status,
+    finished_at timestamp with time zone,
+    rounds integer,
+    attempts integer,
+    last_attempt_at timestamp with time zone,
+    last_class postrider.class,
+    last_provider text,
+    last_code text,
+    last_provider_message_id text,
+    skipped jsonb,
+    CONSTRAINT event_finishes_or_not CHECK ((((status IS NULL) = (finished_at IS NULL)) AND ((status IS NULL) = (rounds IS NULL)) AND ((status IS NULL) = (attempts IS NULL)))),
+    CONSTRAINT event_finishes_with_a_final_status CHECK ((status = ANY (ARRAY['EXPIRED'::postrider.status, 'CANCELED'::postrider.status, 'SUCCESS_SENT'::postrider.status]))),
+    CONSTRAINT event_of_an_attempt_tells_its_outcome CHECK (((kind <> ALL (ARRAY['ATTEMPT'::postrider.event_kind, 'LATE_OUTCOME'::postrider.event_kind])) OR ((provider IS NOT NULL) AND (class IS NOT NULL)))),
+    CONSTRAINT event_with_verdicts_one_way CHECK (((offered IS NULL) OR (verdicts IS NULL)))
+)
+PARTITION BY RANGE (message_id);
+
+CREATE TABLE postrider.failing_alert_channel (
+    channel text NOT NULL,
+    since timestamp with time zone DEFAULT now() NOT NULL,
+    error text NOT NULL
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.idempotency (
+    client text NOT NULL,
+    key text NOT NULL,
+    message_id uuid NOT NULL,
+    fingerprint bytea NOT NULL,
+    expires_at timestamp with time zone,
+    redacted_fingerprint bytea
+);
+
+CREATE TABLE postrider.intake_position (
+    source text NOT NULL COLLATE pg_catalog."C",
+    slot text NOT NULL,
+    lsn bigint NOT NULL,
+    committed_at timestamp with time zone,
+    failure text
+);
+
+CREATE TABLE postrider.lane (
+    id integer NOT NULL,
+    chain text NOT NULL,
+    priority postrider.priority NOT NULL,
+    client text NOT NULL,
+    paused boolean DEFAULT false NOT NULL,
+    paused_since timestamp with time zone
+);
+
+ALTER TABLE postrider.lane ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY (
+    SEQUENCE NAME postrider.lane_id_seq
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1
+);
+
+CREATE TABLE postrider.message (
+    id uuid NOT NULL,
+    client text NOT NULL,
+    accepted_at timestamp with time zone NOT NULL,
+    chain text NOT NULL,
+    priority postrider.priority NOT NULL,
+    unknown_outcome postrider.unknown_outcome NOT NULL,
+    sender text NOT NULL,
+    recipients text[] NOT NULL,
+    tags text[] NOT NULL,
+    document_type text,
+    correlation_id text NOT NULL,
+    traceparent text NOT NULL,
+    tracestate text NOT NULL,
+    idempotency_key text,
+    size_bytes bigint NOT NULL,
+    content_version smallint NOT NULL,
+    content bytea NOT NULL,
+    metadata bytea
+)
+PARTITION BY RANGE (id);
+ALTER TABLE ONLY postrider.message ALTER COLUMN content SET COMPRESSION lz4;
+ALTER TABLE ONLY postrider.message ALTER COLUMN metadata SET STORAGE MAIN;
+
+CREATE TABLE postrider.message_alias (
+    id uuid NOT NULL,
+    message_id uuid NOT NULL
+);
+
+CREATE TABLE postrider.pending (
+    id uuid NOT NULL,
+    due_at timestamp with time zone,
+    failed_at timestamp with time zone,
+    expire_at timestamp with time zone,
+    give_up_at timestamp with time zone NOT NULL,
+    unknown_since timestamp with time zone,
+    begun_at timestamp with time zone,
+    last_attempt_at timestamp with time zone,
+    token bigint,
+    lane integer NOT NULL,
+    status postrider.status NOT NULL,
+    rounds integer DEFAULT 0 NOT NULL,
+    attempts integer DEFAULT 0 NOT NULL,
+    last_class postrider.class,
+    hold boolean NOT NULL,
+    ask_first boolean DEFAULT false NOT NULL,
+    accepted_before boolean DEFAULT false NOT NULL,
+    cancel_requested boolean DEFAULT false NOT NULL,
+    open_recipients smallint[],
+    provider text,
+    last_provider text,
+    last_code text,
+    provider_message_id text,
+    size_bytes bigint DEFAULT 0 NOT NULL,
+    skipped jsonb,
+    deferred_by text,
+    deferrals integer,
+    obstacle text,
+    waits_again boolean DEFAULT false NOT NULL,
+    not_before timestamp with time zone,
+    postponed_until timestamp with time zone,
+    account bytea,
+    CONSTRAINT pending_asks_somebody_first CHECK (((NOT ask_first) OR (provider IS NOT NULL))),
+    CONSTRAINT pending_begun_in_process CHECK (((begun_at IS NULL) OR (status = 'IN_PROCESS'::postrider.status))),
+    CONSTRAINT pending_counts_from_zero CHECK (((rounds >= 0) AND (attempts >= 0))),
+    CONSTRAINT pending_fails_to_a_person CHECK (((failed_at IS NOT NULL) = (status = ANY (ARRAY['FAILED_NOT_RETRYABLE'::postrider.status, 'FAILED_RETRIES_EXHAUSTED'::postrider.status, 'FAILED_OUTCOME_UNKNOWN'::postrider.status])))),
+    CONSTRAINT pending_has_open_recipients CHECK (((due_at IS NULL) OR (open_recipients IS NULL) OR (cardinality(open_recipients) > 0))),
+    CONSTRAINT pending_in_process_names_a_provider CHECK (((status <> 'IN_PROCESS'::postrider.status) OR (provider IS NOT NULL))),
+    CONSTRAINT pending_in_process_under_a_lease CHECK (((status = 'IN_PROCESS'::postrider.status) = (token IS NOT NULL))),
+    CONSTRAINT pending_is_not_finished CHECK ((status <> ALL (ARRAY['EXPIRED'::postrider.status, 'CANCELED'::postrider.status, 'SUCCESS_SENT'::postrider.status]))),
+    CONSTRAINT pending_not_yet_sent_is_untried CHECK (((status <> 'NOT_YET_SENT'::postrider.status) OR ((attempts = 0) AND (rounds = 0) AND (unknown_since IS NULL)))),
+    CONSTRAINT pending_remembers_its_last_attempt CHECK ((((attempts > 0) = (last_attempt_at IS NOT NULL)) AND ((attempts > 0) = (last_provider IS NOT NULL)) AND ((attempts > 0) = (last_class IS NOT NULL)))),
+    CONSTRAINT pending_tried_is_not_untried CHECK (((status <> 'REQUIRED_RESEND'::postrider.status) OR (attempts > 0))),
+    CONSTRAINT pending_waits_for_a_machine_or_a_person CHECK (((due_at IS NULL) = (failed_at IS NOT NULL)))
+)
+WITH (autovacuum_vacuum_scale_factor='0', autovacuum_vacuum_threshold='2000', autovacuum_vacuum_insert_scale_factor='0', autovacuum_vacuum_insert_threshold='20000', autovacuum_vacuum_cost_delay='0', autovacuum_analyze_scale_factor='0', autovacuum_analyze_threshold='20000', vacuum_truncate='false');
+
+CREATE VIEW postrider.outbox AS
+ SELECT message.id,
+    message.client,
+    COALESCE(pending.status, final.status) AS status,
+    message.accepted_at,
+    pending.due_at,
+    COALESCE(pending.attempts, final.attempts) AS attempts,
+    COALESCE(pending.rounds, final.rounds) AS rounds,
+    COALESCE(pending.last_provider, final.last_provider, final.provider) AS last_provider,
+    COALESCE(pending.last_class, final.last_class, final.class) AS last_outcome,
+    COALESCE(pending.last_code, final.last_code, final.code) AS last_code,
+    COALESCE(pending.provider_message_id, final.last_provider_message_id, final.provider_message_id) AS provider_message_id,
+    COALESCE(pending.last_attempt_at, final.last_attempt_at,
+        CASE
+            WHEN (final.provider IS NOT NULL) THEN final.at
+            ELSE NULL::timestamp with time zone
+        END) AS last_attempt_at,
+    final.finished_at,
+    message.correlation_id,
+    message.document_type,
+    ARRAY( SELECT ( SELECT (reported.kind)::text AS kind
+                   FROM postrider.delivery_event reported
+                  WHERE ((reported.message_id = message.id) AND (reported.recipient_index = nth.nth))
+                  ORDER BY (reported.kind = ANY (ARRAY['COMPLAINED'::postrider.delivery_event_kind, 'UNSUBSCRIBED'::postrider.delivery_event_kind])) DESC, (reported.kind <> 'DELAYED'::postrider.delivery_event_kind) DESC, reported.occurred_at DESC, (reported.kind = ANY (ARRAY['BOUNCED'::postrider.delivery_event_kind, 'COMPLAINED'::postrider.delivery_event_kind])) DESC
+                 LIMIT 1) AS kind
+           FROM generate_series(0, (cardinality(message.recipients) - 1)) nth(nth)
+          ORDER BY nth.nth) AS delivery
+   FROM ((postrider.message
+     LEFT JOIN postrider.pending ON ((pending.id = message.id)))
+     LEFT JOIN postrider.event final ON (((final.message_id = message.id) AND (final.status IS NOT NULL))));
+
+CREATE TABLE postrider.outbox_identity (
+    id uuid NOT NULL,
+    owner text,
+    server_started_at timestamp with time zone,
+    sweeps_from timestamp with time zone
+);
+
+CREATE TABLE postrider.provider_check (
+    provider text NOT NULL,
+    chains text[] DEFAULT '{}'::text[] NOT NULL,
+    account bytea,
+    account_changed_at timestamp with time zone,
+    check_claimed_at timestamp with time zone,
+    email_claimed_at timestamp with time zone,
+    checked_at timestamp with time zone,
+    result text,
+    failed_step text DEFAULT ''::text NOT NULL,
+    cause text DEFAULT ''::text NOT NULL,
+    reply text DEFAULT ''::text NOT NULL,
+    passed_at timestamp with time zone,
+    failed_at timestamp with time zone,
+    first_passed_at timestamp with time zone,
+    cleared_at timestamp with time zone,
+    sandbox_at timestamp with time zone,
+    next_check_at timestamp with time zone,
+    refused_logins integer DEFAULT 0 NOT NULL,
+    first_login_refused_at timestamp with time zone,
+    last_login_refused_at timestamp with time zone
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.provider_daily_count (
+    provider text NOT NULL,
+    day date NOT NULL,
+    recipients bigint NOT NULL
+)
+WITH (fillfactor='50', vacuum_truncate='false');
+
+CREATE VIEW postrider.provider_daily_usage AS
+ SELECT limits.provider,
+    limits.day,
+    limits.messages_per_day,
+    COALESCE(counted.recipients, (0)::bigint) AS recipients
+   FROM (( SELECT setting.key AS provider,
+            ((now() AT TIME ZONE 'utc'::text))::date AS day,
+            min((setting.value)::bigint) AS messages_per_day
+           FROM (postrider.dispatcher
+             CROSS JOIN LATERAL jsonb_each_text(dispatcher.daily_limits) setting(key, value))
+          WHERE (dispatcher.seen_at > (now() - '00:01:00'::interval))
+          GROUP BY setting.key) limits
+     LEFT JOIN postrider.provider_daily_count counted ON (((counted.provider = limits.provider) AND (counted.day = limits.day))));
+
+CREATE TABLE postrider.provider_test_request (
+    id uuid NOT NULL,
+    provider text NOT NULL,
+    requested_at timestamp with time zone DEFAULT now() NOT NULL,
+    sender text,
+    recipient text,
+    is_claimed boolean DEFAULT false NOT NULL,
+    steps jsonb,
+    notice jsonb,
+    full_email_id uuid
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.provider_traffic (
+    provider text NOT NULL,
+    accepted_at timestamp with time zone,
+    failed_at timestamp with time zone,
+    failure_kind text,
+    failure_cause text,
+    failed_messages uuid[] DEFAULT '{}'::uuid[] NOT NULL,
+    last_event_at timestamp with time zone,
+    suspended_at timestamp with time zone,
+    post_refused_at timestamp with time zone
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.refused_email (
+    id uuid NOT NULL,
+    refused_at timestamp with time zone NOT NULL,
+    client text NOT NULL,
+    protocol text NOT NULL,
+    reason text NOT NULL,
+    detail text NOT NULL,
+    is_temporary boolean NOT NULL,
+    sender text NOT NULL,
+    recipients text[] NOT NULL,
+    other_addresses text[] NOT NULL,
+    subject text NOT NULL,
+    message_id_header text NOT NULL,
+    idempotency_key text NOT NULL,
+    correlation_id text NOT NULL,
+    search_text text NOT NULL
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.report_check (
+    provider text NOT NULL,
+    sent_until timestamp with time zone DEFAULT now() NOT NULL,
+    event_position bigint DEFAULT 0 NOT NULL,
+    messages bigint DEFAULT 0 NOT NULL,
+    checked_at timestamp with time zone DEFAULT now() NOT NULL
+);
+
+CREATE TABLE postrider.resend_cursor (
+    is_only boolean DEFAULT true NOT NULL,
+    "position" bigint NOT NULL,
+    due_at timestamp with time zone NOT NULL,
+    CONSTRAINT resend_cursor_is_only_check CHECK (is_only)
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.sensitive_message (
+    id uuid NOT NULL,
+    size_bytes bigint NOT NULL
+)
+WITH (autovacuum_vacuum_scale_factor='0', autovacuum_vacuum_threshold='2000', vacuum_truncate='false');
+
+CREATE TABLE postrider.statistics_accepted (
+    minute bigint NOT NULL,
+    messages bigint NOT NULL
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.statistics_client (
+    step bigint NOT NULL,
+    minute bigint NOT NULL,
+    client text NOT NULL,
+    reason text NOT NULL,
+    accepted bigint NOT NULL,
+    bounced bigint NOT NULL,
+    refused bigint NOT NULL
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.statistics_delivery (
+    minute bigint NOT NULL,
+    provider text NOT NULL,
+    sent bigint NOT NULL,
+    delivered bigint NOT NULL,
+    bounced bigint NOT NULL,
+    complained bigint NOT NULL
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.statistics_provider (
+    step bigint NOT NULL,
+    minute bigint NOT NULL,
+    provider text NOT NULL,
+    sent bigint NOT NULL,
+    failures bigint NOT NULL,
+    latency bigint[] NOT NULL
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.statistics_status (
+    minute bigint NOT NULL,
+    counted_at timestamp with time zone NOT NULL,
+    waiting bigint NOT NULL,
+    retrying bigint NOT NULL,
+    failed bigint NOT NULL
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.statistics_writer (
+    id uuid NOT NULL,
+    batch bigint NOT NULL,
+    minute bigint NOT NULL
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.status_event (
+    "position" bigint NOT NULL,
+    ordinal bigint NOT NULL,
+    message_id uuid NOT NULL,
+    ended_at timestamp with time zone NOT NULL,
+    received_at timestamp with time zone DEFAULT now() NOT NULL,
+    status postrider.status NOT NULL,
+    client text NOT NULL COLLATE pg_catalog."C"
+);
+
+CREATE TABLE postrider.status_event_staged (
+    ordinal bigint DEFAULT nextval('postrider.event_ordinal'::regclass) NOT NULL,
+    message_id uuid NOT NULL,
+    ended_at timestamp with time zone DEFAULT now() NOT NULL,
+    status postrider.status NOT NULL,
+    client text NOT NULL COLLATE pg_catalog."C"
+)
+WITH (autovacuum_vacuum_scale_factor='0', autovacuum_vacuum_threshold='2000', autovacuum_vacuum_cost_delay='0', vacuum_truncate='false');
+
+CREATE TABLE postrider.status_subscription (
+    client text NOT NULL COLLATE pg_catalog."C",
+    kind text NOT NULL,
+    since timestamp with time zone DEFAULT now() NOT NULL,
+    expires_at timestamp with time zone NOT NULL
+);
+
+CREATE TABLE postrider.suppression (
+    address text NOT NULL COLLATE pg_catalog."C",
+    client text NOT NULL COLLATE pg_catalog."C",
+    reason postrider.suppression_reason NOT NULL,
+    created_at timestamp with time zone DEFAULT now() NOT NULL,
+    provider text,
+    message_id uuid,
+    code text DEFAULT ''::text NOT NULL,
+    detail text DEFAULT ''::text NOT NULL,
+    added_at timestamp with time zone DEFAULT now(),
+    import_id text COLLATE pg_catalog."C",
+    second_reason postrider.suppression_reason,
+    second_added_at timestamp with time zone,
+    second_import_id text COLLATE pg_catalog."C"
+);
+
+CREATE TABLE postrider.tally (
+    day date NOT NULL,
+    status postrider.status NOT NULL,
+    n bigint NOT NULL,
+    xact xid8 DEFAULT pg_current_xact_id() NOT NULL,
+    is_opening boolean DEFAULT false NOT NULL
+)
+WITH (autovacuum_vacuum_scale_factor='0', autovacuum_vacuum_threshold='1000', autovacuum_vacuum_insert_scale_factor='0', autovacuum_vacuum_insert_threshold='10000', autovacuum_vacuum_cost_delay='0', vacuum_truncate='false');
+
+ALTER TABLE ONLY postrider.tally REPLICA IDENTITY FULL;
+
+CREATE TABLE postrider.test_email (
+    id uuid NOT NULL,
+    provider text NOT NULL,
+    sender text NOT NULL,
+    recipient text NOT NULL,
+    sent_at timestamp with time zone NOT NULL,
+    accepted boolean,
+    provider_message_id text,
+    failure_kind text,
+    cause text DEFAULT ''::text NOT NULL,
+    reply text DEFAULT ''::text NOT NULL,
+    awaited_until timestamp with time zone,
+    delivered boolean,
+    bounce_reply text DEFAULT ''::text NOT NULL
+)
+WITH (vacuum_truncate='false');
+
+CREATE TABLE postrider.unreported (
+    message_id uuid NOT NULL,
+    sent_at timestamp with time zone NOT NULL,
+    provider text NOT NULL
+);
+
+CREATE TABLE postrider.webhook_cursor (
+    client text NOT NULL COLLATE pg_catalog."C",
+    "position" bigint NOT NULL
+);
+
+CREATE TABLE postrider.webhook_queue (
+    "position" bigint NOT NULL,
+    queued_at timestamp with time zone DEFAULT now() NOT NULL,
+    due_at timestamp with time zone DEFAULT '1970-01-01 00:00:00+00'::timestamp with time zone,
+    last_attempt_at timestamp with time zone,
+    lease uuid,
+    attempts integer DEFAULT 0 NOT NULL,
+    client text NOT NULL COLLATE pg_catalog."C",
+    last_error text
+)
+WITH (autovacuum_vacuum_scale_factor='0.02');
+
+ALTER TABLE ONLY postrider.alert_state
+    ADD CONSTRAINT alert_state_pkey PRIMARY KEY (singleton);
+
+ALTER TABLE ONLY postrider.audit_log
+    ADD CONSTRAINT audit_log_pkey PRIMARY KEY (key);
+
+ALTER TABLE ONLY postrider.blocked_recipient
+    ADD CONSTRAINT blocked_recipient_pkey PRIMARY KEY (message_id, recipient_index);
+
+ALTER TABLE ONLY postrider.client_quota
+    ADD CONSTRAINT client_quota_pkey PRIMARY KEY (client);
+
+ALTER TABLE ONLY postrider.console_session
+    ADD CONSTRAINT console_session_pkey PRIMARY KEY (cookie_hash);
+
+ALTER TABLE ONLY postrider.content_mark
+    ADD CONSTRAINT content_mark_pkey PRIMARY KEY (id);
+
+ALTER TABLE ONLY postrider.copy_link
+    ADD CONSTRAINT copy_link_pkey PRIMARY KEY (client, idempotency_key);
+
+ALTER TABLE ONLY postrider.delivery_event
+    ADD CONSTRAINT delivery_event_pkey PRIMARY KEY (message_id, fingerprint);
+
+ALTER TABLE ONLY postrider.delivery_event_removed
+    ADD CONSTRAINT delivery_event_removed_pkey PRIMARY KEY (client);
+
+ALTER TABLE ONLY postrider.demotion_check
+    ADD CONSTRAINT demotion_check_pkey PRIMARY KEY (provider);
+
+ALTER TABLE ONLY postrider.dispatcher
+    ADD CONSTRAINT dispatcher_pkey PRIMARY KEY (id);
+
+ALTER TABLE ONLY postrider.ended_demotion
+    ADD CONSTRAINT ended_demotion_pkey PRIMARY KEY (provider, demotion);
+
+ALTER TABLE ONLY postrider.event
+    ADD CONSTRAINT event_pkey PRIMARY KEY (message_id, ordinal);
+
+ALTER TABLE ONLY postrider.failing_alert_channel
+    ADD CONSTRAINT failing_alert_channel_pkey PRIMARY KEY (channel);
+
+ALTER TABLE ONLY postrider.idempotency
+    ADD CONSTRAINT idempotency_pkey PRIMARY KEY (client, key);
+
+ALTER TABLE ONLY postrider.intake_position
+    ADD CONSTRAINT intake_position_pkey PRIMARY KEY (source);
+
+ALTER TABLE ONLY postrider.lane
+    ADD CONSTRAINT lane_chain_priority_client_key UNIQUE (chain, priority, client);
+
+ALTER TABLE ONLY postrider.lane
+    ADD CONSTRAINT lane_pkey PRIMARY KEY (id);
+
+ALTER TABLE ONLY postrider.message_alias
+    ADD CONSTRAINT message_alias_pkey PRIMARY KEY (id);
+
+ALTER TABLE ONLY postrider.message
+    ADD CONSTRAINT message_pkey PRIMARY KEY (id);
+
+ALTER TABLE ONLY postrider.outbox_identity
+    ADD CONSTRAINT outbox_identity_pkey PRIMARY KEY (id);
+
+ALTER TABLE postrider.pending
+    ADD CONSTRAINT pending_is_deferred_by_somebody CHECK (((deferred_by IS NULL) = (deferrals IS NULL))) NOT VALID;
+
+ALTER TABLE ONLY postrider.pending
+    ADD CONSTRAINT pending_pkey PRIMARY KEY (id);
+
+ALTER TABLE ONLY postrider.provider_check
+    ADD CONSTRAINT provider_check_pkey PRIMARY KEY (provider);
+
+ALTER TABLE ONLY postrider.provider_daily_count
+    ADD CONSTRAINT provider_daily_count_pkey PRIMARY KEY (provider, day);
+
+ALTER TABLE ONLY postrider.provider_state
+    ADD CONSTRAINT provider_state_pkey PRIMARY KEY (provider);
+
+ALTER TABLE ONLY postrider.provider_test_request
+    ADD CONSTRAINT provider_test_request_pkey PRIMARY KEY (id);
+
+ALTER TABLE ONLY postrider.provider_traffic
+    ADD CONSTRAINT provider_traffic_pkey PRIMARY KEY (provider);
+
+ALTER TABLE ONLY postrider.refused_email
+    ADD CONSTRAINT refused_email_pkey PRIMARY KEY (id);
+
+ALTER TABLE ONLY postrider.report_check
+    ADD CONSTRAINT report_check_pkey PRIMARY KEY (provider);
+
+ALTER TABLE ONLY postrider.resend_cursor
+    ADD CONSTRAINT resend_cursor_pkey PRIMARY KEY (is_only);
+
+ALTER TABLE ONLY postrider.sensitive_message
+    ADD CONSTRAINT sensitive_message_pkey PRIMARY KEY (id);
+
+ALTER TABLE ONLY postrider.statistics_accepted
+    ADD CONSTRAINT statistics_accepted_pkey PRIMARY KEY (minute);
+
+ALTER TABLE ONLY postrider.statistics_client
+    ADD CONSTRAINT statistics_client_pkey PRIMARY KEY (step, minute, client, reason);
+
+ALTER TABLE ONLY postrider.statistics_delivery
+    ADD CONSTRAINT statistics_delivery_pkey PRIMARY KEY (minute, provider);
+
+ALTER TABLE ONLY postrider.statistics_provider
+    ADD CONSTRAINT statistics_provider_pkey PRIMARY KEY (step, minute, provider);
+
+ALTER TABLE ONLY postrider.statistics_status
+    ADD CONSTRAINT statistics_status_pkey PRIMARY KEY (minute);
+
+ALTER TABLE ONLY postrider.statistics_writer
+    ADD CONSTRAINT statistics_writer_pkey PRIMARY KEY (id);
+
+ALTER TABLE ONLY postrider.status_event
+    ADD CONSTRAINT status_event_pkey PRIMARY KEY (client, "position");
+
+ALTER TABLE ONLY postrider.status_event_staged
+    ADD CONSTRAINT status_event_staged_pkey PRIMARY KEY (ordinal);
+
+ALTER TABLE ONLY postrider.status_subscription
+    ADD CONSTRAINT status_subscription_pkey PRIMARY KEY (client, kind);
+
+ALTER TABLE ONLY postrider.suppression
+    ADD CONSTRAINT suppression_pkey PRIMARY KEY (address, client);
+
+ALTER TABLE ONLY postrider.test_email
+    ADD CONSTRAINT test_email_pkey PRIMARY KEY (id);
+
+ALTER TABLE ONLY postrider.unreported
+    ADD CONSTRAINT unreported_pkey PRIMARY KEY (message_id);
+
+ALTER TABLE ONLY postrider.webhook_cursor
+    ADD CONSTRAINT webhook_cursor_pkey PRIMARY KEY (client);
+
+ALTER TABLE ONLY postrider.webhook_queue
+    ADD CONSTRAINT webhook_queue_pkey PRIMARY KEY (client, "position");
+
+CREATE INDEX audit_log_by_action ON postrider.audit_log USING btree (action, id);
+
+CREATE INDEX audit_log_by_client ON postrider.audit_log USING btree (client, id);
+
+CREATE INDEX audit_log_by_client_and_action ON postrider.audit_log USING btree ((((client || ' '::text) || action)), id);
+
+CREATE INDEX audit_log_by_id ON postrider.audit_log USING btree (id) WHERE (id > 0);
+
+CREATE INDEX audit_log_by_message ON postrider.audit_log USING gin (messages) WITH (fastupdate=off);
+
+CREATE INDEX audit_log_by_time ON postrider.audit_log USING btree (at);
+
+CREATE INDEX copy_link_by_first ON postrider.copy_link USING btree (first_id);
+
+CREATE INDEX delivery_event_stream ON postrider.delivery_event USING btree (client, "position") WHERE (client IS NOT NULL);
+
+CREATE UNIQUE INDEX event_final ON ONLY postrider.event USING btree (message_id) WHERE (status IS NOT NULL);
+
+CREATE INDEX event_finished ON ONLY postrider.event USING btree (finished_at) WHERE (finished_at IS NOT NULL);
+
+CREATE INDEX idempotency_message ON postrider.idempotency USING btree (message_id);
+
+CREATE INDEX message_alias_by_message ON postrider.message_alias USING btree (message_id);
+
+CREATE UNIQUE INDEX outbox_identity_has_one_row ON postrider.outbox_identity USING btree ((true));
+
+CREATE INDEX pending_behind_obstacle ON postrider.pending USING btree (obstacle, id) WHERE ((obstacle IS NOT NULL) AND (status = ANY (ARRAY['NOT_YET_SENT'::postrider.status, 'REQUIRED_RESEND'::postrider.status])));
+
+CREATE INDEX pending_due ON postrider.pending USING btree (lane, due_at) WHERE (due_at IS NOT NULL);
+
+CREATE INDEX pending_failed ON postrider.pending USING btree (failed_at) WHERE (failed_at IS NOT NULL);
+
+CREATE INDEX pending_failed_by_id ON postrider.pending USING btree (id) WHERE (failed_at IS NOT NULL);
+
+CREATE INDEX refused_email_by_client ON postrider.refused_email USING btree (client, reason, id);
+
+CREATE INDEX suppression_bounced ON postrider.suppression USING btree (created_at) WHERE ((reason = 'BOUNCE'::postrider.suppression_reason) AND (provider IS NOT NULL));
+
+CREATE INDEX suppression_complained ON postrider.suppression USING btree (created_at) WHERE ((reason = 'COMPLAINT'::postrider.suppression_reason) AND (provider IS NOT NULL));
+
+CREATE INDEX tally_opening ON postrider.tally USING btree (xact) WHERE is_opening;
+
+CREATE INDEX tally_xact ON postrider.tally USING btree (xact);
+
+CREATE INDEX test_email_by_provider ON postrider.test_email USING btree (provider, sent_at);
+
+CREATE INDEX unreported_oldest ON postrider.unreported USING btree (provider, sent_at);
+
+CREATE INDEX webhook_queue_due ON postrider.webhook_queue USING btree (client, due_at, "position") WHERE (due_at IS NOT NULL);
+
+CREATE TRIGGER erase_metadata BEFORE UPDATE OF tags ON postrider.message FOR EACH ROW WHEN ((new.tags = '{}'::text[])) EXECUTE FUNCTION postrider.erase_metadata();
+
+CREATE TRIGGER record_ended_demotions AFTER UPDATE OF demotions ON postrider.provider_state FOR EACH ROW WHEN ((new.demotions <> old.demotions)) EXECUTE FUNCTION postrider.record_ended_demotions();
+
+CREATE TRIGGER set_paused_since BEFORE INSERT OR UPDATE ON postrider.lane FOR EACH ROW EXECUTE FUNCTION postrider.set_paused_since();
+
+CREATE TRIGGER set_put_back_at BEFORE UPDATE ON postrider.provider_state FOR EACH ROW WHEN ((new.put_back_at_version <> old.put_back_at_version)) EXECUTE FUNCTION postrider.set_put_back_at();
+
+CREATE TRIGGER set_times BEFORE UPDATE ON postrider.provider_state FOR EACH ROW EXECUTE FUNCTION postrider.set_provider_times();
+
+CREATE TRIGGER stage_failed AFTER UPDATE OF status ON postrider.pending FOR EACH ROW WHEN (((new.failed_at IS NOT NULL) AND (new.status <> old.status))) EXECUTE FUNCTION postrider.stage_failed();
+
+CREATE TRIGGER stage_finished AFTER DELETE ON postrider.pending REFERENCING OLD TABLE AS finished FOR EACH STATEMENT EXECUTE FUNCTION postrider.stage_finished();
+
+CREATE TRIGGER stage_refused AFTER INSERT ON postrider.pending FOR EACH ROW WHEN ((new.failed_at IS NOT NULL)) EXECUTE FUNCTION postrider.stage_failed();
