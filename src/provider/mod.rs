@@ -12,6 +12,7 @@ pub mod health;
 mod http_api;
 mod login_gate;
 mod mailgun;
+mod panic_guard;
 mod postmark;
 mod quoted_credential;
 pub mod registry;
@@ -31,6 +32,7 @@ pub use form::missing_for_all_providers;
 pub use http_api::HttpApiProvider;
 pub(crate) use http_api::Removal;
 pub(crate) use login_gate::LoginGate;
+pub(crate) use panic_guard::{AdapterPanicked, guarded_check, guarded_send};
 pub(crate) use suppression_lists::ProviderLists;
 
 use std::sync::Arc;

@@ -2,12 +2,11 @@
 
 use std::{
     collections::BTreeMap,
-    panic::AssertUnwindSafe,
     sync::{Arc, atomic::Ordering},
     time::Duration,
 };
 
-use futures_util::{FutureExt, future::join_all};
+use futures_util::future::join_all;
 use tokio::time::sleep;
 
 use super::{
@@ -19,7 +18,7 @@ use crate::{
     email::delivery::{Check, HealthCause, ProviderName, ProviderSignal},
     monitoring::telemetry::log,
     provider::{
-        Provider,
+        Provider, guarded_check,
         health::{DailyUsage, HealthChange, LimitShare, ProviderStatus},
     },
 };
@@ -148,7 +147,7 @@ async fn check_account(provider: &ManagedProvider) {
         if !provider.admission.concurrency.share().is_first() || !health.wants_account_check() {
             continue;
         }
-        match AssertUnwindSafe(provider.adapter.check()).catch_unwind().await {
+        match guarded_check(&*provider.adapter).await {
             Ok(check) => {
                 health.finish_account_check(check.signal, check.cause);
                 if let Some(backoff) = check.backoff {

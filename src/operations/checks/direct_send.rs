@@ -1,14 +1,13 @@
 //! Sends a test email or a notice directly to a provider's adapter, within the provider's daily limit.
 
-use std::{panic::AssertUnwindSafe, time::Duration};
+use std::time::Duration;
 
-use futures_util::FutureExt as _;
 use tokio::time::timeout;
 
 use crate::{
     config::Settings,
     email::delivery::Outcome,
-    provider::{Provider, SendRequest, health::refused_recipients},
+    provider::{AdapterPanicked, Provider, SendRequest, guarded_send, health::refused_recipients},
     store::Outbox,
 };
 
@@ -20,8 +19,8 @@ const COUNT_TIMEOUT: Duration = Duration::from_secs(3);
 pub(super) enum DirectSendError {
     #[error("the provider's daily limit is reached")]
     DailyLimit,
-    #[error("the adapter panicked")]
-    Panicked,
+    #[error(transparent)]
+    Panicked(AdapterPanicked),
 }
 
 /// An adapter, with what is needed to count its emails.
@@ -63,7 +62,6 @@ impl<'a> DirectSender<'a> {
     }
 
     async fn call_adapter(self, request: SendRequest) -> Result<Outcome, DirectSendError> {
-        let outcome = AssertUnwindSafe(async { self.adapter.send(request).await }).catch_unwind().await;
-        outcome.map_err(|_| DirectSendError::Panicked)
+        guarded_send(self.adapter, request).await.map_err(DirectSendError::Panicked)
     }
 }

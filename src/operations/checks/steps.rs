@@ -3,9 +3,8 @@
 //! The calls go directly to the adapter. So they also reach a provider that is off or unavailable, and never open its
 //! circuit.
 
-use std::{panic::AssertUnwindSafe, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
-use futures_util::FutureExt as _;
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};
 
@@ -24,7 +23,9 @@ use crate::{
         policy::{Draft, DraftMailbox, Policy, Violations},
     },
     monitoring::telemetry::log,
-    provider::{CHECK_TIMEOUT, ConversionCache, OtherRecipients, Provider, SendRequest, health::FailureKind},
+    provider::{
+        CHECK_TIMEOUT, ConversionCache, OtherRecipients, Provider, SendRequest, guarded_check, health::FailureKind,
+    },
     store::{StoreError, TestEmailAnswer},
 };
 
@@ -145,9 +146,9 @@ pub(super) fn database_unavailable_step(error: &StoreError) -> CheckStep {
 }
 
 pub(super) async fn check(adapter: &dyn Provider, settings: &Settings) -> Check {
-    match timeout(TEST_TIMEOUT, AssertUnwindSafe(async { adapter.check().await }).catch_unwind()).await {
+    match timeout(TEST_TIMEOUT, guarded_check(adapter)).await {
         Ok(Ok(check)) => with_domain_step(check, settings),
-        Ok(Err(_)) => unfinished_check(StepResult::Inconclusive, "the adapter panicked".to_owned(), None),
+        Ok(Err(panicked)) => unfinished_check(StepResult::Inconclusive, panicked.to_string(), None),
         Err(_) => {
             let detail = format!("the provider did not complete the check within {} s", TEST_TIMEOUT.as_secs());
             unfinished_check(StepResult::Failed, detail, Some(HealthCause::new("timeout")))
@@ -201,7 +202,7 @@ pub(super) async fn send(
     match sender.send(request).await {
         Ok(outcome) => classify_outcome(outcome, kind),
         Err(error @ DirectSendError::DailyLimit) => TestEmailResult::not_sent(&error.to_string()),
-        Err(error @ DirectSendError::Panicked) => {
+        Err(error @ DirectSendError::Panicked(_)) => {
             TestEmailResult::failed(FailureKind::Outage, "panic", error.to_string())
         }
     }
