@@ -1,4 +1,5 @@
 //! Sends a message through a chain of providers: provider order, admission, circuit breakers, limits and failover.
+//! `managed_provider/layers.rs` shows all that a call passes on its way to an adapter.
 //!
 //! A chain is a list of *positions*, each with one provider or several that split the traffic by weight. *Admission*
 //! decides whether a call to a provider may start. "Our own limits" are the concurrency and rate limits that Postrider

@@ -6,7 +6,7 @@ use std::{collections::VecDeque, sync::Arc, time::Duration};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
-use tower::Service;
+use tower::ServiceExt as _;
 use tracing::{Instrument as _, Span};
 
 use super::{
@@ -265,9 +265,8 @@ impl Sender {
         if offer.open.is_empty() {
             return Some(Round::default());
         }
-        let mut service = chain.clone();
         let round = tokio::select! {
-            round = service.call(offer) => round.unwrap_or_else(|never| match never {}),
+            round = chain.clone().oneshot(offer) => round.unwrap_or_else(|never| match never {}),
             () = self.interrupted(progress) => progress.interrupted_round(chain, self.outbox.clock().now()),
         };
 

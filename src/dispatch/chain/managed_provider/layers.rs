@@ -1,5 +1,26 @@
-//! The tower layers around the adapter of a provider. Before a call enters them, it must get two permits from
-//! `admission.rs`: one from the provider's health tracker, and one slot of its concurrency limit.
+//! The whole stack of one provider: all that a call passes between the chain and the adapter, outermost first.
+//!
+//! ```text
+//! Chain                           the tower service that the dispatcher calls; chooses a provider (failover.rs)
+//!   Admission::admit              gives the permits for one call, or refuses it (admission.rs)
+//!     concurrency limit           waits for a slot
+//!     throttle, rate limit        wait for the call's turn
+//!     circuit breaker, cooldowns  refuse without waiting; so does a provider that is off
+//!   daily limit                   counts the recipients in the database, or refuses (daily_limit.rs)
+//!   AttemptLog::before_attempt    records that the attempt begins
+//!   ProviderStack                 the tower service that `stack` builds; it refuses nothing
+//!     TraceService                runs the call in the span of the attempt
+//!     HealthReportService         tells the circuit breaker and the cooldowns how the call ended
+//!     call_adapter                calls `Provider::send`, and turns a panic into an outcome
+//! ```
+//!
+//! Limits and the circuit breaker usually act in `poll_ready`. Here they act before the tower layers, and a [`Call`]
+//! carries their permits, for two reasons:
+//!
+//! - `poll_ready` does not see the request. Admission depends on the message: on its sender domain, client, priority
+//!   and number of recipients, and on how long it may wait.
+//! - `poll_ready` can only wait, or fail the service for good. Failover needs a third answer: "not this message, for
+//!   this reason, until this time".
 //!
 //! No layer may cancel a call: if a future is dropped while it sends, the outcome is unknown. That is why there is no
 //! timeout layer, and the adapters enforce the deadlines themselves.
@@ -7,7 +28,6 @@
 use std::{
     collections::BTreeMap,
     convert::Infallible,
-    panic::AssertUnwindSafe,
     sync::Arc,
     task::{Context, Poll},
     time::Duration,
@@ -25,13 +45,14 @@ use crate::{
         message::RecipientIndex,
     },
     monitoring::telemetry::{self, log},
-    provider::{Provider, SendRequest},
+    provider::{AdapterPanicked, Provider, SendRequest, guarded_send},
 };
 
 /// The cooldown of a provider if other users of the account hold all the connections that the provider allows. It
 /// is longer than a brief throttle, so messages go to the next provider.
 const NO_SLOT_DELAY: Duration = Duration::from_secs(3);
 
+/// A request that admission has allowed.
 pub(super) struct Call {
     pub(super) permits: Permits,
     pub(super) request: SendRequest,
@@ -39,11 +60,12 @@ pub(super) struct Call {
     pub(super) skipped: Vec<Skip>,
 }
 
-/// An adapter with its layers. It has no error: every failure is an outcome.
+/// An adapter with its layers. It is always ready, and has no error: every failure is an outcome.
 pub(super) type ProviderStack = BoxCloneSyncService<Call, Outcome, Infallible>;
 
 type OutcomeFuture = BoxFuture<'static, Result<Outcome, Infallible>>;
 
+/// Builds the tower layers around an adapter, outermost first.
 pub(super) fn stack(
     provider: Arc<dyn Provider>,
 ) -> impl Service<Call, Response = Outcome, Error = Infallible, Future = OutcomeFuture> + Clone + Send + Sync + 'static
@@ -53,7 +75,8 @@ pub(super) fn stack(
         // Outermost, so that the span of the attempt covers all logs of the call.
         .layer_fn(move |inner| TraceService { provider: name.clone(), inner })
         // Around the adapter, so that it holds the permits exactly while the adapter is busy.
-        .layer_fn(|inner| CircuitBreakerService { inner })
+        .layer_fn(|inner| HealthReportService { inner })
+        // Innermost, so that the layers above also get an outcome if the adapter panics or omits a recipient.
         .service_fn(move |request| call_adapter(provider.clone(), request).map(Ok).boxed())
 }
 
@@ -92,14 +115,15 @@ where
     }
 }
 
-/// Reports the outcome of a call to the health tracker. If the call is slow, that is reported while it is still
-/// running, and the call continues. A call that is dropped reports nothing.
+/// Reports the outcome of a call to the health tracker, which holds the circuit breaker and the cooldowns, and returns
+/// the call's slot. If the call is slow, that is reported while it is still running, and the call continues. A call
+/// that is dropped reports nothing.
 #[derive(Clone)]
-struct CircuitBreakerService<S> {
+struct HealthReportService<S> {
     inner: S,
 }
 
-impl<S> Service<Call> for CircuitBreakerService<S>
+impl<S> Service<Call> for HealthReportService<S>
 where
     S: Service<SendRequest, Response = Outcome, Error = Infallible, Future = OutcomeFuture>,
 {
@@ -151,10 +175,9 @@ fn return_slot(slot: ConcurrencyPermit, signal: ProviderSignal) -> ProviderSigna
 /// Always returns an outcome with one verdict for each recipient.
 async fn call_adapter(provider: Arc<dyn Provider>, request: SendRequest) -> Outcome {
     let recipients = request.recipients.clone();
-    // This is unwind safe, because the adapter owns the request, which is dropped if it panics.
-    match AssertUnwindSafe(async { provider.send(request).await }).catch_unwind().await {
+    match guarded_send(&*provider, request).await {
         Ok(outcome) => with_every_recipient(outcome, &recipients),
-        Err(_) => {
+        Err(AdapterPanicked) => {
             let provider = provider.name().as_str();
             log::error!(provider, "the adapter panicked; the outcome of the attempt is unknown");
             Outcome::uniform(&recipients, &outcome_unknown("panic"), ProviderSignal::Failing { retry_after: None })

@@ -1,5 +1,5 @@
 //! A managed provider: an adapter together with its admission, which decides whether a call may start, and the tower
-//! layers around each call. All chains that name the provider share one instance.
+//! layers around each call. `layers.rs` shows the whole stack. All chains that name the provider share one instance.
 
 pub(super) mod admission;
 mod circuit_breaker;
