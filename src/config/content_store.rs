@@ -7,8 +7,8 @@ use secrecy::SecretString;
 use super::{
     AwsRole, Pem, Settings,
     addresses::check_url,
-    credentials::{check_pem, read_ca_certificates},
-    providers::{check_aws_keys, check_secret, is_region},
+    credentials::{check_pem, check_secret, read_ca_certificates},
+    providers::{check_aws_keys, is_region},
     reader::{EnumValue, MINUTE, SECOND, SettingsProblems, millis, section},
 };
 

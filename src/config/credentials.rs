@@ -1,10 +1,11 @@
-//! Reads credentials: the certificates and private keys that settings give, the trusted CAs, and the hashes
-//! of API keys.
+//! Reads credentials: the certificates and private keys that settings give, the trusted CAs, secrets for
+//! headers, and the hashes of API keys.
 
 use std::{env, fmt, sync::OnceLock};
 
 use rustls::{RootCertStore, crypto::ring, sign::CertifiedKey};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
+use secrecy::{ExposeSecret as _, SecretString};
 use subtle::ConstantTimeEq as _;
 
 use super::{
@@ -132,6 +133,14 @@ pub(super) fn check_identity(
             }
         }
         (None, None) => {}
+    }
+}
+
+/// Checks a secret that is sent in a header.
+pub(super) fn check_secret(path: &str, secret: Option<&SecretString>, problems: &mut SettingsProblems) {
+    let Some(secret) = secret else { return };
+    if !secret.expose_secret().chars().all(|c| c.is_ascii_graphic()) {
+        problems.add(path, None, "expected printable ASCII without spaces, as it goes into a header");
     }
 }
 

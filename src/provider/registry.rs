@@ -1,7 +1,7 @@
 //! Creates adapters from the settings. Each kind of provider is one line here for sending, and one for its events.
 //!
 //! Each kind also has its own folder, with a `mod` line in `provider/mod.rs`, and its settings in
-//! `config/providers/kinds.rs`.
+//! `config/providers/kinds.rs` and `config/providers/api.rs`.
 
 use std::sync::Arc;
 

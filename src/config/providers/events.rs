@@ -3,7 +3,7 @@
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use secrecy::{ExposeSecret as _, SecretString};
 
-use super::{AwsPartition, Kind, ProviderKind, is_region};
+use super::{AwsPartition, Kind, ProviderKind, is_region, kinds::Authentication};
 use crate::config::{
     WebhookSecret,
     addresses::check_url,
@@ -16,19 +16,6 @@ const MIN_SECRET_BYTES: usize = 16;
 /// The maximum length of the local part of `bounce_address`. A local part has at most 64 octets (RFC 5321, section
 /// 4.5.3.1.1), and 49 are needed for what Postrider appends: a plus sign, the message ID and a MAC.
 const MAX_BOUNCE_MAILBOX_BYTES: usize = 15;
-
-/// How a kind of provider authenticates its delivery events. This decides which settings its table `events` has.
-#[derive(Clone, Copy)]
-pub(super) enum Authentication {
-    /// A signature as in Standard Webhooks, with a secret that begins with `whsec_`.
-    StandardWebhooks,
-    /// A password, or a signature with a key of any form.
-    Secret,
-    /// A signature that is verified with a public key.
-    PublicKeys,
-    /// The signature of Amazon SNS, for the listed topics.
-    SnsTopics,
-}
 
 /// How a provider's delivery events are authenticated. Each kind of provider has only some of these settings.
 #[derive(Clone, Debug, Default)]

@@ -1,14 +1,15 @@
-//! Settings of the providers that are called over HTTP: the kind `http`, and the kinds with an API of their own. The
-//! *kind* is the setting that selects the type of a provider, such as `http`, `smtp` or `sendgrid`.
+//! Settings of the provider kind `http`: a mail gateway of the user.
 
 use std::{fmt, time::Duration};
 
 use secrecy::SecretString;
 
-use super::{ApiService, Proxy};
+use super::Proxy;
 use crate::config::{
     Pem,
-    reader::{DAY, GIB, HOUR, SECOND, Section, Visitor, YEAR, millis, section},
+    addresses::check_url,
+    credentials::{check_pem, check_secret, read_ca_certificates},
+    reader::{DAY, GIB, HOUR, SECOND, SettingsProblems, YEAR, millis, section},
 };
 
 section! {
@@ -47,57 +48,12 @@ impl fmt::Debug for HttpProvider {
     }
 }
 
-/// An account at a provider with its own HTTP API.
-#[derive(Clone)]
-pub struct ApiProvider {
-    /// Which provider it is, with the settings that are specific to that provider.
-    pub service: ApiService,
-    /// The API key. Required, here or in `key_file`, except for Graph. Secret.
-    pub key: Option<SecretString>,
-    /// Overrides the provider's API URL, for example with the URL of a reverse proxy.
-    pub url: Option<String>,
-    /// The longest wait for a connection.
-    pub connect_timeout: Duration,
-    /// The longest wait for the complete response. A shorter timeout causes more attempts with an unknown outcome.
-    pub timeout: Duration,
-    /// A file with CA certificates (PEM) to trust in addition to the public CAs and the system's trust store.
-    pub ca_file: Option<Pem>,
-    /// The forward proxy, if any.
-    pub proxy: Proxy,
-}
-
-impl ApiProvider {
-    /// An account with default settings. The key must still be set.
-    pub fn new(service: ApiService) -> Self {
-        Self {
-            service,
-            key: None,
-            url: None,
-            connect_timeout: 10 * SECOND,
-            timeout: 30 * SECOND,
-            ca_file: None,
-            proxy: Proxy::default(),
-        }
-    }
-}
-
-impl fmt::Debug for ApiProvider {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        section::debug("ApiProvider", self.clone(), f)
-    }
-}
-
-impl Section for ApiProvider {
-    fn visit(self, v: &mut impl Visitor) -> Self {
-        let service = self.service.visit(v);
-        Self {
-            key: if service.has_key() { v.secret("key", self.key) } else { None },
-            service,
-            url: v.optional("url", self.url),
-            connect_timeout: v.within("connect_timeout", self.connect_timeout, millis(10)..=HOUR),
-            timeout: v.within("timeout", self.timeout, millis(10)..=HOUR),
-            ca_file: v.optional_pem("ca_file", self.ca_file),
-            proxy: v.section("proxy", self.proxy),
-        }
+pub(super) fn check(path: &str, http: &HttpProvider, problems: &mut SettingsProblems) {
+    let url_path = format!("{path}.url");
+    check_secret(&format!("{path}.token"), http.token.as_ref(), problems);
+    check_pem(&format!("{path}.ca_file"), http.ca_file.as_ref(), read_ca_certificates, problems);
+    let is_missing = http.url.is_empty() && !problems.is_given(&url_path);
+    if !is_missing {
+        check_url(&url_path, &http.url, "token", problems);
     }
 }

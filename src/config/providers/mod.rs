@@ -1,6 +1,7 @@
 //! Settings of providers: what all kinds have in common, and the circuit breaker.
 
-mod aws_partition;
+mod api;
+mod aws;
 mod events;
 mod http;
 pub(super) mod kinds;
@@ -10,25 +11,24 @@ mod smtp;
 
 use std::{collections::BTreeSet, time::Duration};
 
-use secrecy::{ExposeSecret, SecretString};
 use url::Url;
 
 use super::{
     Chain, Role, Settings,
-    addresses::{check_url, is_loopback},
-    credentials::{check_pem, read_ca_certificates},
+    addresses::is_loopback,
     reader::{
         DAY, EnumValue, HOUR, MINUTE, SECOND, Section, SettingsProblems, Value, ValueRule, Visitor, check_name, millis,
         section,
     },
 };
-pub(crate) use aws_partition::AwsPartition;
+pub(crate) use api::SendgridRegion;
+pub use api::{ApiProvider, ApiService, GraphAccount, MailgunRegion, SesAccount};
+pub(crate) use aws::{AwsPartition, AwsRole};
+pub(super) use aws::{check_aws_keys, is_region};
 pub(crate) use events::ProviderEvents;
-pub use http::{ApiProvider, HttpProvider};
+pub use http::HttpProvider;
 use kinds::Kind;
-pub(super) use kinds::check_aws_keys;
-pub use kinds::{ApiService, GraphAccount, MailgunRegion, ProviderKind, SesAccount};
-pub(crate) use kinds::{AwsRole, SendgridRegion};
+pub use kinds::ProviderKind;
 pub use oauth::OAuth;
 pub use proxy::Proxy;
 pub use smtp::{Dkim, SmtpAuth, SmtpProvider, SmtpTls};
@@ -182,14 +182,14 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
         let [open_for, longest] = ["open_for", "open_longest"].map(|key| format!("{path}.breaker.{key}"));
         problems.require_at_most((&open_for, provider.breaker.open_for), (&longest, provider.breaker.open_longest));
         match &provider.kind {
-            ProviderKind::Http(http) => check_http(&path, http, problems),
+            ProviderKind::Http(http) => http::check(&path, http, problems),
             ProviderKind::Smtp(smtp) => smtp::check(&path, smtp, problems),
-            ProviderKind::Api(api) => check_api(&path, api, problems),
+            ProviderKind::Api(api) => api::check(&path, api, problems),
         }
         if let Some(events) = &provider.events {
             events::check(&path, Kind::from_settings(&provider.kind), events, problems);
         }
-        proxy::check(&path, provider, problems);
+        check_proxy(&path, provider, problems);
         check_timeouts(&path, provider, settings.dispatch.attempt_timeout, problems);
     }
 }
@@ -217,40 +217,31 @@ pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     warnings
 }
 
-fn check_http(path: &str, http: &HttpProvider, problems: &mut SettingsProblems) {
-    let url_path = format!("{path}.url");
-    check_secret(&format!("{path}.token"), http.token.as_ref(), problems);
-    check_pem(&format!("{path}.ca_file"), http.ca_file.as_ref(), read_ca_certificates, problems);
-    let is_missing = http.url.is_empty() && !problems.is_given(&url_path);
-    if !is_missing {
-        check_url(&url_path, &http.url, "token", problems);
+/// Checks the proxy, and the settings of the provider that depend on it.
+fn check_proxy(path: &str, provider: &Provider, problems: &mut SettingsProblems) {
+    let (proxy, provider_url) = match &provider.kind {
+        ProviderKind::Http(http) => (&http.proxy, Some(&http.url)),
+        ProviderKind::Api(api) => (&api.proxy, api.url.as_ref()),
+        ProviderKind::Smtp(smtp) => (&smtp.proxy, None),
+    };
+    proxy::check(&format!("{path}.proxy"), proxy, problems);
+    if proxy.url.is_none() {
+        return;
     }
-}
-
-fn check_api(path: &str, api: &ApiProvider, problems: &mut SettingsProblems) {
-    let path_of = |key: &str| format!("{path}.{key}");
-    let has_role = matches!(&api.service, ApiService::Ses(SesAccount { role: Some(_), .. }));
-    if api.key.is_none() && !problems.is_secret_given(&path_of("key")) && !has_role && api.service.has_key() {
-        problems.add(&path_of("key"), None, "missing, expected the account's key, here or in key_file");
+    // Behind a proxy, URLs must use HTTPS. Plain HTTP would not be tunnelled, so an error response from the proxy would
+    // look like one from the provider.
+    let sns_url = provider.events.as_ref().and_then(|events| events.sns_url.as_ref());
+    for (key, url) in [("url", provider_url), ("events.sns_url", sns_url)] {
+        let Some(url) = url.filter(|url| Url::parse(url).is_ok_and(|url| url.scheme() == "http")) else { continue };
+        let error_text = format!("expected an https:// URL, since {path}.proxy is given");
+        problems.require(false, &[&format!("{path}.{key}")], url, &error_text);
     }
-    check_secret(&path_of("key"), api.key.as_ref(), problems);
-    check_pem(&path_of("ca_file"), api.ca_file.as_ref(), read_ca_certificates, problems);
-    if let Some(url) = &api.url {
-        check_url(&path_of("url"), url, "key", problems);
+    if let ProviderKind::Smtp(smtp) = &provider.kind {
+        let error_text =
+            "expected \"starttls\" or \"implicit\": credentials are not sent through a proxy in clear text";
+        let is_protected = smtp.tls != SmtpTls::None || smtp.username.is_none();
+        problems.require(is_protected, &[&format!("{path}.tls")], &smtp.tls, error_text);
     }
-    api.service.check(path, problems);
-}
-
-/// Checks a secret that is sent in a header.
-pub(super) fn check_secret(path: &str, secret: Option<&SecretString>, problems: &mut SettingsProblems) {
-    let Some(secret) = secret else { return };
-    if !secret.expose_secret().chars().all(|c| c.is_ascii_graphic()) {
-        problems.add(path, None, "expected printable ASCII without spaces, as it goes into a header");
-    }
-}
-
-pub(super) fn is_region(name: &str) -> bool {
-    name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-')
 }
 
 /// Checks that the provider's own timeouts expire before the round times out. Only the provider's adapter can tell

@@ -5,9 +5,7 @@ use std::fmt;
 use secrecy::SecretString;
 use url::Url;
 
-use super::{Provider, ProviderKind};
 use crate::config::{
-    SmtpTls,
     addresses::check_url,
     reader::{SettingsProblems, section},
 };
@@ -31,33 +29,7 @@ impl fmt::Debug for Proxy {
     }
 }
 
-pub(super) fn check(path: &str, provider: &Provider, problems: &mut SettingsProblems) {
-    let (proxy, provider_url) = match &provider.kind {
-        ProviderKind::Http(http) => (&http.proxy, Some(&http.url)),
-        ProviderKind::Api(api) => (&api.proxy, api.url.as_ref()),
-        ProviderKind::Smtp(smtp) => (&smtp.proxy, None),
-    };
-    check_table(&format!("{path}.proxy"), proxy, problems);
-    if proxy.url.is_none() {
-        return;
-    }
-    // Behind a proxy, URLs must use HTTPS. Plain HTTP would not be tunnelled, so an error response from the proxy would
-    // look like one from the provider.
-    let sns_url = provider.events.as_ref().and_then(|events| events.sns_url.as_ref());
-    for (key, url) in [("url", provider_url), ("events.sns_url", sns_url)] {
-        let Some(url) = url.filter(|url| Url::parse(url).is_ok_and(|url| url.scheme() == "http")) else { continue };
-        let error_text = format!("expected an https:// URL, since {path}.proxy is given");
-        problems.require(false, &[&format!("{path}.{key}")], url, &error_text);
-    }
-    if let ProviderKind::Smtp(smtp) = &provider.kind {
-        let error_text =
-            "expected \"starttls\" or \"implicit\": credentials are not sent through a proxy in clear text";
-        let is_protected = smtp.tls != SmtpTls::None || smtp.username.is_none();
-        problems.require(is_protected, &[&format!("{path}.tls")], &smtp.tls, error_text);
-    }
-}
-
-fn check_table(path: &str, proxy: &Proxy, problems: &mut SettingsProblems) {
+pub(super) fn check(path: &str, proxy: &Proxy, problems: &mut SettingsProblems) {
     let [url_path, username_path, password_path] = ["url", "username", "password"].map(|key| format!("{path}.{key}"));
     if let Some(url) = &proxy.url {
         check_url(&url_path, url, "username and a password", problems);
