@@ -6,11 +6,12 @@ use secrecy::SecretString;
 
 use super::{
     Fingerprint, Pem, Settings,
-    pem::text_setting,
     reader::{
-        RawValue, Section, SettingsProblems, Table, Value, ValueRule, Visitor,
-        section::{MASK, entries},
-        source::{Environment, read_file, read_inline},
+        MASK, RawValue, Section, SettingsProblems, Table, Value, ValueRule, Visitor,
+        pem::text_setting,
+        read_inline,
+        section::entries,
+        source::{Environment, read_file},
     },
     variable_names::with_every_table,
 };

@@ -30,7 +30,6 @@ mod dispatch;
 mod environment_tests;
 mod events;
 mod log_filter;
-mod pem;
 mod policy;
 mod process;
 mod profile;
@@ -71,8 +70,6 @@ pub(crate) use dispatch::Retry;
 pub use dispatch::{Dispatch, Growth};
 pub use events::{ComplaintScope, Events, Suppression};
 pub(crate) use log_filter::read_log_filter;
-pub use pem::Pem;
-pub(crate) use pem::read_pem;
 pub use policy::{ClientPolicy, Policy};
 pub use process::{LogFormat, Roles, Telemetry, Web};
 pub(crate) use process::{Process, Role};
@@ -82,8 +79,8 @@ pub use providers::{
     SesAccount, SmtpAuth, SmtpProvider, SmtpTls, WhenBusy,
 };
 pub(crate) use providers::{AwsPartition, AwsRole, Breaker, ProviderEvents, SendgridRegion};
-pub use reader::SettingsErrors;
-pub(crate) use reader::{paths::show_file, source::read_secret};
+pub use reader::{SettingsErrors, pem::Pem};
+pub(crate) use reader::{paths::show_file, pem::read_pem, source::read_secret};
 pub use reload::Reloadable;
 pub(crate) use reload::{AccountFingerprint, Changes, Fingerprint, ReloadResult, SettingsSource};
 pub(crate) use server::{PlainText, Server, ServerTls};

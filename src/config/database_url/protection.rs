@@ -8,8 +8,8 @@ use rustls_pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyD
 
 use super::parameters::{Parameter, Parameters};
 use crate::config::{
-    pem::{is_pem, restore_lines},
     read_pem,
+    reader::{is_pem, pem::restore_lines},
 };
 
 /// How the connections to a database are protected. A Unix socket never has TLS.

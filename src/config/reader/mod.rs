@@ -2,9 +2,11 @@
 //! of stopping at the first: settings that are unknown, missing, unreadable, of the wrong type or out of bounds.
 
 pub(super) mod paths;
+pub(super) mod pem;
 mod problems;
 pub(super) mod section;
 pub(super) mod source;
+mod tree;
 mod value;
 
 use std::{
@@ -14,10 +16,11 @@ use std::{
 
 use secrecy::{ExposeSecret as _, SecretString};
 
+use self::pem::{Pem, text_setting};
 pub use self::problems::*;
 pub(crate) use self::section::{Section, ValueRule, Visitor};
+pub(crate) use self::tree::*;
 pub(crate) use self::value::*;
-use super::pem::{Pem, is_pem, text_setting};
 pub(super) use section::section;
 
 /// Reads one TOML table. Each setting removes its key from the table, and the keys left over are reported as unknown.

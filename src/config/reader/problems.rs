@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::value::{Value, ValueOrigin};
+use super::{tree::ValueOrigin, value::Value};
 use crate::primitives::plural::counted;
 
 pub(crate) const EXPECTED_DOMAIN_PATTERN: &str =

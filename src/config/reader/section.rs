@@ -5,8 +5,10 @@ use std::{collections::BTreeMap, fmt, ops::RangeInclusive, path::PathBuf};
 
 use secrecy::{ExposeSecret as _, SecretString};
 
-use super::value::Value;
-use crate::config::pem::{Pem, text_setting};
+use super::{
+    pem::{Pem, text_setting},
+    value::{MASK, Value},
+};
 
 /// A struct of settings.
 pub(crate) trait Section: Sized {
@@ -185,9 +187,6 @@ pub(crate) fn debug(name: &str, section: impl Section, f: &mut fmt::Formatter<'_
     }
     shown.finish()
 }
-
-/// What is printed in place of a secret.
-pub(crate) const MASK: &str = "\"********\"";
 
 /// A setting and its current value.
 #[derive(Debug, PartialEq, Eq)]

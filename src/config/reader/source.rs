@@ -12,16 +12,13 @@ use std::{
 
 use parking_lot::Mutex;
 use secrecy::SecretString;
-use toml::de::{DeTable, DeValue};
 
 use super::{
     Node, RawValue, SettingsProblems, Table, ValueOrigin, same_name,
     section::{SettingEntry, entries},
+    tree::{read_document, read_inline},
 };
-use crate::config::{
-    Settings,
-    text_file::{find_typographic, read_text},
-};
+use crate::config::{Settings, text_file::read_text};
 
 const FILE_VARIABLE: &str = "POSTRIDER_CONFIG";
 
@@ -180,17 +177,6 @@ fn table_warning(table: &str) -> Option<String> {
     ))
 }
 
-/// Parses the text of a variable as an inline TOML array or table; `None` if it does not begin like one. Quotes around
-/// the text are dropped, since `docker run --env-file` passes them on. The error does not quote the text.
-pub(crate) fn read_inline(variable: &str, text: &str) -> Option<Result<RawValue, String>> {
-    let text = text.trim().trim_matches(['"', '\'']);
-    if !text.starts_with(['[', '{']) {
-        return None;
-    }
-    let reader = TomlReader { text, variable: Some(variable) };
-    Some(DeValue::parse(text).map(|value| reader.raw(value.get_ref())).map_err(|error| reader.explain(&error)))
-}
-
 /// Puts a node into a table. Two tables are merged key by key; any other value replaces the earlier one.
 fn merge(table: &mut Table, key: String, node: Node) {
     match (table.get_mut(&key).map(|earlier| &mut earlier.value), node.value) {
@@ -256,13 +242,9 @@ pub(crate) fn read_file(path: &Path, problems: &mut SettingsProblems) -> Table {
             return Table::new();
         }
     };
-    let reader = TomlReader { text: &text, variable: None };
-    let (table, errors) = DeTable::parse_recoverable(&text);
-    let mut causes: Vec<String> = errors.iter().map(|error| reader.explain(error)).collect();
-    // One character can cause several errors.
-    causes.dedup();
+    let (table, causes) = read_document(&text);
     causes.iter().for_each(|cause| problems.add_line("", format!("{}: not valid TOML: {cause}", path.display())));
-    reader.table(table.get_ref())
+    table
 }
 
 /// Reads a secret from a file, without the final line break; `None` if the file is empty.
@@ -280,51 +262,5 @@ fn read_caching_pipes(file: &Path) -> io::Result<String> {
     match PIPES.lock().entry(file.to_owned()) {
         Entry::Occupied(cached) => Ok(cached.get().clone()),
         Entry::Vacant(entry) => Ok(entry.insert(read_text(file)?).clone()),
-    }
-}
-
-/// Converts parsed TOML into a [`Table`]. It holds the text, to turn byte offsets into line numbers.
-struct TomlReader<'a> {
-    text: &'a str,
-    /// The variable that holds the text; `None` for the file.
-    variable: Option<&'a str>,
-}
-
-impl TomlReader<'_> {
-    fn line_at(&self, offset: usize) -> usize {
-        self.text.bytes().take(offset).filter(|&byte| byte == b'\n').count() + 1
-    }
-
-    fn explain(&self, error: &toml::de::Error) -> String {
-        let Some(span) = error.span() else { return error.message().to_owned() };
-        let typographic = find_typographic(self.text, span.start);
-        typographic.unwrap_or_else(|| format!("{} (line {})", error.message(), self.line_at(span.start)))
-    }
-
-    fn table(&self, table: &DeTable<'_>) -> Table {
-        let mut nodes = Table::new();
-        for (key, value) in table.iter() {
-            let origin = match self.variable {
-                Some(name) => ValueOrigin::Variable(name.to_owned()),
-                None => ValueOrigin::Line(self.line_at(key.span().start)),
-            };
-            nodes.insert(key.get_ref().to_string(), Node { origin, value: self.raw(value.get_ref()) });
-        }
-        nodes
-    }
-
-    fn raw(&self, value: &DeValue<'_>) -> RawValue {
-        match value {
-            DeValue::String(text) => RawValue::Text(text.to_string()),
-            DeValue::Boolean(value) => RawValue::Bool(*value),
-            DeValue::Integer(number) => i64::from_str_radix(number.as_str(), number.radix())
-                .map_or_else(|_| RawValue::Other(number.as_str().to_owned()), RawValue::Integer),
-            DeValue::Float(number) => {
-                number.as_str().parse().map_or_else(|_| RawValue::Other(number.as_str().to_owned()), RawValue::Float)
-            }
-            DeValue::Array(items) => RawValue::List(items.iter().map(|item| self.raw(item.get_ref())).collect()),
-            DeValue::Datetime(_) => RawValue::Other("a date".to_owned()),
-            DeValue::Table(table) => RawValue::Table(self.table(table)),
-        }
     }
 }

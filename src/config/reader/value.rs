@@ -1,15 +1,14 @@
 //! The types of settings: how each is parsed, printed, and described in validation errors (called "problems" here).
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
-    fmt,
+    collections::BTreeSet,
     net::SocketAddr,
     path::{Path, PathBuf},
     time::Duration,
 };
 
-use super::source::read_inline;
-use crate::{config::pem::is_pem, primitives::plural};
+use super::tree::{RawValue, read_inline};
+use crate::primitives::plural;
 
 // Units for the bounds of settings.
 pub(crate) const SECOND: Duration = Duration::from_secs(1);
@@ -18,6 +17,9 @@ pub(crate) const HOUR: Duration = Duration::from_hours(1);
 pub(crate) const DAY: Duration = Duration::from_hours(24);
 pub(crate) const YEAR: Duration = Duration::from_hours(366 * 24);
 pub(crate) const GIB: usize = 1024 * 1024 * 1024;
+
+/// What is printed in place of a secret.
+pub(crate) const MASK: &str = "\"********\"";
 
 pub(crate) fn millis(count: u64) -> Duration {
     Duration::from_millis(count)
@@ -110,6 +112,11 @@ fn redact(text: &str) -> String {
         Some((address, _)) => format!("{scheme}{user}{address}?***"),
         None => format!("{scheme}{user}{rest}"),
     }
+}
+
+/// Whether the text has the start of a PEM block (RFC 7468, section 2).
+pub(crate) fn is_pem(text: &str) -> bool {
+    text.contains("-----BEGIN")
 }
 
 macro_rules! whole_numbers {
@@ -332,47 +339,6 @@ impl<T: EnumValue + Ord> Value for BTreeSet<T> {
     fn show(&self) -> String {
         format!("[{}]", self.iter().map(T::show).collect::<Vec<_>>().join(", "))
     }
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum ValueOrigin {
-    /// A line of the file, counted from 1.
-    Line(usize),
-    /// An environment variable.
-    Variable(String),
-}
-
-impl fmt::Display for ValueOrigin {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ValueOrigin::Line(line) => write!(f, "line {line}"),
-            ValueOrigin::Variable(name) => f.write_str(name),
-        }
-    }
-}
-
-/// A parsed TOML table: values by key. The values may be secret, so [`Node`] and [`RawValue`] have no `Debug`.
-pub(crate) type Table = BTreeMap<String, Node>;
-
-#[derive(Clone)]
-pub(crate) struct Node {
-    pub origin: ValueOrigin,
-    pub value: RawValue,
-}
-
-/// A value whose expected type is not known yet.
-#[derive(Clone)]
-pub(crate) enum RawValue {
-    Text(String),
-    Integer(i64),
-    Float(f64),
-    Bool(bool),
-    List(Vec<RawValue>),
-    Table(Table),
-    /// The text of an environment variable, which may stand for any type.
-    EnvText(String),
-    /// A value that no setting can have, such as a date.
-    Other(String),
 }
 
 #[cfg(test)]

@@ -5,13 +5,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::{
-    reader::{RawValue, Value, section::MASK},
-    text_file::decode_text,
-};
-
-/// The start of every PEM block (RFC 7468, section 2).
-const BEGIN: &str = "-----BEGIN";
+use super::{MASK, RawValue, Value};
+use crate::config::text_file::decode_text;
 
 /// The dashes before and after `BEGIN LABEL` and `END LABEL`.
 const DASHES: &str = "-----";
@@ -106,17 +101,13 @@ pub(crate) fn read_pem(file: &Path) -> io::Result<Vec<u8>> {
 }
 
 /// The name of the setting that takes the text, such as `ca` for `ca_file`.
-pub(super) fn text_setting(file_setting: &str) -> &str {
+pub(in crate::config) fn text_setting(file_setting: &str) -> &str {
     file_setting.strip_suffix("_file").unwrap_or(file_setting)
-}
-
-pub(super) fn is_pem(text: &str) -> bool {
-    text.contains(BEGIN)
 }
 
 /// Returns the PEM blocks of the text, with plain line breaks. On its way into an environment variable, PEM is often
 /// quoted or indented, or its line breaks become spaces or the two characters `\n`.
-pub(super) fn restore_lines(text: &str) -> String {
+pub(in crate::config) fn restore_lines(text: &str) -> String {
     let text = text.replace("\\r", "\n").replace("\\n", "\n");
     let mut lines = Vec::new();
     let mut is_in_block = false;
