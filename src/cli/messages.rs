@@ -12,7 +12,7 @@ use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient},
     filter::{FilterArgs, ensure_filters_applied, not_blank},
-    output::{self, Format, Table, cell},
+    output::{self, Format, SUBJECT_WIDTH, Table, cell, one_line, recipients_cell},
     refused_emails::RefusedList,
     status::{delivery_json, delivery_label, enum_name, or_null, status_name, time_cell, time_text},
 };
@@ -35,9 +35,6 @@ const DELIVERY_KIND_PREFIX: &str = "DELIVERY_EVENT_KIND_";
 /// For this long, a search holds back its partial matches, so that better ones on later pages are printed first.
 /// It is the default of `--search-time`.
 const RANKING_TIME: Duration = Duration::from_secs(5);
-
-/// The maximum width of a subject in the table, in characters.
-pub(super) const SUBJECT_WIDTH: usize = 60;
 
 /// The maximum width of a provider's reply in the table, in characters.
 const REPLY_WIDTH: usize = 120;
@@ -235,15 +232,6 @@ fn delivery_name(message: &MessageSummary) -> &'static str {
     enum_name(message.delivery().as_str_name(), DELIVERY_KIND_PREFIX)
 }
 
-/// The first recipient, and the number of the others.
-pub(super) fn recipients_cell(recipients: &[String]) -> String {
-    match recipients {
-        [] => cell(""),
-        [only] => only.clone(),
-        [first, others @ ..] => format!("{first} +{}", others.len()),
-    }
-}
-
 fn summary_row(message: &MessageSummary) -> [String; 12] {
     [
         message.message_id.clone(),
@@ -279,15 +267,6 @@ fn detail_cell(message: &MessageSummary) -> String {
         parts.push(format!("{} {}", delivery_label(event), one_line(reply.trim(), REPLY_WIDTH)));
     }
     parts.join("; ")
-}
-
-/// Cuts a text after `width` characters, and replaces its newlines, which would look like the start of another row.
-pub(super) fn one_line(text: &str, width: usize) -> String {
-    let mut line = text.replace('\n', " ");
-    if let Some((end, _)) = line.char_indices().nth(width) {
-        line.replace_range(end.., "…");
-    }
-    line
 }
 
 #[cfg(test)]

@@ -19,6 +19,9 @@ use tonic_types::StatusExt as _;
 
 use crate::monitoring::telemetry::printable;
 
+/// The maximum width of a subject in a table, in characters.
+pub(super) const SUBJECT_WIDTH: usize = 60;
+
 /// The options for the output format.
 #[derive(Debug, Args)]
 pub(super) struct Format {
@@ -373,6 +376,24 @@ impl<const N: usize> Table<N> {
 /// The text of a cell; a dash if it is empty.
 pub(super) fn cell(text: &str) -> String {
     if text.is_empty() { "-".to_owned() } else { text.to_owned() }
+}
+
+/// The first recipient, and the number of the others.
+pub(super) fn recipients_cell(recipients: &[String]) -> String {
+    match recipients {
+        [] => cell(""),
+        [only] => only.clone(),
+        [first, others @ ..] => format!("{first} +{}", others.len()),
+    }
+}
+
+/// Cuts a text after `width` characters, and replaces its newlines, which would look like the start of another row.
+pub(super) fn one_line(text: &str, width: usize) -> String {
+    let mut line = text.replace('\n', " ");
+    if let Some((end, _)) = line.char_indices().nth(width) {
+        line.replace_range(end.., "…");
+    }
+    line
 }
 
 #[cfg(test)]

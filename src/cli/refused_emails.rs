@@ -6,8 +6,7 @@ use serde_json::{Value, json};
 use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient},
-    messages::{SUBJECT_WIDTH, one_line, recipients_cell},
-    output::{self, Format, Table, cell},
+    output::{self, Format, SUBJECT_WIDTH, Table, cell, one_line, recipients_cell},
     status::{or_null, time_cell, time_text},
 };
 use crate::proto::v1::{ListRefusedEmailsRequest, MessageFilter, RefusedEmail};
