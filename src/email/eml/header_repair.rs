@@ -7,9 +7,9 @@ use super::{
     addresses::{ADDRESS_LIST_HEADERS, entries},
     fields::{Field, HeaderSection, NonHeaderLine},
     headers::Decoder,
-    mime_email::{MAX_LINE_BYTES, requirement},
     on_one_line,
     part_repair::repair_parts,
+    requirement::{MAX_LINE_BYTES, requirement},
     structure::Reader,
 };
 use crate::email::message::{Email, Mailbox, Original, Repair, Repairs, Requirement, mime};

@@ -23,6 +23,7 @@ use super::{
     headers::Decoder,
     on_one_line,
     part_repair::repair_parts,
+    requirement::requirement,
     returned,
     structure::{Bodies, Part, Reader},
 };
@@ -36,9 +37,6 @@ use crate::email::{
         Violations, is_provider_instruction, non_empty, own_headers,
     },
 };
-
-/// The longest line without its CRLF (RFC 5322, section 2.1.1).
-pub(super) const MAX_LINE_BYTES: usize = 998;
 
 /// The maximum number of bytes of a subject that are decoded: enough for the longest allowed subject in encoded words.
 pub(super) const MAX_SUBJECT_BYTES: usize = 20 * 1024;
@@ -439,30 +437,6 @@ pub(super) fn format_mailbox(mailbox: &Mailbox) -> String {
         Some(name) if name.is_ascii() => format!("{} <{address}>", quoted(name)),
         Some(name) => format!("{} <{address}>", mime::in_ascii(name)),
     }
-}
-
-/// Returns the MIME support that a provider needs to send `mime`, whose first `header_bytes` bytes are headers.
-pub(super) fn requirement(mime: &[u8], header_bytes: usize) -> Requirement {
-    let (section, body) = mime.split_at(header_bytes);
-    if has_long_line(mime) || memchr::memchr(0, mime).is_some() || str::from_utf8(section).is_err() {
-        Requirement::Conversion
-    } else if !section.is_ascii() {
-        Requirement::Utf8Headers
-    } else if !body.is_ascii() {
-        Requirement::EightBitBody
-    } else {
-        Requirement::SevenBit
-    }
-}
-
-/// Whether a line exceeds the limit. It jumps to the last line end within the limit each time, so most bytes are not
-/// read.
-fn has_long_line(mut text: &[u8]) -> bool {
-    while let Some(longest_line) = text.get(..MAX_LINE_BYTES + 2) {
-        let Some(end) = memchr::memrchr(b'\n', longest_line) else { return true };
-        text = &text[end + 1..];
-    }
-    false
 }
 
 fn violation(field: &str, description: &str) -> Violation {

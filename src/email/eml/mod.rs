@@ -23,6 +23,7 @@ mod mime_email;
 mod part_headers;
 mod part_repair;
 mod parts;
+mod requirement;
 mod returned;
 mod source;
 mod structure;

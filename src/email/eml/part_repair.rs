@@ -14,8 +14,8 @@ use super::{
     content_headers::{ContentHeaders, contains},
     fields::{HeaderSection, MAX_BYTES, NonHeaderLine, line_ends, range_in, replace_ranges, with_crlf},
     headers::Decoder,
-    mime_email::requirement,
     part_headers::PartHeaders,
+    requirement::requirement,
     structure::{MAX_DEPTH, MAX_PARTS, Pieces, has_content_headers, is_base64, is_encoded},
     transfer_encoding::{decode, uudecode},
 };
