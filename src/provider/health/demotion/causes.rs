@@ -10,8 +10,9 @@ use std::{cmp::Reverse, collections::HashSet, mem};
 
 use super::{
     AddressResult, Demotion, DemotionReason, DemotionScope, EmailFacts, ResultWindow,
-    decide::{Context, Finding},
-    input::{Cutoffs, ResultWindows},
+    context::{Context, Cutoffs},
+    finding::Finding,
+    state::ResultWindows,
     witnesses::{SEVERAL_RECEIVERS, Witnesses},
 };
 use crate::email::delivery::{DeliveryEventKind, EventCause};

@@ -21,25 +21,21 @@
 //! A demotion ends after its trials have passed (`trials.rs`), or when an operator sets the provider to `on`. Unless it
 //! is a suspension, it also ends after a day in which its fault was not seen.
 
-use std::{collections::BTreeSet, mem, time::Duration};
+use std::{mem, time::Duration};
 
 use time::OffsetDateTime;
 
 use super::{
     DecisionInput, DecisionState, DeliveryHistory, Demotion, DemotionReason, DemotionScope, EmailFacts,
     MAX_EVIDENCE_AGE, RecentlyEndedDemotion, causes,
-    input::Cutoffs,
-    lateness, review, trials,
-    witnesses::{self, Witnesses, mailbox_provider},
+    context::{Context, Cutoffs},
+    lateness, mailbox_provider, review, trials, witnesses,
 };
 use crate::email::delivery::EventCause;
 
 /// The maximum number of a provider's demotions for small domains, and of its other demotions. Each kind has its own
 /// room, so that small domains cannot keep a mailbox provider from being demoted. A demotion for all emails always fits.
 const MAX_DEMOTIONS: usize = 100;
-
-/// If this many sender domains fail together, the fault is not one of each domain.
-const MANY_SENDERS: usize = 4;
 
 /// A demotion ends if its fault was not seen for this long. A suspension does not, since nothing may show it again.
 const EXPIRES_AFTER: Duration = Duration::from_hours(24);
@@ -90,30 +86,6 @@ impl DemotionEnd {
             Self::TurnedOff => "events.slow_after is zero",
         }
     }
-}
-
-/// What the rules read.
-pub(super) struct Context<'a> {
-    pub(super) input: &'a DecisionInput,
-    pub(super) history: &'a DeliveryHistory,
-    /// The histories of the other providers.
-    pub(super) others: &'a [&'a DeliveryHistory],
-    pub(super) cutoffs: Cutoffs,
-    /// The end of the previous decision's sample.
-    pub(super) sampled_until: Option<OffsetDateTime>,
-}
-
-/// The failed emails that have met a rule.
-pub(super) struct Finding<'a> {
-    /// The recipient domain that the rule was about, if any.
-    pub(super) scope: DemotionScope,
-    pub(super) reason: DemotionReason,
-    pub(super) since: OffsetDateTime,
-    pub(super) failed: Vec<&'a EmailFacts>,
-    /// How many of them were deferred.
-    pub(super) deferrals: usize,
-    /// How many emails the rule has examined.
-    pub(super) examined: usize,
 }
 
 /// Makes the next decision about a provider, from the demotions and the state that the previous decision returned.
@@ -273,70 +245,6 @@ fn find_suspension(context: &Context<'_>) -> Option<Demotion> {
     let found = Demotion::new(DemotionScope::default(), reason, now, settings.trial_interval);
     // Emails that the provider accepted shortly before the suspension may not have been delivered either.
     Some(Demotion { since: suspended_at - settings.slow_after, ..found })
-}
-
-impl Context<'_> {
-    /// Whether this recipient domain is known to take emails in time, from this provider or another. Another provider
-    /// must have reported that: an email to a dead domain does not bounce in time either.
-    pub(super) fn is_known(&self, domain: &str) -> bool {
-        mailbox_provider(domain).is_some()
-            || self.history.recipients.contains_key(domain)
-            || self.others.iter().any(|other| other.recipients.contains_key(domain) && other.is_watched())
-    }
-
-    /// Whether this decision is the first to see an email of [`DecisionInput::emails`]. That list is a sample of the
-    /// latest emails, and it may overlap with the sample of the previous decision.
-    pub(super) fn is_newly_sampled(&self, email: &EmailFacts) -> bool {
-        self.sampled_until.is_none_or(|until| email.sent_at > until)
-    }
-}
-
-impl Finding<'_> {
-    /// Builds the demotion. `None` if a few sender domains have failed, each of which is judged by itself.
-    pub(super) fn into_demotion(mut self, context: &Context<'_>) -> Option<Demotion> {
-        let senders: BTreeSet<&str> = self.failed.iter().map(|email| email.sender_domain.as_str()).collect();
-        if !self.is_about_all_senders(&senders, context) {
-            let only = senders.first().filter(|_| senders.len() == 1)?;
-            self.scope.sender_domain = Some((*only).to_owned());
-        }
-        let spares_some = self.spares_some(context);
-        let input = context.input;
-        Some(Demotion {
-            since: self.since,
-            affected: u32::try_from(self.failed.len()).unwrap_or(u32::MAX),
-            examined: u32::try_from(self.examined).unwrap_or(u32::MAX),
-            is_deferral: self.deferrals * 2 > self.failed.len(),
-            witnesses: witnesses::keep_newest(self.failed),
-            // `review.rs` fills the list.
-            spared: spares_some.then(Default::default),
-            ..Demotion::new(self.scope, self.reason, input.now, input.settings.trial_interval)
-        })
-    }
-
-    /// Signatures, webhooks and some suspensions are set for each sender domain, while IP addresses are shared.
-    fn is_about_all_senders(&self, senders: &BTreeSet<&str>, context: &Context<'_>) -> bool {
-        let history = context.history;
-        if self.reason == DemotionReason::Cause(EventCause::Ip) || !history.has_several_senders(context.input.now) {
-            return true;
-        }
-        let are_many =
-            senders.len() >= MANY_SENDERS && self.reason != DemotionReason::Cause(EventCause::Authentication);
-        senders.len() > 1 && (are_many || senders.iter().any(|one| history.is_main_sender(one)))
-    }
-
-    /// Whether the domains to which the provider still delivers should stay with it.
-    fn spares_some(&self, context: &Context<'_>) -> bool {
-        if self.scope.recipient_domain.is_some() {
-            return false;
-        }
-        let witnesses = Witnesses::count(self.failed.iter().copied(), context);
-        // If many of the late emails are at mailbox providers, the provider loses emails at random, at every domain.
-        let is_random =
-            self.reason == DemotionReason::Silent && witnesses.mailbox_provider_addresses * 3 >= self.failed.len();
-        let is_at_some_receivers =
-            self.failed.len() < self.examined && !is_random && self.scope.sender_domain.is_none();
-        is_at_some_receivers || !witnesses.may_move_all(self.reason)
-    }
 }
 
 impl DecisionState {

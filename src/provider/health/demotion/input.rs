@@ -1,12 +1,11 @@
-//! The input of a demotion decision: the provider's emails and events since the last decision, and the state that the
-//! last decision saved.
+//! The input of a demotion decision: the provider's emails and events since the last decision.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::{DeliveryHistory, DemotionScope, witnesses::registrable_domain};
+use super::{DemotionScope, domains::registrable_domain};
 use crate::email::delivery::{DeliveryEventKind, EventCause};
 
 /// The maximum number of events that a decision gets. If more have arrived, it gets the newest.
@@ -105,7 +104,7 @@ pub struct DecisionInput {
     pub settings: DemotionSettings,
     /// The events that have arrived since the last decision, newest first: [`MAX_REPORTS`] at most.
     pub reports: Vec<ReportedEvent>,
-    /// The last emails that were sent up to [`DeliveryHistory::sample_until`], newest first: [`MAX_EMAILS`] at most.
+    /// The last emails that were sent up to `DeliveryHistory::sample_until`, newest first: [`MAX_EMAILS`] at most.
     pub emails: Vec<SentEmail>,
     /// The trial emails that the provider has accepted and that have no result yet.
     pub trials: Vec<SentEmail>,
@@ -117,50 +116,6 @@ pub struct DecisionInput {
     pub suspended_at: Option<OffsetDateTime>,
     /// When an operator last set the provider to `on`.
     pub reenabled_at: Option<OffsetDateTime>,
-}
-
-/// The state that a decision saves for the next one. Its size does not depend on the traffic.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct DecisionState {
-    /// The send time up to which the last decision sampled emails. The sample of a decision is `DecisionInput::emails`.
-    pub sampled_until: Option<OffsetDateTime>,
-    pub history: DeliveryHistory,
-    /// The window of each scope that has a recent event with a cause. A scope is a set of emails: all emails, or only
-    /// those to one domain, from one domain, or both.
-    pub windows: BTreeMap<DemotionScope, ResultWindow>,
-    /// The demotions that have ended within a day, oldest first.
-    pub ended: Vec<RecentlyEndedDemotion>,
-}
-
-pub(super) type ResultWindows = BTreeMap<DemotionScope, ResultWindow>;
-
-/// A sliding window of the delivery results for the latest addresses in a scope.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ResultWindow {
-    /// When Postrider accepted the first email that the provider's fault affected. That email may have left the window
-    /// since.
-    pub since: OffsetDateTime,
-    /// One result for each address, newest first. In a window for all recipient domains, one for each witness.
-    pub results: Vec<AddressResult>,
-}
-
-/// The delivery result of the last email to an address.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct AddressResult {
-    pub email: EmailFacts,
-    /// The cause, if the email bounced or was deferred through the provider's fault.
-    pub cause: Option<EventCause>,
-    /// Whether the provider is still trying to deliver it.
-    pub is_deferral: bool,
-}
-
-/// A demotion that has ended. Emails in its scope that were sent before its end cannot cause another demotion.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RecentlyEndedDemotion {
-    /// The emails that it applied to.
-    pub scope: DemotionScope,
-    pub ended_at: OffsetDateTime,
-    pub trial_interval: Duration,
 }
 
 impl DemotionSettings {
@@ -207,28 +162,5 @@ impl EmailFacts {
 
     pub(super) fn is_in(&self, scope: &DemotionScope) -> bool {
         scope.covers(&self.sender_domain, &self.recipient_domain)
-    }
-}
-
-/// The cutoff times for evidence: an email sent up to its cutoff is ignored. Either the email is too old, or a
-/// demotion that covered it has ended since it was sent.
-pub(super) struct Cutoffs {
-    /// The cutoff that applies to every email, regardless of its domains.
-    pub(super) for_all_emails: OffsetDateTime,
-    ended: Vec<RecentlyEndedDemotion>,
-}
-
-impl Cutoffs {
-    pub(super) fn new(state: &DecisionState, input: &DecisionInput) -> Self {
-        let ends = state.ended.iter().filter(|ended| ended.scope.is_all()).map(|ended| ended.ended_at);
-        let for_all_emails = ends.chain(input.reenabled_at).fold(input.now - MAX_EVIDENCE_AGE, OffsetDateTime::max);
-        Self { for_all_emails, ended: state.ended.clone() }
-    }
-
-    pub(super) fn is_evidence(&self, email: &EmailFacts) -> bool {
-        if email.sent_at <= self.for_all_emails {
-            return false;
-        }
-        !self.ended.iter().any(|ended| email.sent_at <= ended.ended_at && email.is_in(&ended.scope))
     }
 }

@@ -13,7 +13,8 @@ use time::OffsetDateTime;
 
 use super::{
     Demotion, DemotionReason, DemotionScope, MAX_EMAILS, SentEmail, Share,
-    decide::{Context, Finding},
+    context::Context,
+    finding::Finding,
     input::Timeliness,
     witnesses::{SEVERAL_RECEIVERS, Witnesses},
 };

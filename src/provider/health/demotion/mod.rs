@@ -3,11 +3,15 @@
 //! [`decide()`] says when a demotion begins and ends. The table of its rules is at the top of `decide.rs`.
 
 mod causes;
+mod context;
 mod decide;
+mod domains;
+mod finding;
 mod history;
 mod input;
 mod lateness;
 mod review;
+mod state;
 #[cfg(test)]
 mod tests;
 mod trials;
@@ -21,14 +25,15 @@ use uuid::Uuid;
 use crate::email::delivery::EventCause;
 pub(crate) use decide::Decision;
 pub use decide::decide;
+pub(crate) use domains::mailbox_provider;
 pub use history::DeliveryHistory;
 pub(crate) use history::{DomainRecord, Share, UnreportedEmails};
-pub(crate) use input::{AddressResult, MAX_EVIDENCE_AGE, RecentlyEndedDemotion, ResultWindow};
+pub(crate) use input::MAX_EVIDENCE_AGE;
 pub use input::{
-    DecisionInput, DecisionState, Deferral, DemotionSettings, EmailFacts, MAX_EMAILS, MAX_REPORTS, ReportedEvent,
-    SentEmail,
+    DecisionInput, Deferral, DemotionSettings, EmailFacts, MAX_EMAILS, MAX_REPORTS, ReportedEvent, SentEmail,
 };
-pub(crate) use witnesses::mailbox_provider;
+pub use state::DecisionState;
+pub(crate) use state::{AddressResult, RecentlyEndedDemotion, ResultWindow};
 
 /// Up to this many spared domains are named in a text.
 const MAX_NAMED_DOMAINS: usize = 5;

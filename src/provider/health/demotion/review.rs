@@ -7,10 +7,11 @@ use time::OffsetDateTime;
 
 use super::{
     Demotion, DemotionReason, DemotionStrength, EmailFacts,
-    decide::Context,
+    context::Context,
     input::Timeliness,
     lateness::Judged,
-    witnesses::{self, Witnesses, mailbox_provider},
+    mailbox_provider,
+    witnesses::{self, Witnesses},
 };
 
 /// A fault has lasted when its demotion is this many times `events.slow_after` old. By then, a provider has made up for

@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use super::{
-    DecisionInput, DeliveryHistory, Demotion, SentEmail, Trial, input::Timeliness, witnesses::mailbox_provider,
-};
+use super::{DecisionInput, DeliveryHistory, Demotion, SentEmail, Trial, input::Timeliness, mailbox_provider};
 
 /// How many trials in a row must pass to end a demotion.
 const TRIALS_TO_PASS: u32 = 2;
