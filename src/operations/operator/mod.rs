@@ -24,6 +24,7 @@ mod problems;
 mod provider_tests;
 mod providers;
 mod resend;
+mod resend_refusal;
 mod suppressed_recipients;
 mod suppressions;
 mod webhooks;
@@ -50,8 +51,9 @@ pub(crate) use problems::database_problem;
 pub(crate) use provider_tests::ProviderTest;
 pub(crate) use providers::ProviderSummary;
 pub(crate) use resend::{
-    BulkResendPage, BulkResendRequest, ResendPlan, ResendRefusal, ResendRequest, ResendResult, resending_clients,
+    BulkResendPage, BulkResendRequest, ResendPlan, ResendRequest, ResendResult, resending_clients,
 };
+pub(crate) use resend_refusal::ResendRefusal;
 pub(crate) use suppressed_recipients::SuppressedOnRetry;
 pub(crate) use suppressions::{AddressRemoval, EntryRemoval, ImportRequest, RemovedAddress};
 

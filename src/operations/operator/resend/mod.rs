@@ -8,9 +8,8 @@ mod automatic;
 mod bulk;
 mod exclusive;
 mod plan;
-mod refusal;
 
-use super::{Error, Operator, audit::target};
+use super::{Error, Operator, ResendRefusal, audit::target};
 use crate::{
     config::ClientScope,
     email::{
@@ -28,7 +27,6 @@ use crate::{
 pub(crate) use automatic::resending_clients;
 pub(crate) use bulk::{BulkResendPage, BulkResendRequest};
 pub(crate) use plan::ResendPlan;
-pub(crate) use refusal::ResendRefusal;
 
 /// A request to send a message again.
 pub(crate) struct ResendRequest {
