@@ -1,6 +1,6 @@
 # Postrider and PostgreSQL on one server. Build the image `postrider`, and copy this file as compose.yaml into a folder
-# that only you can read. Write your clients, providers and chain into postrider.env beside it, as docs/containers.md
-# shows. Then, in that folder:
+# that only you can read. Write your clients, providers, chain and the addresses for test emails and alerts into
+# postrider.env beside it, as docs/containers.md shows. Then, in that folder:
 #
 #   echo "DATABASE_PASSWORD=$(openssl rand -hex 24)" >> .env    # only once: the database keeps its first password
 #   docker compose up --detach --wait

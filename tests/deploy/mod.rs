@@ -268,8 +268,8 @@ fn every_variable_is_a_setting_or_is_read_by_a_command() {
         own.chain(command.get_subcommands().flat_map(heeded)).collect()
     }
     let mut heeded = heeded(&Cli::command());
-    // Each of these holds a whole section of the settings as inline TOML.
-    heeded.extend(["POSTRIDER_ROUTES", "POSTRIDER_CLIENTS"].map(str::to_owned));
+    // This one holds a whole section of the settings as inline TOML.
+    heeded.insert("POSTRIDER_ROUTES".to_owned());
     let mut tried = 0;
     for file in documents() {
         let text = read(&file);

@@ -159,7 +159,7 @@ async fn the_page_leads_to_an_email_and_an_alert_through_the_second_provider() {
     let machine = Machine::new().await;
     let mut commands = blocks(PAGE, "sh");
     let events = commands.iter().position(|block| block.starts_with("postrider events")).unwrap();
-    commands.insert(events, "report_delivery".to_owned());
+    commands.insert(events, "open_console\nreport_delivery".to_owned());
     let problems = commands.iter_mut().find(|block| block.trim() == "postrider problems").unwrap();
     *problems = "wait_for_alert Warning\npostrider problems || echo \"exit code $?\"".to_owned();
     commands.push("wait_for_alert Resolved".to_owned());
@@ -175,11 +175,14 @@ async fn the_page_leads_to_an_email_and_an_alert_through_the_second_provider() {
         machine.report_alert("Resolved", at_either),
     );
 
-    let is_notice = |subject: &String| subject.starts_with("[Postrider on ");
-    let emails = |subjects: Vec<String>| subjects.into_iter().filter(|it| !is_notice(it)).collect::<Vec<_>>();
-    // The first email of each provider is that of `check-config`.
-    assert_eq!(emails(at_relay())[1..], ["Failover drill"]);
-    assert_eq!(emails(at_postmark.lock().clone())[1..], ["First email"]);
+    let is_test = |subject: &&String| subject.starts_with("Postrider test of provider ");
+    let is_notice = |subject: &&String| subject.starts_with("[Postrider on ");
+    for (subjects, sent) in [(at_relay(), "Failover drill"), (at_postmark.lock().clone(), "First email")] {
+        let emails: Vec<&String> = subjects.iter().filter(|it| !is_test(it) && !is_notice(it)).collect();
+        assert_eq!(emails, [sent]);
+        // One test email is that of `check-config`, and one is the regular one.
+        assert!(subjects.iter().filter(is_test).count() >= 2, "{subjects:?}");
+    }
     assert!(at_either().iter().any(|subject| subject.ends_with("] Test notice")), "{:?}", at_either());
     let settings = fs::read_to_string(machine.home.path().join("etc/postrider.toml")).unwrap();
     assert!(settings.contains("default = [{ primary = 19, backup = 1 }]"), "{settings}");
@@ -189,8 +192,8 @@ async fn the_page_leads_to_an_email_and_an_alert_through_the_second_provider() {
         &["ready"][..],
         &["SUCCESS_SENT"],
         &["ATTEMPT", "primary", "ACCEPTED"],
-        &["<title>Sign in"],
         &["\"ignored\":1"],
+        &["<title>Sign in"],
         &["DELIVERED", "you@example.org"],
         &["email", " sent "],
         &["ATTEMPT", "primary", "MISCONFIGURED"],

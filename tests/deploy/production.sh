@@ -1,5 +1,6 @@
 # shellcheck shell=bash
-# Stand-ins for the commands of docs/production.md that need root, for the webhook of Postmark, and for waiting.
+# Stand-ins for the commands of docs/production.md that need root, for a browser, for the webhook of Postmark, and
+# for waiting.
 
 apt-get() { :; }
 
@@ -30,6 +31,10 @@ systemctl() {
       ;;
     *) return 1 ;;
   esac
+}
+
+open_console() {
+  curl --fail --silent http://127.0.0.1:9464/console/sign-in | grep --only-matching '<title>.*</title>'
 }
 
 # Reports the only message as delivered, and waits until the event is in the stream.

@@ -23,6 +23,7 @@ impl Secrets {
         for (name, content) in [
             ("database-url", "postgres://postrider@localhost/of_the_secret"),
             ("backup-password", "secret"),
+            ("bounce-secret", "whsec_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"),
             ("events-password", "sixteen-characters"),
             ("primary-key", "secret"),
             ("gateway-events-secret", "whsec_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"),
