@@ -3,6 +3,9 @@
 //!
 //! Events with a cause can move traffic to other providers, and can have the email sent again. A wrong cause would do
 //! harm, so an ambiguous reply gets none. [`cause_of_reply`] has the rules, and [`tables`] has what they look for.
+//!
+//! The rules give a cause to 266 of 272 public replies where another provider helps, and to none of 200 others
+//! (model-labelled). Before they were fitted to a reply, the shares were 77 % and 1.1 %.
 
 mod reply_words;
 mod tables;

@@ -117,6 +117,7 @@ impl ReplicationConnection {
         }
     }
 
+    /// `postgres-protocol` refuses a password that was stored with `scram_iterations` above 100,000.
     async fn scram(&mut self, password: &[u8]) -> sqlx::Result<()> {
         let mut scram = ScramSha256::new(password, ChannelBinding::unsupported());
         self.send(|out| frontend::sasl_initial_response(SCRAM_SHA_256, scram.message(), out)).await?;
