@@ -72,8 +72,7 @@ impl Database {
     /// Connects and runs a statement. A pooler accepts connections even if the database is down, so only a statement
     /// shows that it is up.
     async fn check_connection(&self) -> Result<(), StoreError> {
-        // Connect outside the pool first: that fails immediately with the cause, whereas the pool would retry.
-        self.general_pool.dedicated_connection().await?.close().await?;
+        self.general_pool.pool.open_first().await?;
         self.check_encoding().await?;
         self.measure_clock().await
     }

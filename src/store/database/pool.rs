@@ -61,6 +61,8 @@ struct Connector {
     setup_sql: Arc<str>,
     /// Why the last try failed, for callers that give up waiting.
     last_error: Mutex<Option<ConnectError>>,
+    /// The connection from [`ConnectionPool::open_first`], until the pool takes it.
+    first: Mutex<Option<ServerConnection>>,
 }
 
 struct OpenConnection {
@@ -79,7 +81,12 @@ impl Manager for Connector {
     async fn create(&self) -> sqlx::Result<OpenConnection> {
         let mut backoff = Backoff::new(MIN_CONNECT_DELAY, MAX_CONNECT_DELAY);
         loop {
-            match self.servers.connect(&self.setup_sql).await {
+            let first = self.first.lock().take();
+            let connected = match first {
+                Some(first) => Ok(first),
+                None => self.servers.connect(&self.setup_sql).await,
+            };
+            match connected {
                 Ok(ServerConnection { connection, server }) => {
                     *self.last_error.lock() = None;
                     let now = Instant::now();
@@ -165,7 +172,8 @@ impl ConnectionPool {
         acquire_timeout: Duration,
     ) -> Self {
         let ping_timeout = (acquire_timeout / 4).min(PING_TIMEOUT);
-        let connector = Connector { servers, ping_timeout, setup_sql, last_error: Mutex::default() };
+        let connector =
+            Connector { servers, ping_timeout, setup_sql, last_error: Mutex::default(), first: Mutex::default() };
         // The connection used last is used next, so that surplus connections stay idle and get closed.
         let connections = managed::Pool::builder(connector)
             .max_size(max_connections as usize)
@@ -174,6 +182,15 @@ impl ConnectionPool {
             .expect("no timeout is set that would need a runtime");
         tokio::spawn(close_idle(connections.weak()));
         Self { connections, acquire_timeout, share: None }
+    }
+
+    /// Opens the connection that the pool lends first. Fails immediately with the cause, whereas
+    /// [`ConnectionPool::borrow`] would retry. The caller must apply a timeout.
+    pub(super) async fn open_first(&self) -> sqlx::Result<()> {
+        let connector = self.connections.manager();
+        let first = connector.servers.connect(&connector.setup_sql).await?;
+        *connector.first.lock() = Some(first);
+        Ok(())
     }
 
     /// Returns a pool that lends at most `max` of the same connections concurrently.
