@@ -43,6 +43,8 @@ test test-peers: export TMPDIR ?= $(shell .ci/tmpdir)
 
 # Many of these tests mostly wait.
 test: export RUST_TEST_THREADS ?= $(call threads,$(CORES) * 3)
+# The tests start thousands of PostgreSQL backends. A heap in huge pages saves many of their page faults.
+test: export GLIBC_TUNABLES ?= glibc.malloc.hugetlb=1:glibc.malloc.top_pad=0x800000:glibc.malloc.mmap_threshold=0x2000000
 test: postgres
 	@.ci/packages openssl=openssl
 	cargo test --locked

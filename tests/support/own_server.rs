@@ -1,11 +1,11 @@
 //! A Postgres that no other test uses, to be stopped, set read-only and replaced.
 
-use std::{fs, path::PathBuf, process::Child, sync::LazyLock, thread};
+use std::{fs, path::PathBuf, process::Child, sync::LazyLock};
 
 use postrider::app::sandbox::postgres::{Mode, Postgres, PostgresOptions};
 use sqlx::{Connection, PgConnection};
 
-use super::postgres::{cluster_folder, remove_at_exit, runtime};
+use super::postgres::{cluster_folder, remove_at_exit, run_shared};
 
 /// Starts one with an empty database `postrider`.
 ///
@@ -21,9 +21,7 @@ pub async fn unrelated_server() -> Postgres {
 
 /// The options of a temporary cluster that is a copy of an empty one. All copies have the same system identifier.
 pub fn from_template() -> PostgresOptions {
-    // On a separate thread and runtime, since the first test that comes here already runs in one.
-    static TEMPLATE: LazyLock<Template> =
-        LazyLock::new(|| thread::spawn(|| runtime().block_on(Template::create())).join().expect("a template"));
+    static TEMPLATE: LazyLock<Template> = LazyLock::new(|| run_shared(Template::create));
     PostgresOptions { template: Some(TEMPLATE.folder.clone()), fsync: false, ..Default::default() }
 }
 

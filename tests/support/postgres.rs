@@ -11,9 +11,8 @@ use std::{
     process::{Child, Command, Stdio},
     str::FromStr,
     sync::{
-        OnceLock,
+        LazyLock, OnceLock,
         atomic::{AtomicU32, Ordering},
-        mpsc,
     },
     thread,
     time::Duration,
@@ -28,6 +27,10 @@ use secrecy::SecretString;
 use sqlx::{
     AssertSqlSafe, ConnectOptions, Connection, PgPool,
     postgres::{PgConnectOptions, PgPoolOptions},
+};
+use tokio::{
+    runtime::{self, Runtime},
+    task::JoinHandle,
 };
 
 /// A database of one test, migrated, with the tables of the days around now.
@@ -47,7 +50,8 @@ impl Database {
         let server = server();
         let name = server.unique_name();
         // Copying the files takes half the CPU time of the default strategy, and writes nothing to the log.
-        server.execute(&format!("create database {name} template {} strategy file_copy", server.template)).await;
+        let create = format!("create database {name} template {} strategy file_copy", server.template);
+        server.execute(create).await.expect("a database for the test");
         CREATED.with_borrow_mut(|created| created.0.push(name.clone()));
         Self::at(server.options.clone().database(&name)).await
     }
@@ -170,8 +174,9 @@ struct Created(Vec<String>);
 
 impl Drop for Created {
     fn drop(&mut self) {
+        // Otherwise a run would fill gigabytes of disk.
         for name in self.0.drain(..) {
-            server().unused.send(name).expect("the thread that drops databases runs");
+            server().execute(format!("drop database {name} with (force)"));
         }
     }
 }
@@ -181,8 +186,8 @@ struct Server {
     options: PgConnectOptions,
     template: String,
     databases: AtomicU32,
-    /// Takes the names of databases to drop.
-    unused: mpsc::Sender<String>,
+    /// Creates and drops the databases. Its connections belong to [`RUNTIME`].
+    admin: PgPool,
     _cluster: Option<Cluster>,
 }
 
@@ -194,27 +199,17 @@ struct Cluster {
 
 fn server() -> &'static Server {
     static SERVER: OnceLock<Server> = OnceLock::new();
-    SERVER.get_or_init(|| {
-        // On a separate thread and runtime, since the first test that comes here already runs in one.
-        thread::spawn(|| runtime().block_on(Server::start())).join().expect("the test's server starts")
-    })
+    SERVER.get_or_init(|| run_shared(Server::start))
 }
 
-pub(super) fn runtime() -> tokio::runtime::Runtime {
-    tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime")
-}
+/// Runs what all tests share. The runtime of a test ends with the test.
+static RUNTIME: LazyLock<Runtime> =
+    LazyLock::new(|| runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().expect("a runtime"));
 
-/// Drops databases in the background. Otherwise a run would fill gigabytes of disk.
-fn drop_databases(options: PgConnectOptions, names: mpsc::Receiver<String>) {
-    let runtime = runtime();
-    let admin = runtime.block_on(async { PgPoolOptions::new().max_connections(1).connect_lazy_with(options) });
-    for name in names {
-        let sql = format!("drop database {name} with (force)");
-        if let Err(error) = runtime.block_on(async { sqlx::raw_sql(AssertSqlSafe(sql.clone())).execute(&admin).await })
-        {
-            eprintln!("{sql}: {error}");
-        }
-    }
+/// Runs work in [`RUNTIME`], and blocks until it is done.
+pub(super) fn run_shared<T: Send + 'static>(work: impl AsyncFnOnce() -> T + Send + 'static) -> T {
+    // On a separate thread, since the test that comes here already runs in a runtime.
+    thread::spawn(|| RUNTIME.block_on(work())).join().expect("what the tests share is set up")
 }
 
 impl Server {
@@ -227,16 +222,13 @@ impl Server {
             }
         };
         let template = format!("postrider_test_{}_template", std::process::id());
-        let (unused, names) = mpsc::channel();
-        let admin_options = options.clone();
-        thread::spawn(|| drop_databases(admin_options, names));
-        let server = Self { options, template, databases: AtomicU32::new(0), unused, _cluster: cluster };
-        server.execute(&format!("create database {}", server.template)).await;
-        let url = server.options.clone().database(&server.template).to_url_lossy().to_string();
-        let store = Store::connect(&config::Database::default(), &url.into()).await.expect("the template");
-        store.database.migrate().await.expect("the migrations");
-        store.outbox.create_partitions(2).await.expect("the tables of the days");
-        store.close().await;
+        let admin = PgPoolOptions::new()
+            .max_connections(8)
+            .acquire_timeout(Duration::from_secs(300))
+            .connect_lazy_with(options.clone());
+        let server = Self { options, template, databases: AtomicU32::new(0), admin, _cluster: cluster };
+        server.execute(format!("create database {}", server.template)).await.expect("the template");
+        fill_template(server.options.clone().database(&server.template)).await;
         server
     }
 
@@ -245,15 +237,34 @@ impl Server {
         format!("postrider_test_{}_{index}", std::process::id())
     }
 
-    async fn execute(&self, sql: &str) {
-        self.try_execute(sql).await.unwrap_or_else(|error| panic!("{sql}: {error}"));
+    /// Runs a statement in the background.
+    fn execute(&self, sql: String) -> JoinHandle<()> {
+        let admin = self.admin.clone();
+        RUNTIME.spawn(async move {
+            let result = sqlx::raw_sql(AssertSqlSafe(sql.clone())).execute(&admin).await;
+            result.unwrap_or_else(|error| panic!("{sql}: {error}"));
+        })
     }
+}
 
-    async fn try_execute(&self, sql: &str) -> sqlx::Result<()> {
-        let mut admin = self.options.connect().await?;
-        sqlx::raw_sql(AssertSqlSafe(sql.to_owned())).execute(&mut admin).await?;
-        admin.close().await
-    }
+/// Creates the tables in the database that every test copies.
+async fn fill_template(options: PgConnectOptions) {
+    let url = options.to_url_lossy().to_string();
+    let store = Store::connect(&config::Database::default(), &url.into()).await.expect("the template");
+    store.database.migrate().await.expect("the migrations");
+    store.outbox.create_partitions(2).await.expect("the tables of the days");
+    store.close().await;
+
+    // The migrations leave dead rows in the catalogs, which every test would copy and read. Our own tables are left
+    // alone, since a vacuum would change the plans for them.
+    let mut connection = options.connect().await.expect("the template");
+    let catalogs = "select string_agg(relname::text, ', ')
+        from pg_class
+        where relnamespace = 'pg_catalog'::regnamespace and relkind = 'r' and not relisshared";
+    let catalogs: String = sqlx::query_scalar(catalogs).fetch_one(&mut connection).await.expect("the catalogs");
+    let vacuum = AssertSqlSafe(format!("vacuum (full, freeze) {catalogs}"));
+    sqlx::raw_sql(vacuum).execute(&mut connection).await.expect("the catalogs are compacted");
+    connection.close().await.expect("it closes");
 }
 
 /// Starts a cluster in a folder of its own. Tests connect through its socket, which only its owner can reach, so that
@@ -271,6 +282,10 @@ async fn start_cluster() -> (PgConnectOptions, Cluster) {
         settings: vec![
             setting("hba_file", access.to_str().expect("a path of letters")),
             setting("max_connections", "400"),
+            // Most databases are dropped before autovacuum would visit them.
+            setting("autovacuum", "off"),
+            // Otherwise each backend loads it.
+            setting("shared_preload_libraries", "plpgsql"),
         ],
     };
     let postgres = Postgres::start(options).await.expect("Postgres starts");

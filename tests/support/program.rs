@@ -41,6 +41,8 @@ pub fn postrider(arguments: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Comm
     }
     // The profiles of the user who runs the tests, and a service at the default address, are not used either.
     command.env("XDG_CONFIG_HOME", env!("CARGO_TARGET_TMPDIR")).env("POSTRIDER_ADDRESS", silent_address());
+    // `make test` sets this for Postgres. It would change how much memory the program takes.
+    command.env_remove("GLIBC_TUNABLES");
     command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
     command
 }
