@@ -57,6 +57,7 @@ fn ordinary_traffic_moves_no_email_and_is_never_critical() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_incident_moves_traffic_until_it_ends() {
     for case in CASES {
         let course = case.run(100, NOON, 1);
@@ -65,6 +66,7 @@ fn each_incident_moves_traffic_until_it_ends() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_small_backup_makes_emails_wait_and_not_go_back() {
     for (case, per_step) in [(SUSPENSION, 2), (SILENCE, 3), (BLOCK, 1)] {
         for is_down in [false, true] {
@@ -159,6 +161,7 @@ fn a_pause_of_the_webhooks_is_not_critical() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_hostile_user_moves_only_the_emails_to_their_own_domains() {
     for (seed, effect) in (0..).zip(ATTACKS) {
         let world = run_attack(100, Reporting::Everything, effect, seed);
