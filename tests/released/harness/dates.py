@@ -27,8 +27,8 @@ class DateShift:
     DAY_FOLDER = re.compile(r"(?<=/)\d{8}(?=/)")
     # The time in `Location.object` of stored content, in the hexadecimal of a dump.
     LOCATION = re.compile(r"(?<=b201[0-9a-f]{2}0a10)[0-9a-f]{12}(?=7)")
-    # The times of a demotion in `provider_state`, in microseconds.
-    DEMOTION = re.compile(r'("(?:since|demoted_at|confirmed_at|next_trial_at)": )(\d{16})\b')
+    # A time in the JSON of a demotion or of a provider's delivery history, in microseconds.
+    DEMOTION = re.compile(r"(?<=[ \[])\d{16}(?=[,\]}])")
     HEADER = re.compile(r"(?m)^Date: \w{3}, (\d\d \w{3} \d{4}) ")
 
     def __init__(self, recorded_at: datetime, extra_days: int = 0) -> None:
@@ -43,9 +43,9 @@ class DateShift:
         return (datetime.now(timezone.utc) - self.recorded_at) // timedelta(minutes=20) * 20
 
     def demotions_to_now(self, dump: str) -> str:
-        """Makes the demotions in a dump as young as they were when it was made. After a day they would end."""
+        """Makes the demotions in a dump, and their evidence, as young as they were. After a day they would end."""
         age = (datetime.now(timezone.utc) - self.recorded_at) // timedelta(microseconds=1)
-        return self.DEMOTION.sub(lambda match: f"{match[1]}{int(match[2]) + age}", dump)
+        return self.DEMOTION.sub(lambda match: str(int(match[0]) + age), dump)
 
     def to_today(self, text):
         """Recorded text as it would be written today."""

@@ -7,7 +7,7 @@ import json
 import time
 
 from .comparison import compare
-from .processes import wait_until
+from .processes import Program, wait_until
 
 SECRETS = ("events-secret", "previous-events-secret")
 
@@ -18,9 +18,13 @@ def signature(program, secret, id, timestamp, body):
     return "v1," + base64.b64encode(hmac.digest(key, f"{id}.{timestamp}.{body}".encode(), "sha256")).decode()
 
 
-def report(program, event):
-    """Posts an event as the gateway does."""
-    body, timestamp = json.dumps({"events": [event]}), str(int(time.time()))
+def report(program: Program, event: dict, provider: str = "gateway") -> None:
+    """Posts an event as a gateway does."""
+    post_signed(program, f"/events/{provider}", {"events": [event]})
+
+
+def post_signed(program: Program, path: str, content: dict) -> None:
+    body, timestamp = json.dumps(content), str(int(time.time()))
     headers = {
         "Content-Type": "application/json",
         "webhook-id": "request",
@@ -29,10 +33,10 @@ def report(program, event):
     }
     connection = http.client.HTTPConnection("127.0.0.1", program.ports["events"], timeout=60)
     try:
-        connection.request("POST", "/events/gateway", body, headers)
+        connection.request("POST", path, body, headers)
         answer = connection.getresponse()
         if answer.status not in range(200, 300):
-            raise RuntimeError(f"POST /events/gateway answers {answer.status} {answer.read().decode()}")
+            raise RuntimeError(f"POST {path} answers {answer.status} {answer.read().decode()}")
     finally:
         connection.close()
 

@@ -53,7 +53,10 @@ class StoredMessages:
             if "mime" in message:
                 message["mime"] = self.dates.email_to_recorded(base64.b64decode(message["mime"]).decode())
             status = self.call(client, "EmailService/GetStatus", {"messageId": id})
-            yield id, {"message": message, "status_is_the_same": status == message.get("status"), "row": rows.get(id)}
+            # GetMessage has the metadata in the request, not in the status.
+            metadata = status.pop("metadata", None)
+            is_same = status == message.get("status")
+            yield id, {"message": message, "metadata": metadata, "status_is_the_same": is_same, "row": rows.get(id)}
 
     def overall(self):
         """What is answered of all of them together."""

@@ -148,6 +148,11 @@ class Postgres:
         if self.sql("outbox", "select to_regclass('postrider.status_subscription')").strip():
             # This time identifies a subscription in stored cursors, so it must not move.
             self.sql("outbox", f"update postrider.status_subscription set since = since - interval '{dates.days} days'")
+        if self.sql("outbox", "select to_regclass('postrider.provider_daily_count')").strip():
+            # The counts are those of today, and of tomorrow for a check that runs past midnight.
+            counts = "postrider.provider_daily_count"
+            self.sql("outbox", f"update {counts} set day = current_date")
+            self.sql("outbox", f"insert into {counts} select provider, day + 1, recipients from {counts}")
         tables = "select tablename from pg_tables where schemaname = 'postrider' and tablename like 'statistics%'"
         for table in self.sql("outbox", tables).split():
             # Deliveries are counted by the hour and shown for a week, so they move with the messages.

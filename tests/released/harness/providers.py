@@ -23,7 +23,8 @@ class Providers:
         self.accepted = []
         self.attempts = {}
         self.webhooks, self.webhook_status = [], 200
-        self.chat, self.notice_emails = [], []
+        self.chat, self.chat_status = [], 200
+        self.notice_emails = []
         self.lock = threading.Lock()
         # Set, the emails that were told to wait are answered.
         self.released, self.late = threading.Event(), threading.Event()
@@ -78,7 +79,7 @@ class Providers:
                     return self.answer(status, {})
                 if self.path == "/chat":
                     providers.chat.append(json.loads(text))
-                    return self.answer(200, {})
+                    return self.answer(providers.chat_status, {})
                 if self.headers["Postrider-Check"]:
                     # A passed check would end the stored refusal of this account, which the console has to show.
                     return self.answer(429 if self.path.strip("/") == "second" else 200, {})

@@ -34,19 +34,25 @@ def submit(program: Program, client: str, request: dict) -> dict:
     return {"code": code, "status": text.decode().split()[0], "id": id and id[0]}
 
 
-def post(program: Program, client: str, request: dict) -> dict:
-    """Posts `body` as JSON to the path of `call`, with `headers` if there are any."""
+def call_route(program: Program, client: str, request: dict) -> dict:
+    """Calls `route`, such as "GET /emails/ID", with `body` as JSON and with `headers` if there are any."""
     tls, key = credentials(program, client)
     connection = http.client.HTTPSConnection("127.0.0.1", program.ports["api"], timeout=60, context=tls)
     headers = {"Content-Type": "application/json", "Authorization": f"Bearer {key}"} | request.get("headers", {})
+    body = json.dumps(request["body"]) if "body" in request else None
     try:
-        connection.request("POST", f"/postrider.v1.{request['call']}", json.dumps(request["body"]), headers)
+        connection.request(*request["route"].split(), body, headers)
         answer = connection.getresponse()
-        body = json.load(answer)
+        return {"status": answer.status, "body": json.loads(answer.read() or "null")}
     finally:
         connection.close()
-    return {"status": answer.status, "body": body if answer.status == 200 else {"code": body["code"]}}
+
+
+def post(program: Program, client: str, request: dict) -> dict:
+    """The same for the route of `call`. Of an error, only the code is returned."""
+    answer = call_route(program, client, request | {"route": f"POST /postrider.v1.{request['call']}"})
+    return answer if answer["status"] == 200 else answer | {"body": {"code": answer["body"]["code"]}}
 
 
 # By the name that stands for the method in a recorded call.
-OTHER_WAYS = {"SMTP/Send": submit, "HTTP/Post": post}
+OTHER_WAYS = {"SMTP/Send": submit, "HTTP/Post": post, "HTTP/Route": call_route}
