@@ -154,7 +154,11 @@ const fn strip_module<'a>(path: &'a str, module: &str) -> Option<&'a str> {
 
 #[cfg(test)]
 mod tests {
-    use std::path::Path;
+    use std::{
+        collections::BTreeSet,
+        fs,
+        path::{Path, PathBuf},
+    };
 
     use super::*;
 
@@ -174,7 +178,32 @@ mod tests {
         }
     }
 
-    /// A module that moves without its row would change its target.
+    /// If this fails because a module has moved, give it a row. Add the target of a module that begins to log to the file.
+    #[test]
+    fn the_modules_that_log_have_the_released_targets() {
+        let mut targets = BTreeSet::new();
+        for file in rust_files(Path::new("src")) {
+            let source = fs::read_to_string(&file).unwrap();
+            let macros = ["error", "warn", "info", "debug", "info_span", "target"];
+            if macros.iter().any(|name| source.contains(&format!("log::{name}!("))) && !file.ends_with(file!()) {
+                let path = file.strip_prefix("src").unwrap().with_extension("");
+                let module = path.to_str().unwrap().trim_end_matches("/mod").replace('/', "::");
+                targets.insert(Target::of(&format!("postrider::{module}")).as_str().to_owned());
+            }
+        }
+        let released = fs::read_to_string("tests/golden/log_targets.txt").unwrap();
+        let released: BTreeSet<String> = released.lines().map(str::to_owned).collect();
+        assert_eq!(targets.symmetric_difference(&released).collect::<Vec<_>>(), [] as [&String; 0]);
+    }
+
+    fn rust_files(path: &Path) -> Vec<PathBuf> {
+        match fs::read_dir(path) {
+            Ok(entries) => entries.flat_map(|entry| rust_files(&entry.unwrap().path())).collect(),
+            Err(_) if path.extension() == Some("rs".as_ref()) => vec![path.to_owned()],
+            Err(_) => Vec::new(),
+        }
+    }
+
     #[test]
     fn every_row_names_a_module() {
         for (module, _) in TARGETS {
