@@ -4,6 +4,10 @@
 //! `steps.rs` talks to the provider, and [`Checker`] records the results. `due.rs` and `refused_logins.rs` decide what
 //! is due, `schedule.rs` starts it, and `report.rs` logs and exports the results. [`crate::provider::health::Evidence`]
 //! has the rules for what counts as working.
+//!
+//! The check of a misconfigured account is separate from the regular checks. It decides whether the provider gets
+//! messages, so it must run when checks are off and without the database. A regular check that passes also ends a
+//! misconfiguration, so that a corrected key takes effect at the start.
 
 mod direct_send;
 mod due;

@@ -8,6 +8,9 @@
 //! `bucket.rs` makes the requests, `uploads.rs` collects parts into objects, `health.rs` suspends requests while they
 //! fail, `check.rs` checks the store, `problems.rs` reports failures, and `marks.rs` shows which databases use the
 //! folder.
+//!
+//! An object holds many bodies. With an object for each message, the store would get more requests, and calls would
+//! reach the commit queue one by one, which makes commits smaller.
 
 mod bucket;
 mod check;

@@ -3,7 +3,8 @@
 //!
 //! Every process takes the same advisory lock before it reads the links and stores copies. Copies use neither the queue
 //! in which incoming emails wait for a group commit, nor the express path. So they do not compete with incoming emails
-//! for either.
+//! for either. The lock is needed because two resends can be for overlapping sets of recipients, which no idempotency key
+//! rules out.
 
 use std::collections::HashMap;
 

@@ -3,6 +3,11 @@
 //! The indexes are defined on each partition and not on the parent table, since a migration that built them would block
 //! a large outbox. A partition gets them when it is created. Maintenance adds them to partitions that an older version
 //! has created.
+//!
+//! Subjects have no index. Each index entry costs CPU time when an email is accepted, and an index of words or trigrams
+//! has dozens for a message. A search reads subjects, names and file names from the head of the content, so there is no
+//! copy that erasure could miss. The indexes are on expressions, so they cover the rows of older versions too. Where
+//! one is missing, a scan finds the same matches in the same order.
 
 use std::{collections::BTreeSet, time::Duration};
 

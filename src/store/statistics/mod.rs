@@ -1,6 +1,10 @@
 //! Statistics of all processes: the emails accepted and sent in the last 24 hours, in total and by client
 //! (`clients.rs`), and the events that providers reported in the last 7 days (`deliveries.rs`). Each process counts in
 //! memory (`counters.rs`), and adds its counts to the tables every few seconds (`writer.rs`).
+//!
+//! A counter in the statements that accept and settle would make them wait for each other. The price is that a process
+//! that is killed loses the counts that it has not written. Delivery events are counted after their commit, so
+//! duplicates do not count.
 
 mod attempts;
 mod clients;

@@ -4,6 +4,9 @@
 //! If a client has a subscription, triggers on the table `pending` *stage* an event in the transaction that ends a
 //! message: they write it to `status_event_staged`, without a position. Before a stream or a webhook reads events, it
 //! *publishes* the staged events: it moves them to `status_event` and gives them their positions.
+//!
+//! A status event stores no recipients. The history before it gives each recipient's result at that time. So its row
+//! has a fixed size, and no version can miss it in an erasure.
 
 mod recipients;
 

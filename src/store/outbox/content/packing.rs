@@ -1,4 +1,7 @@
 //! Packs the body of encoded content: compresses it, and leaves it in the row or uploads it to the content store.
+//!
+//! There are no compression dictionaries, and attachments are not shared by hash. A dictionary holds pieces of real
+//! emails, which erasure would miss. Sharing helps only with identical files, and needs reference counts.
 
 use std::{
     cell::RefCell,

@@ -1,6 +1,10 @@
 //! Claims due messages under a lease. A message needs a reclaim instead if its lease has expired, it is past its
 //! deadline, or it was canceled: one statement reads such messages, [`delivery::reclaim`] decides, and another
 //! statement stores the decisions.
+//!
+//! A reclaim is two statements and no transaction. The second changes a row only if it is still the one that the first
+//! has read. If the process dies in between, nothing has changed. A transaction would keep the rows locked for 10 s if
+//! its connection stopped answering.
 
 use time::OffsetDateTime;
 use uuid::Uuid;

@@ -1,4 +1,6 @@
 //! Removes the bodies of sensitive emails once nothing can send them any more, and the hashes of those bodies.
+//!
+//! Removing the body of a sensitive email leaves plain content. Search and erasure then need no special case.
 
 use std::collections::BTreeSet;
 

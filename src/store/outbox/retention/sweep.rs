@@ -1,4 +1,7 @@
 //! Deletes the objects in the content store that no message needs any more.
+//!
+//! A lifecycle rule of the store cannot tell which messages are still needed. Comparing a day's folder with its
+//! remaining rows needs no table of objects, and also finds uploads whose commit has failed.
 
 use std::collections::HashSet;
 
