@@ -1,9 +1,10 @@
-# For each push and pull request, and once a week: .ci/run, and a check of the dependencies for security advisories.
+# For each pull request, each push to main, and once a week: the three parts of .ci/run side by side, and a check of the
+# dependencies for security advisories.
 name: CI
 
 on:
   push:
-    branches: ["**"]
+    branches: [main]
   pull_request:
   # Advisories also appear while nothing is pushed.
   schedule:
@@ -22,9 +23,15 @@ defaults:
     shell: bash
 
 jobs:
-  run:
+  make:
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test, test-peers, check]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
+    env:
+      CARGO_PROFILE_DEV_DEBUG: "false"
     # The tests with peers need Debian 12 and root, and one mounts a file system. An init process reaps the children of
     # the processes that tests kill.
     container:
@@ -37,14 +44,21 @@ jobs:
       - name: Let git read a checkout that belongs to another user
         run: git config --global --add safe.directory "$PWD"
       - run: rustup component add clippy rustfmt
-      - uses: actions/setup-node@v4
+      # Keeps the compiled dependencies. A pull request reads the cache of main.
+      - uses: Swatinem/rust-cache@v2
+        with:
+          key: ${{ matrix.target }}
+          save-if: ${{ github.ref == 'refs/heads/main' }}
+      - if: matrix.target != 'test'
+        uses: actions/setup-node@v4
         with:
           node-version: 20
-      - uses: mamba-org/setup-micromamba@v3
+      - if: matrix.target == 'test-peers'
+        uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: .ci/run
+      - run: make ${{ matrix.target }}
 
   # Not part of .ci/run, because its result depends on the day: it fetches the RustSec advisory database.
   advisories:
