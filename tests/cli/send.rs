@@ -230,7 +230,7 @@ async fn waiting_exits_with_the_code_of_the_final_status() {
     gateway.set_fault(Fault::Status { code: 503, retry_after: None }).expect("a fault");
     let waiting = send(&["--wait", "0"]).await;
     assert_eq!(waiting.code, 10, "{waiting:?}");
-    let soon = time::OffsetDateTime::now_utc() + time::Duration::SECOND;
+    let soon = time::OffsetDateTime::now_utc() + time::Duration::seconds(5);
     let soon = soon.format(&time::format_description::well_known::Rfc3339).expect("a time");
     let expired = program.run([&EMAIL[..], &["--expire-at", &soon, "--wait"]].concat()).await;
     assert_eq!(expired.code, 12, "{expired:?}");

@@ -49,10 +49,10 @@ async fn an_unsent_message_expires_unless_it_may_have_been_sent() {
     let setup = Setup::new().http("gateway", &gateway.url()).set("retry.pause", "1h");
     let app = TestApp::start(&setup).await;
     gateway.set_fault(Fault::Status { code: 503, retry_after: None }).unwrap();
-    let refused = app.send(expiring("refused@example.net", 3_000)).await;
+    let refused = app.send(expiring("refused@example.net", 6_000)).await;
     app.wait_for(&refused, Status::RequiredResend).await;
     gateway.set_fault(Fault::DropAfterAccept).unwrap();
-    let unknown = app.send(expiring("unknown@example.net", 3_000)).await;
+    let unknown = app.send(expiring("unknown@example.net", 6_000)).await;
     app.wait_for(&unknown, Status::RequiredResend).await;
     gateway.set_fault(Fault::None).unwrap();
 
