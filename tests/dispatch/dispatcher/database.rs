@@ -164,6 +164,8 @@ async fn a_message_stored_after_its_caller_has_gone_does_not_wait_for_its_lease(
     let setup = setup.set("database.statement_timeout", "5s").set("server.call_timeout", "2s");
     // One connection for all messages, so that it knows the statement when the second one comes.
     let setup = setup.set("database.max_connections", 2);
+    // A frozen statement of maintenance would hold the other connection for minutes.
+    let setup = setup.set("process.roles", vec!["api", "dispatch"]);
     let service = Process::start_at(relay.url().expose_secret(), &setup).await;
     // From here on the lane is known, and messages are stored already claimed.
     let first = service.send(email_to("ada@example.net")).await;
