@@ -157,7 +157,9 @@ impl<'a> Walk<'a> {
                 self.path.push((first, second));
                 world = match second {
                     None => step(&mut driver, &self.setup, &world, first).await?,
-                    Some(second) => step_concurrently(&mut driver, &self.setup, &world, [first, second]).await?,
+                    Some(second) => {
+                        Box::pin(step_concurrently(&mut driver, &self.setup, &world, [first, second])).await?
+                    }
                 };
                 reached.record(&world, second.is_some());
                 // A known violation of the model occurs on Postgres too.
