@@ -92,10 +92,11 @@ async fn each_attempts_span_lists_the_providers_skipped_before_it() {
 struct Log(Arc<Mutex<Vec<u8>>>);
 
 impl Log {
-    /// The lines written since the last call.
+    /// The lines written since the last call, except the one that OpenTelemetry logs for the first test to use a meter.
     fn take(&self) -> Vec<String> {
         let bytes = std::mem::take(&mut *self.0.lock());
-        String::from_utf8(bytes).unwrap().lines().map(str::to_owned).collect()
+        let text = String::from_utf8(bytes).unwrap();
+        text.lines().filter(|line| !line.contains("NoopMeterProvider")).map(str::to_owned).collect()
     }
 }
 
