@@ -4,8 +4,8 @@ use super::{Problem, ProblemCode as Code, Severity};
 
 const STOPPED: &str = "No email is going out.";
 
-/// How many obstacles the headline names.
-const MAX_OBSTACLES: usize = 2;
+/// How many causes the headline names.
+const MAX_CAUSES: usize = 2;
 
 /// A provider whose attempts fail is taken to reject emails if it has left this many failed messages. A busy
 /// installation always has a few.
@@ -29,7 +29,7 @@ pub(crate) struct Route {
     /// The providers that get its emails.
     pub senders: Vec<String>,
     /// Why some of its emails may not go out, although a provider is in use. Each is a clause.
-    pub doubts: Vec<String>,
+    pub risks: Vec<String>,
 }
 
 impl Situation {
@@ -39,7 +39,7 @@ impl Situation {
         for stopped in problems.iter().filter(|problem| problem.code == Code::NothingSent) {
             for route in routes.iter_mut().filter(|route| stopped.subject.chain.as_ref() == Some(&route.chain)) {
                 route.senders.clear();
-                route.doubts.clear();
+                route.risks.clear();
             }
         }
         let (severity, headline) = judge(problems, &routes);
@@ -68,32 +68,32 @@ fn judge(problems: &[Problem], routes: &[Route]) -> (Option<Severity>, String) {
     }
 
     let senders = distinct(routes.iter().flat_map(|route| route.senders.clone())).join(" and ");
-    let doubts = routes.iter().flat_map(|route| route.doubts.clone());
+    let risks = routes.iter().flat_map(|route| route.risks.clone());
     if senders.is_empty() {
-        return critical(&format!("Email may not be going out: {}.", list(&distinct(doubts))));
+        return critical(&format!("Email may not be going out: {}.", list(&distinct(risks))));
     }
     let blocking: Vec<&Problem> = problems.iter().filter(|problem| holds_up_email(problem, problems)).collect();
     let stopped = routes.iter().filter(|route| route.is_stopped());
-    let mut obstacles: Vec<String> = stopped.map(|route| format!("chain {} sends nothing", route.chain)).collect();
-    let is_critical = !obstacles.is_empty() || blocking.iter().any(|problem| problem.severity == Severity::Critical);
-    obstacles.extend(blocking.iter().map(|problem| clause(problem)));
-    let verb = if obstacles.is_empty() { "may not be" } else { "is not" };
-    obstacles.extend(doubts);
-    if obstacles.is_empty() {
+    let mut causes: Vec<String> = stopped.map(|route| format!("chain {} sends nothing", route.chain)).collect();
+    let is_critical = !causes.is_empty() || blocking.iter().any(|problem| problem.severity == Severity::Critical);
+    causes.extend(blocking.iter().map(|problem| clause(problem)));
+    let verb = if causes.is_empty() { "may not be" } else { "is not" };
+    causes.extend(risks);
+    if causes.is_empty() {
         return (None, format!("Email is going out through {senders}."));
     }
 
     let may_be_all =
         blocking.iter().any(|problem| problem.subject.client.is_none() && problem.code != Code::EmailsRefused);
     let share = if may_be_all { "Some or all" } else { "Some" };
-    let obstacles = list(&distinct(obstacles));
+    let causes = list(&distinct(causes));
     let severity = if is_critical { Severity::Critical } else { Severity::Warning };
-    (Some(severity), format!("{share} email {verb} going out: {obstacles}. Any other goes out through {senders}."))
+    (Some(severity), format!("{share} email {verb} going out: {causes}. Any other goes out through {senders}."))
 }
 
 impl Route {
     fn is_stopped(&self) -> bool {
-        self.senders.is_empty() && self.doubts.is_empty()
+        self.senders.is_empty() && self.risks.is_empty()
     }
 }
 
@@ -135,7 +135,7 @@ fn distinct(texts: impl IntoIterator<Item = String>) -> Vec<String> {
 }
 
 fn list(clauses: &[String]) -> String {
-    match clauses.split_at_checked(MAX_OBSTACLES) {
+    match clauses.split_at_checked(MAX_CAUSES) {
         Some((named, rest)) if !rest.is_empty() => format!("{}; and {} more", named.join("; "), rest.len()),
         _ => clauses.join("; "),
     }

@@ -83,7 +83,7 @@ fn route(chain: &str, positions: &[Vec<(&str, Handling)>]) -> Route {
             }
             match handling {
                 Handling::Part(why) | Handling::LastResort(why) => passed_on.push(format!("provider {name} {why}")),
-                Handling::Suspect => route.doubts.push(format!("the last test email of provider {name} has failed")),
+                Handling::Suspect => route.risks.push(format!("the last test email of provider {name} has failed")),
                 Handling::All | Handling::Nothing => {}
             }
         }
@@ -91,7 +91,7 @@ fn route(chain: &str, positions: &[Vec<(&str, Handling)>]) -> Route {
             return route;
         }
     }
-    route.doubts.extend(passed_on);
+    route.risks.extend(passed_on);
     route
 }
 
@@ -100,8 +100,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_working_backup_ends_only_the_doubts_about_emails_that_reach_it() {
-        for (first, second, senders, doubts) in [
+    fn a_working_backup_ends_only_the_risks_for_emails_that_reach_it() {
+        for (first, second, senders, risks) in [
             (Handling::All, Handling::Suspect, "p", 0),
             (Handling::Nothing, Handling::All, "q", 0),
             (Handling::LastResort("is demoted"), Handling::All, "q", 0),
@@ -110,7 +110,7 @@ mod tests {
             (Handling::Suspect, Handling::All, "q", 1),
         ] {
             let route = route("default", &[vec![("p", first)], vec![("q", second)]]);
-            assert_eq!((route.senders.join(" ").as_str(), route.doubts.len()), (senders, doubts), "{route:?}");
+            assert_eq!((route.senders.join(" ").as_str(), route.risks.len()), (senders, risks), "{route:?}");
         }
     }
 }
