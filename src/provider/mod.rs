@@ -35,7 +35,7 @@ pub(crate) use login_gate::LoginGate;
 pub(crate) use panic_guard::{AdapterPanicked, guarded_check, guarded_send};
 pub(crate) use suppression_lists::ProviderLists;
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use tokio::time::Instant;
@@ -95,6 +95,18 @@ pub struct SendRequest {
     pub recipients: Vec<RecipientIndex>,
     /// When the adapter must have finished.
     pub deadline: Instant,
+    /// The shorter waits that apply because another provider could take the email.
+    pub patience: Patience,
     /// The `traceparent` of this attempt; empty if there is none.
     pub traceparent: String,
+}
+
+/// How long an attempt waits for a silent provider. The default leaves that to the adapter's own timeouts. A timeout
+/// that the settings name explicitly takes precedence.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Patience {
+    /// How long the provider may take, in total, until it is ready for the content. It does not have the email then.
+    pub before_content: Option<Duration>,
+    /// How long an SMTP server may take for its reply to the final dot. The outcome is unknown then.
+    pub after_content: Option<Duration>,
 }

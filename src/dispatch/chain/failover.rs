@@ -252,6 +252,7 @@ impl FailoverRound {
             mime: self.mime.clone(),
             recipients: self.offered.clone(),
             deadline: self.offer.deadline,
+            patience: Default::default(),
             traceparent: String::new(),
         };
         let attempt = provider.send(permits, request, skipped).await;

@@ -65,6 +65,7 @@ pub(crate) async fn send_notice(
         mime: MimeCache::default(),
         recipients: recipients.clone(),
         deadline: Instant::now() + TEST_TIMEOUT,
+        patience: Default::default(),
         traceparent: String::new(),
     };
     match sender.send(request).await {

@@ -197,6 +197,7 @@ pub(super) async fn send(
         mime: MimeCache::default(),
         recipients,
         deadline,
+        patience: Default::default(),
         traceparent: String::new(),
     };
     match sender.send(request).await {

@@ -1,6 +1,7 @@
 //! Provider health that processes share, so that a process that has just started does not call a provider that others
 //! know to be down.
 
+mod availability;
 mod condition;
 mod daily_limit;
 pub mod demotion;
@@ -12,6 +13,7 @@ use std::{collections::BTreeMap, fmt};
 use time::OffsetDateTime;
 
 use crate::email::delivery::{HealthCause, ProviderName, named_enum};
+pub use availability::{Availability, Rank, Unavailable};
 pub(crate) use condition::{
     Assessment, ChainCondition, Condition, Evidence, Failure, FailureKind, ProblemOrigin, ProviderProblem,
 };

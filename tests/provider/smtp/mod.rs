@@ -100,6 +100,7 @@ fn message_from_to(from: &str, to: &[&str]) -> SendRequest {
         mime: Default::default(),
         recipients,
         deadline: Instant::now() + Duration::from_secs(30),
+        patience: Default::default(),
         traceparent: String::new(),
     }
 }
